@@ -1,6 +1,8 @@
-//! The operator's only client of the API server. The table [`RIGHTS`] lists every permission that it uses, and each call checks its own.
+//! The operator's only client of the API server. The table [`RIGHTS`] lists every permission that
+//! it uses, and each call checks its own.
 //!
-//! A test compares [`RIGHTS`] with the Role of the chart. In debug builds, a call that is missing from the table panics.
+//! A test compares [`RIGHTS`] with the Role of the chart. In debug builds, a call that is missing
+//! from the table panics.
 
 use std::collections::BTreeMap;
 
@@ -33,8 +35,8 @@ pub use self::events::{NewEvent, SeenEvent, seen_event};
 pub use self::rights::{BRIDGE_RIGHTS, KINDS, OWN_RIGHTS, RIGHTS, Right};
 pub use crate::model::quantity;
 
-/// Annotation of an object: its hash when it was applied last. It changes when a field is removed, which a comparison of the remaining
-/// fields would miss.
+/// Annotation of an object: its hash when it was applied last. It changes when a field is removed,
+/// which a comparison of the remaining fields would miss.
 const APPLIED: &str = "xmppcluster.dev/applied";
 
 /// An object as the API server has it.
@@ -78,7 +80,8 @@ impl Access {
         }
     }
 
-    /// Reads the objects of a kind that have these labels, from the API server's quorum and not from a cache.
+    /// Reads the objects of a kind that have these labels, from the API server's quorum and not
+    /// from a cache.
     ///
     /// # Errors
     /// [`ApiError`].
@@ -128,7 +131,8 @@ impl Access {
         let (kind, namespace, name) = identify(object);
         let parsed: DynamicObject = parse(object, kind, name)?;
         let params = PostParams {
-            // The field manager differs from that of `apply`, which therefore never removes one of these fields.
+            // The field manager differs from that of `apply`, which therefore never removes one of
+            // these fields.
             field_manager: Some(format!("{MANAGER}-create")),
             ..PostParams::default()
         };
@@ -140,8 +144,9 @@ impl Access {
         Ok(())
     }
 
-    /// Brings an object into the wanted state by server-side apply, and returns whether that has changed it: the API server answers with
-    /// an unchanged object if others see to it that nothing changes. `found` is the object as this reconciliation has read it.
+    /// Brings an object into the wanted state by server-side apply, and returns whether that has
+    /// changed it: the API server answers with an unchanged object if others see to it that
+    /// nothing changes. `found` is the object as this reconciliation has read it.
     ///
     /// # Errors
     /// [`ApiError`].
@@ -153,7 +158,8 @@ impl Access {
         let mut wanted = wanted.clone();
         let hash = hash(&wanted);
         if found.is_none() && self.find(kind, namespace, name).await?.is_some() {
-            // The object is not one of the cluster's, or was created only now. The next reconciliation finds out.
+            // The object is not one of the cluster's, or was created only now. The next
+            // reconciliation finds out.
             return Err(ApiError::Taken {
                 kind: kind.to_owned(),
                 name: name.to_owned(),
@@ -172,7 +178,8 @@ impl Access {
         Ok(changed)
     }
 
-    /// Changes the object with this unique id by a JSON merge patch: lists are replaced as a whole, and `null` removes a field.
+    /// Changes the object with this unique id by a JSON merge patch: lists are replaced as a whole,
+    /// and `null` removes a field.
     ///
     /// # Errors
     /// [`ApiError`]; if there is another object of that name now, it is a race.

@@ -1,4 +1,5 @@
-//! Backups of a cluster, and its way back when volumes are lost. Pure, but for [`observe`] and [`recovery::ask`].
+//! Backups of a cluster, and its way back when volumes are lost. Pure, but for [`observe`] and
+//! [`recovery::ask`].
 //!
 //! | Module | Contains |
 //! |---|---|
@@ -8,9 +9,10 @@
 //! | [`restoring`] | *pure*: how a new cluster begins with a backup |
 //! | [`recovery`] | how a cluster goes on that has lost a majority for good |
 //!
-//! The Jobs run `xmpp backup` and `xmpp restore` of the members' image. They ask the members with a certificate of the role `backup`,
-//! which otherwise may only read. **No backup replaces a state**: a Job restores only if no member was ever initialised, and a node with
-//! data refuses it in any case.
+//! The Jobs run `xmpp backup` and `xmpp restore` of the members' image. They ask the members with a
+//! certificate of the role `backup`, which otherwise may only read. **No backup replaces a state**:
+//! a Job restores only if no member was ever initialised, and a node with data refuses it in any
+//! case.
 
 mod conditions;
 mod history;
@@ -59,7 +61,8 @@ pub struct BackupJobs {
     pub pods: Vec<Pod>,
     /// The claim that the operator created for backups.
     pub claim: Option<Object>,
-    /// The newest warning of each Job without a running pod, and of each CronJob that cannot create its Job.
+    /// The newest warning of each Job without a running pod, and of each CronJob that cannot
+    /// create its Job.
     pub events: BTreeMap<String, SeenEvent>,
 }
 
@@ -107,8 +110,9 @@ impl BackupJobs {
     }
 }
 
-/// *Reads.* Reads the objects that make and restore backups. For a cluster without backups that is one request, which may fail: the
-/// operator may lack a right that it has only needed since there are backups.
+/// *Reads.* Reads the objects that make and restore backups. For a cluster without backups that is
+/// one request, which may fail: the operator may lack a right that it has only needed since there
+/// are backups.
 ///
 /// # Errors
 /// [`ApiError`].
@@ -147,7 +151,8 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<BackupJobs, A
     Ok(found)
 }
 
-/// A fault of what the spec names: a reason in one word, and a message with field, object and remedy.
+/// A fault of what the spec names: a reason in one word, and a message with field, object and
+/// remedy.
 fn missing<'a>(named: impl Iterator<Item = Named<'a>>, secrets: &Secrets) -> Option<Refusal> {
     for Named {
         field,

@@ -1,7 +1,9 @@
-//! Builds the Kubernetes objects of a cluster as plain data. Pure: the same input gives the same output.
+//! Builds the Kubernetes objects of a cluster as plain data. Pure: the same input gives the same
+//! output.
 //!
-//! [`objects`] returns them in the order in which they are applied: a ConfigMap comes before the pods that mount it. Secrets are built
-//! in [`crate::keyring`], since certificates need random numbers and the time.
+//! [`objects`] returns them in the order in which they are applied: a ConfigMap comes before the
+//! pods that mount it. Secrets are built in [`crate::keyring`], since certificates need random
+//! numbers and the time.
 
 pub mod binding;
 mod browsers;
@@ -40,7 +42,8 @@ pub(crate) use self::template::{merge_metadata, merge_other, own_service_account
 pub struct Inputs {
     /// Number of pods that the StatefulSet should have now.
     pub replicas: i32,
-    /// The template of claims, which is immutable in an existing StatefulSet. `None` means that of the spec.
+    /// The template of claims, which is immutable in an existing StatefulSet. `None` means that of
+    /// the spec.
     pub claims: Option<ClaimTemplate>,
     /// The defaults for the memory that the spec does not set.
     pub memory: MemoryDefaults,
@@ -65,8 +68,9 @@ impl Inputs {
     }
 }
 
-/// *Pure.* Builds all objects except Secrets, in the order in which they are applied. The ConfigMap of the configuration and the
-/// StatefulSet are left out as long as a CA or a key that they need is not known.
+/// *Pure.* Builds all objects except Secrets, in the order in which they are applied. The ConfigMap
+/// of the configuration and the StatefulSet are left out as long as a CA or a key that they need is
+/// not known.
 ///
 /// # Errors
 /// An addition to pods, Services, Secrets, claims or the configuration is refused.
@@ -118,7 +122,8 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>>
     Ok(objects)
 }
 
-/// *Pure.* The cluster without what members of an older release do not know, if the spec asks for any of it. They would not start.
+/// *Pure.* The cluster without what members of an older release do not know, if the spec asks for
+/// any of it. They would not start.
 fn known(cluster: &Cluster, release: Option<Release>) -> Option<Cluster> {
     newer_field(cluster, release)?;
     let mut known = cluster.clone();
@@ -141,7 +146,8 @@ fn known(cluster: &Cluster, release: Option<Release>) -> Option<Cluster> {
     Some(known)
 }
 
-/// *Pure.* A field of the spec that members of this release do not know, with the first release that does.
+/// *Pure.* A field of the spec that members of this release do not know, with the first release
+/// that does.
 pub(crate) fn newer_field(
     cluster: &Cluster,
     release: Option<Release>,
@@ -160,7 +166,8 @@ pub(crate) fn newer_field(
     Some((field.to_owned(), Release::PROXIES))
 }
 
-/// *Pure.* A field of `spec.clients` that members of release 0.1 do not know, if this is their release.
+/// *Pure.* A field of `spec.clients` that members of release 0.1 do not know, if this is their
+/// release.
 #[must_use]
 pub fn unknown_field(cluster: &Cluster, release: Option<Release>) -> Option<&'static str> {
     if release.is_none_or(|release| release >= Release::BROWSERS) {

@@ -1,8 +1,10 @@
-//! Decides when a reconciliation of a cluster is due: after a change of its resource or objects, after a change that its members report, and
-//! at the latest after some time. All times between reconciliations are here.
+//! Decides when a reconciliation of a cluster is due: after a change of its resource or objects,
+//! after a change that its members report, and at the latest after some time. All times between
+//! reconciliations are here.
 //!
-//! **Between reconciliations the operator asks the members, not the API server.** A cluster at rest therefore costs the API server no requests
-//! at all; the only regular one is the renewal of the operator's Lease.
+//! **Between reconciliations the operator asks the members, not the API server.** A cluster at rest
+//! therefore costs the API server no requests at all; the only regular one is the renewal of the
+//! operator's Lease.
 
 pub mod domain;
 
@@ -53,7 +55,8 @@ const AT_ONCE: u16 = 16;
 const ASK_EVERY: Duration = Duration::from_secs(5);
 /// Least time between a reconciliation and the next one that is caused by the members' answers.
 const LEAST_BETWEEN: Duration = Duration::from_secs(10);
-/// Longest time between reconciliations that fail: a corrected quota or policy causes no reconciliation by itself.
+/// Longest time between reconciliations that fail: a corrected quota or policy causes no
+/// reconciliation by itself.
 const LONGEST: Duration = Duration::from_secs(60);
 
 /// The state that all reconciliations share.
@@ -76,7 +79,8 @@ struct Watched {
     failures: u32,
 }
 
-/// Serves the clusters of one namespace, or of all, until `stop`, and then waits for the reconciliations that are under way.
+/// Serves the clusters of one namespace, or of all, until `stop`, and then waits for the
+/// reconciliations that are under way.
 pub async fn run(
     client: Client,
     namespace: Option<&str>,
@@ -104,7 +108,8 @@ pub async fn run(
     let store = controller.store();
     let (known, maps) = (store.clone(), store.clone());
     let [of_sets, of_maps, of_secrets] = [(); 3].map(|()| Arc::clone(&context));
-    // Only metadata is watched. The content is read in each reconciliation, so memory does not grow with it.
+    // Only metadata is watched. The content is read in each reconciliation, so memory does not grow
+    // with it.
     let controller = controller
         .watches(
             owned::<StatefulSet>(&client, namespace),
@@ -255,7 +260,8 @@ impl Context {
     }
 }
 
-/// Asks the members of all clusters for their status, and triggers a reconciliation of each cluster whose answers have changed.
+/// Asks the members of all clusters for their status, and triggers a reconciliation of each cluster
+/// whose answers have changed.
 async fn ask_members(
     context: &Context,
     namespace: Option<&str>,
@@ -268,7 +274,8 @@ async fn ask_members(
         context.reconciler.keep_only(namespace, &uids);
         let due: Vec<_> = {
             let mut watched = context.watched();
-            // No reconciliation follows the deletion of a resource, so its cluster is forgotten here.
+            // No reconciliation follows the deletion of a resource, so its cluster is forgotten
+            // here.
             watched.retain(|key, _| known.get(key).is_some());
             let due = watched
                 .iter()
@@ -343,7 +350,8 @@ where
     own.into_iter().chain(naming).collect()
 }
 
-/// The time with up to a tenth more or less, so that reconciliations of many clusters do not coincide.
+/// The time with up to a tenth more or less, so that reconciliations of many clusters do not
+/// coincide.
 fn spread(wait: Duration) -> Duration {
     let mut byte = [128_u8];
     // If the system gives no random number, the time stays as it is, which does no harm.

@@ -1,8 +1,10 @@
-//! The resource `XmppCluster`: the desired state ([`XmppClusterSpec`]) and the reported one ([`status`]).
+//! The resource `XmppCluster`: the desired state ([`XmppClusterSpec`]) and the reported one
+//! ([`status`]).
 //!
-//! `crdgen` generates the CRD from these types, and their doc comments become its descriptions, which `kubectl explain` shows. The API
-//! server checks as much as it can: each string, list and number has bounds, and CEL rules say what may not change. Everything that
-//! depends on other objects is checked in a reconciliation ([`crate::reconcile`]).
+//! `crdgen` generates the CRD from these types, and their doc comments become its descriptions,
+//! which `kubectl explain` shows. The API server checks as much as it can: each string, list and
+//! number has bounds, and CEL rules say what may not change. Everything that depends on other
+//! objects is checked in a reconciliation ([`crate::reconcile`]).
 //!
 //! Length: one struct has all fields of the spec.
 
@@ -121,8 +123,8 @@ pub use self::web::{WebAccountsFrom, WebSpec};
     validation = Rule::new("!has(self.domains) || size(self.domains) == 0 || has(self.jitsi) || has(self.chat) || (has(self.clients) && self.clients.enabled)").message("domains need clients: set clients.enabled to true")
 )]
 pub struct XmppClusterSpec {
-    /// The XMPP domain. It must be a lowercase DNS name in ASCII form, and cannot be changed later. Each bridge has the
-    /// address `<bridge>.<domain>`.
+    /// The XMPP domain. It must be a lowercase DNS name in ASCII form, and cannot be changed
+    /// later. Each bridge has the address `<bridge>.<domain>`.
     #[schemars(
         length(min = 1, max = 200),
         regex(
@@ -149,14 +151,15 @@ pub struct XmppClusterSpec {
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub bridges: Vec<BridgeSpec>,
 
-    /// Lets applications add bridges with XmppBridge resources in their own namespaces. By default, the cluster
-    /// accepts none.
+    /// Lets applications add bridges with XmppBridge resources in their own namespaces. By
+    /// default, the cluster accepts none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bridge_resources: Option<BridgeResourcesSpec>,
 
     /// The back ends that use the HTTP API or receive events, at most 256. The operator writes the
-    /// URL and credentials of each to the Secret `<cluster>-app-<name>`. Deleting an entry ends its
-    /// access at once, and keeps its Secret for the grace period. Changes do not restart pods.
+    /// URL and credentials of each to the Secret `<cluster>-app-<name>`. Deleting an entry ends
+    /// its access at once, and keeps its Secret for the grace period. Changes do not restart
+    /// pods.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
@@ -166,12 +169,13 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<StorageSpec>,
 
-    /// The certificate that members present to bridges and clients. By default, the operator creates a CA and
-    /// issues the certificate.
+    /// The certificate that members present to bridges and clients. By default, the operator
+    /// creates a CA and issues the certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsSpec>,
 
-    /// Exposes the members to bridges, clients and other servers outside the Kubernetes network. Disabled by default.
+    /// Exposes the members to bridges, clients and other servers outside the Kubernetes network.
+    /// Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expose: Option<ExposeSpec>,
 
@@ -179,81 +183,86 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<ClientsSpec>,
 
-    /// Settings for the chat room service. If this field is not set, the operator leaves the service's current settings
-    /// unchanged.
+    /// Settings for the chat room service. If this field is not set, the operator leaves the
+    /// service's current settings unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rooms: Option<RoomsSpec>,
 
-    /// Chat services: message history, OMEMO, avatars, file uploads, push notifications and password changes. Set
-    /// `chat: {}` to enable all of them. `chat` also enables client connections, chat rooms and the HTTPS port with an
-    /// Ingress, and sets the volume size to `10Gi`, unless you configure these in their own fields. Removing `chat`
-    /// disables the chat services but keeps the stored data.
+    /// Chat services: message history, OMEMO, avatars, file uploads, push notifications and
+    /// password changes. Set `chat: {}` to enable all of them. `chat` also enables client
+    /// connections, chat rooms and the HTTPS port with an Ingress, and sets the volume size to
+    /// `10Gi`, unless you configure these in their own fields. Removing `chat` disables the
+    /// chat services but keeps the stored data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chat: Option<ChatSpec>,
 
-    /// Additional user domains, at most 32. Changes do not restart pods. Deleting an entry removes the domain only
-    /// if the operator created the domain and it has no users.
+    /// Additional user domains, at most 32. Changes do not restart pods. Deleting an entry removes
+    /// the domain only if the operator created the domain and it has no users.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub domains: Vec<DomainSpec>,
 
-    /// Additional chat room services, at most 32. Changes do not restart pods. If you delete the entry of a service
-    /// that the operator created, its rooms are disabled immediately and erased after `erasureGracePeriodSeconds`.
+    /// Additional chat room services, at most 32. Changes do not restart pods. If you delete the
+    /// entry of a service that the operator created, its rooms are disabled immediately and
+    /// erased after `erasureGracePeriodSeconds`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["domain".into()]))]
     pub room_services: Vec<RoomServiceSpec>,
 
-    /// Groups of users with their rooms, at most 32. Changes do not restart pods. Deleting an entry ends what it has
-    /// granted, and erases no user, room or message.
+    /// Groups of users with their rooms, at most 32. Changes do not restart pods. Deleting an
+    /// entry ends what it has granted, and erases no user, room or message.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub groups: Vec<GroupSpec>,
 
-    /// Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections. Adding or removing this
-    /// field causes a rolling restart. Changing its subfields does not restart pods. Removing this field ends all
-    /// conferences.
+    /// Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections.
+    /// Adding or removing this field causes a rolling restart. Changing its subfields does not
+    /// restart pods. Removing this field ends all conferences.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<JitsiSpec>,
 
-    /// Federation with other XMPP servers. Set `federation: {}` to let the users of `spec.domain` reach all servers.
-    /// Public servers also need `expose`, and a certificate from a public CA in `tls`. Changes do not restart pods.
-    /// Disabled by default.
+    /// Federation with other XMPP servers. Set `federation: {}` to let the users of `spec.domain`
+    /// reach all servers. Public servers also need `expose`, and a certificate from a public
+    /// CA in `tls`. Changes do not restart pods. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub federation: Option<FederationSpec>,
 
-    /// Enables the administration web pages. They are served only on the loopback address of each pod, so use
-    /// `kubectl xmpp web` to open them. Adding or removing this field restarts the pods one at a time. Changing web
-    /// accounts does not restart pods. Default: disabled.
+    /// Enables the administration web pages. They are served only on the loopback address of each
+    /// pod, so use `kubectl xmpp web` to open them. Adding or removing this field restarts the
+    /// pods one at a time. Changing web accounts does not restart pods. Default: disabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web: Option<WebSpec>,
 
-    /// Grace period, in seconds, before data removed by a configuration change is permanently erased. It applies when
-    /// you delete a user from a Secret, remove a room service or a domain, or shorten the retention period of messages
-    /// or files. The data becomes unavailable immediately, but reverting the change within the grace period restores
-    /// it. A value of 0 erases data immediately. Changing this value does not affect pending erasures. Default 604800
-    /// (seven days).
+    /// Grace period, in seconds, before data removed by a configuration change is permanently
+    /// erased. It applies when you delete a user from a Secret, remove a room service or a
+    /// domain, or shorten the retention period of messages or files. The data becomes
+    /// unavailable immediately, but reverting the change within the grace period restores
+    /// it. A value of 0 erases data immediately. Changing this value does not affect pending
+    /// erasures. Default 604800 (seven days).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 315_360_000))]
     pub erasure_grace_period_seconds: Option<i64>,
 
-    /// Expected number of users. The operator uses this number to calculate the defaults for limits, memory budgets,
-    /// `resources` and the initial volume size. If a new value changes the pods' resources, the pods restart one at a
-    /// time. Existing volumes are not resized. If this field is not set, the limits are sized for 10000 users, and the
+    /// Expected number of users. The operator uses this number to calculate the defaults for
+    /// limits, memory budgets, `resources` and the initial volume size. If a new value changes
+    /// the pods' resources, the pods restart one at a time. Existing volumes are not resized.
+    /// If this field is not set, the limits are sized for 10000 users, and the
     /// resource requests and volumes for 1000 users.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000_000))]
     pub expected_users: Option<i32>,
 
-    /// CPU and memory of each member. The default requests are 100m of CPU and 128Mi of memory. The default memory
-    /// limit is 1Gi, or 1900Mi with `clients`, and at least the memory request. These defaults follow `expectedUsers`.
-    /// A cluster that has served clients with the former default of 1Gi keeps it until you set a limit or `expectedUsers`.
+    /// CPU and memory of each member. The default requests are 100m of CPU and 128Mi of memory.
+    /// The default memory limit is 1Gi, or 1900Mi with `clients`, and at least the memory
+    /// request. These defaults follow `expectedUsers`. A cluster that has served clients with
+    /// the former default of 1Gi keeps it until you set a limit or `expectedUsers`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourcesSpec>,
 
-    /// Customizes the member pods, for example with scheduling rules or additional containers. The main container
-    /// is named `xmpp-node`. Changes cause a rolling restart.
+    /// Customizes the member pods, for example with scheduling rules or additional containers. The
+    /// main container is named `xmpp-node`. Changes cause a rolling restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_template: Option<PodTemplate>,
 
@@ -261,40 +270,42 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service_template: Option<ServiceTemplate>,
 
-    /// Additional labels and annotations for the Secrets that the operator creates for this resource,
-    /// including those with the keys of its CAs.
+    /// Additional labels and annotations for the Secrets that the operator creates for this
+    /// resource, including those with the keys of its CAs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_template: Option<ObjectTemplate>,
 
-    /// Additional labels and annotations for the PersistentVolumeClaims of the members, and for the
-    /// one that the operator creates for backups. Changes also apply to existing claims.
+    /// Additional labels and annotations for the PersistentVolumeClaims of the members, and for
+    /// the one that the operator creates for backups. Changes also apply to existing claims.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume_claim_template: Option<ObjectTemplate>,
 
-    /// Narrows or disables the operator's NetworkPolicies. By default, the ports for bridges, clients,
-    /// other servers and metrics are open to all sources. Changes do not restart pods.
+    /// Narrows or disables the operator's NetworkPolicies. By default, the ports for bridges,
+    /// clients, other servers and metrics are open to all sources. Changes do not restart
+    /// pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network_policy: Option<NetworkPolicySpec>,
 
-    /// Seconds to wait between removing a pod from the Services and stopping the pod, at most 600. Set this to the
-    /// cache TTL of the Kubernetes DNS server. Default 30, which is the TTL in most Kubernetes clusters.
+    /// Seconds to wait between removing a pod from the Services and stopping the pod, at most 600.
+    /// Set this to the cache TTL of the Kubernetes DNS server. Default 30, which is the TTL in
+    /// most Kubernetes clusters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 600))]
     pub drain_seconds: Option<i32>,
 
-    /// Container image of the members. Defaults to the image configured in the operator. `updatePolicy` controls when a
-    /// new default image is applied.
+    /// Container image of the members. Defaults to the image configured in the operator.
+    /// `updatePolicy` controls when a new default image is applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
 
-    /// Controls when pod changes from an operator upgrade, such as a new default image, are applied. Default
-    /// `OnRequest`.
+    /// Controls when pod changes from an operator upgrade, such as a new default image, are
+    /// applied. Default `OnRequest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub update_policy: Option<UpdatePolicy>,
 
-    /// The maintenance window in which updates may start. Applies when `updatePolicy` is `Automatic`. Default: any
-    /// time.
+    /// The maintenance window in which updates may start. Applies when `updatePolicy` is
+    /// `Automatic`. Default: any time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub update_window: Option<UpdateWindow>,
 
@@ -302,19 +313,21 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_pull_policy: Option<PullPolicy>,
 
-    /// Limits on stanzas, connections and queues, and memory budgets for server modules such as `roster`. These
-    /// settings apply to all members.
+    /// Limits on stanzas, connections and queues, and memory budgets for server modules such as
+    /// `roster`. These settings apply to all members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<LimitsSpec>,
 
-    /// Additional settings for the members' configuration file (`node.toml`), using the same sections and keys.
-    /// Example: `limits: {connections_per_address: 5000}`. The settings are validated before any pod is restarted. Keys
-    /// that the operator manages, such as ports and certificates, are rejected.
+    /// Additional settings for the members' configuration file (`node.toml`), using the same
+    /// sections and keys. Example: `limits: {connections_per_address: 5000}`. The settings are
+    /// validated before any pod is restarted. Keys that the operator manages, such as ports
+    /// and certificates, are rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "template::node_config")]
     pub config: Option<serde_json::Map<String, serde_json::Value>>,
 
-    /// Labels, annotations, resources and pod settings of the Jobs that create, verify and restore backups.
+    /// Labels, annotations, resources and pod settings of the Jobs that create, verify and restore
+    /// backups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub job_template: Option<JobTemplate>,
     /// Scheduled backups. Disabled by default.
@@ -325,13 +338,13 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore_from: Option<RestoreSpec>,
 
-    /// Stops all pods of the cluster but keeps its volumes, Secrets and addresses. Set it back to false to start
-    /// the cluster again. Default false.
+    /// Stops all pods of the cluster but keeps its volumes, Secrets and addresses. Set it back to
+    /// false to start the cluster again. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hibernated: bool,
 
-    /// Pauses reconciliation: the operator only updates the status and renews certificates. The cluster keeps
-    /// running. Default false.
+    /// Pauses reconciliation: the operator only updates the status and renews certificates. The
+    /// cluster keeps running. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
 }
@@ -340,16 +353,16 @@ pub struct XmppClusterSpec {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct BridgeSpec {
-    /// Name of the bridge. The bridge's address is `<name>.<domain>`. The name can have up to 40 characters and may
-    /// contain only `a-z`, `0-9` and `-`.
+    /// Name of the bridge. The bridge's address is `<name>.<domain>`. The name can have up to 40
+    /// characters and may contain only `a-z`, `0-9` and `-`.
     #[schemars(
         length(min = 1, max = 40),
         regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$")
     )]
     pub name: String,
 
-    /// An existing Secret that contains the bridge's shared secret. By default, the operator creates the Secret
-    /// `<cluster>-bridge-<name>`.
+    /// An existing Secret that contains the bridge's shared secret. By default, the operator
+    /// creates the Secret `<cluster>-bridge-<name>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<SecretKeyRef>,
 
@@ -357,13 +370,13 @@ pub struct BridgeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<BridgeLimitsSpec>,
 
-    /// Allows up to 16 replicas of the bridge to connect at the same time. All stanzas of a conversation are routed
-    /// to the same replica. Default false.
+    /// Allows up to 16 replicas of the bridge to connect at the same time. All stanzas of a
+    /// conversation are routed to the same replica. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
 
-    /// Lets the bridge manage the contacts, bookmarks, read markers and sent messages that any user has at its
-    /// domain (XEP-0356), as slidge does. Default false.
+    /// Lets the bridge manage the contacts, bookmarks, read markers and sent messages that any
+    /// user has at its domain (XEP-0356), as slidge does. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub gateway: bool,
 }
@@ -378,7 +391,8 @@ pub struct SecretKeyRef {
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub name: String,
-    /// Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default `secret`.
+    /// Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
+    /// `secret`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,

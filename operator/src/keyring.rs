@@ -12,14 +12,16 @@
 //! | `<cluster>-app-<name>` | once, except for its URLs and CA | the credentials of an application, see `applications` |
 //! | `<cluster>-bridge-<name>` | once, unless the bridge has a `secretRef` | everything that a bridge needs to connect, in the form of servicebinding.io |
 //!
-//! A Secret that is written once is created and never applied, so that no mistake in reading can overwrite it. A CA that cannot be
-//! read is an error, and never a reason to make another one. Members read only these Secrets, not those that the resource names: a
-//! faulty or deleted Secret of the administrator's disturbs no member. The content of a Secret is never logged.
+//! A Secret that is written once is created and never applied, so that no mistake in reading can
+//! overwrite it. A CA that cannot be read is an error, and never a reason to make another one.
+//! Members read only these Secrets, not those that the resource names: a faulty or deleted Secret
+//! of the administrator's disturbs no member. The content of a Secret is never logged.
 //!
-//! **There is no Secret with the sealing key**, by which members encrypt bridges' secrets. The first member makes the key when the
-//! cluster is initialised, and hands it over to each member that joins. A copy in a Secret would serve no purpose, and the loss of that
-//! Secret could make the bridges' secrets unreadable. The operator records nothing but the cluster's id, and if that record is lost,
-//! the members' volumes restore it.
+//! **There is no Secret with the sealing key**, by which members encrypt bridges' secrets. The
+//! first member makes the key when the cluster is initialised, and hands it over to each member
+//! that joins. A copy in a Secret would serve no purpose, and the loss of that Secret could make
+//! the bridges' secrets unreadable. The operator records nothing but the cluster's id, and if that
+//! record is lost, the members' volumes restore it.
 
 use std::collections::BTreeMap;
 
@@ -39,12 +41,14 @@ use crate::model::names::{BRIDGE, MOST_MEMBERS};
 /// Content of a Secret.
 pub type Data = BTreeMap<String, Vec<u8>>;
 
-/// Validity of a CA. It is longer than the life of a cluster's hardware, as a CA can be replaced only by hand.
+/// Validity of a CA. It is longer than the life of a cluster's hardware, as a CA can be replaced
+/// only by hand.
 const CA_DAYS: i64 = 3650;
-/// Validity of all other certificates. The operator renews them after two thirds, so members can do without it for a month.
+/// Validity of all other certificates. The operator renews them after two thirds, so members can do
+/// without it for a month.
 const LEAF_DAYS: i64 = 90;
-/// Validity of the operator's own certificate, which is made anew in each reconciliation. Today counts as the first day,
-/// however little is left of it.
+/// Validity of the operator's own certificate, which is made anew in each reconciliation. Today
+/// counts as the first day, however little is left of it.
 const CALLER_DAYS: i64 = 2;
 
 /// Why keys or certificates are not available.
@@ -177,8 +181,9 @@ impl Keyring {
         Ok(self.internal.issue_role(&operator, now, CALLER_DAYS)?)
     }
 
-    /// Secrets that are to be applied: with certificates that are missing, due for renewal or of another CA, or with changed
-    /// details for bridges. Certificates that are still good are kept byte for byte.
+    /// Secrets that are to be applied: with certificates that are missing, due for renewal or of
+    /// another CA, or with changed details for bridges. Certificates that are still good are
+    /// kept byte for byte.
     ///
     /// # Errors
     /// [`KeyError::Issue`].
@@ -218,7 +223,8 @@ impl Keyring {
                 .iter()
                 .all(|(key, value)| found.get(key) == Some(value));
             if !same && bridge.secret_ref.is_none() {
-                // The key `secret` is left out: it was written at creation, under another field manager, and stays.
+                // The key `secret` is left out: it was written at creation, under another field
+                // manager, and stays.
                 written.push(bridge_secret(cluster, &bridge.name, &wanted));
             }
         }
@@ -318,7 +324,8 @@ pub(crate) fn binding(cluster: &Cluster, bridge: &str, trust: Option<&str>) -> D
 }
 
 fn bridge_secret(cluster: &Cluster, bridge: &str, data: &Data) -> Value {
-    // Bridges outside Kubernetes have a copy, which must still be right if the resource is created anew.
+    // Bridges outside Kubernetes have a copy, which must still be right if the resource is created
+    // anew.
     let mut meta = cluster.retained_meta(&cluster.names.bridge(bridge));
     meta["labels"][BRIDGE] = bridge.into();
     secret(meta, "servicebinding.io/xmpp-component", data)
@@ -346,7 +353,8 @@ fn text<'a>(data: &'a Data, key: &str) -> Option<&'a str> {
     std::str::from_utf8(data.get(key)?).ok()
 }
 
-/// PEM as UTF-8, which a ConfigMap needs. Of a file in another encoding, the characters of ASCII remain, and with them all blocks.
+/// PEM as UTF-8, which a ConfigMap needs. Of a file in another encoding, the characters of ASCII
+/// remain, and with them all blocks.
 fn pem_text(bytes: &[u8]) -> String {
     match str::from_utf8(bytes) {
         Ok(text) if !text.contains('\0') => text.to_owned(),

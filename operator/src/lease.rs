@@ -1,8 +1,10 @@
-//! Elects the replica of the operator that acts: the holder of a Lease. The other replicas wait to take over.
+//! Elects the replica of the operator that acts: the holder of a Lease. The other replicas wait to
+//! take over.
 //!
-//! A replica considers a Lease expired once it has seen it unchanged for [`DURATION`]; it never compares the clocks of two machines.
-//! A holder that cannot renew its Lease ends its process. Two replicas may therefore act at the same time, but only for a moment.
-//! Every destructive request names the unique id of its object, so that this does no harm.
+//! A replica considers a Lease expired once it has seen it unchanged for [`DURATION`]; it never
+//! compares the clocks of two machines. A holder that cannot renew its Lease ends its process. Two
+//! replicas may therefore act at the same time, but only for a moment. Every destructive request
+//! names the unique id of its object, so that this does no harm.
 
 use std::time::Duration;
 
@@ -17,7 +19,8 @@ use tracing::{info, warn};
 
 /// Time without a renewal after which another replica may take the Lease.
 const DURATION: Duration = Duration::from_secs(15);
-/// Time without a renewal after which the holder ends its process: shorter than [`DURATION`], so that it stops before another starts.
+/// Time without a renewal after which the holder ends its process: shorter than [`DURATION`], so
+/// that it stops before another starts.
 const DEADLINE: Duration = Duration::from_secs(10);
 /// Time between two attempts to take or renew the Lease.
 const PERIOD: Duration = Duration::from_secs(2);
@@ -137,8 +140,9 @@ impl Election {
         }
     }
 
-    /// Takes or renews the Lease if that is due, and returns whether this replica holds it now. The request names the version that
-    /// was read, so it fails if another replica wrote in the meantime.
+    /// Takes or renews the Lease if that is due, and returns whether this replica holds it now. The
+    /// request names the version that was read, so it fails if another replica wrote in the
+    /// meantime.
     async fn write(&self, found: Option<Lease>, unchanged: Duration) -> Result<bool, kube::Error> {
         let spec = found.as_ref().and_then(|lease| lease.spec.as_ref());
         let Decision::Write(transitions) = decide(spec, &self.me, unchanged) else {

@@ -1,6 +1,7 @@
 //! The operator: an `XmppCluster` becomes a running, resilient XMPP cluster.
 //!
-//! Begin with [`reconcile`]: its table lists the steps from the manifest to running members, in their order, and the module of each.
+//! Begin with [`reconcile`]: its table lists the steps from the manifest to running members, in
+//! their order, and the module of each.
 //!
 //! A module uses only those above it in this table, except that [`crd`] uses the names, quantities
 //! and releases of [`model`]. A test enforces this.
@@ -21,7 +22,8 @@
 //! | [`lease`], [`controller`] | which replica of the operator reconciles, and when |
 //! | [`plugin`] | a program of its own for administrators: `kubectl xmpp` |
 //!
-//! The pure modules know neither a client nor a clock; [`keyring`] draws random numbers for keys. No module knows XML or the types of the Raft library.
+//! The pure modules know neither a client nor a clock; [`keyring`] draws random numbers for keys.
+//! No module knows XML or the types of the Raft library.
 
 pub mod api;
 pub mod backup;

@@ -52,7 +52,8 @@ struct Arguments {
     /// Default member image, used when `spec.image` is not set.
     #[arg(long, value_name = "IMAGE", env = "XMPP_NODE_IMAGE", default_value = concat!("localhost/xmpp-node:", env!("CARGO_PKG_VERSION")))]
     node_image: String,
-    /// DNS domain of the Kubernetes cluster. Default: detected from the pod's DNS search list, or else `cluster.local`.
+    /// DNS domain of the Kubernetes cluster. Default: detected from the pod's DNS search list, or
+    /// else `cluster.local`.
     #[arg(long, value_name = "DOMAIN", env = "XMPP_CLUSTER_DOMAIN")]
     cluster_domain: Option<String>,
     /// Listen address for the health and metrics endpoints.
@@ -191,8 +192,8 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Waits until the API server answers for the first time. Until then the operator is not ready, and its Deployment does not count
-/// this replica as available.
+/// Waits until the API server answers for the first time. Until then the operator is not ready, and
+/// its Deployment does not count this replica as available.
 async fn wait_for_server(client: &Client, metrics: &Metrics, stop: &CancellationToken) {
     while !stop.is_cancelled() {
         match client.apiserver_version().await {

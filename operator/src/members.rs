@@ -23,7 +23,8 @@ pub type Answers = BTreeMap<String, Result<NodeStatus, String>>;
 
 /// Time for a member to report its status.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
-/// Time after which members without a leader count as leaderless: several times the length of an election.
+/// Time after which members without a leader count as leaderless: several times the length of an
+/// election.
 const ELECTION: Duration = Duration::from_secs(2);
 /// Time between two questions to members that elect a leader.
 const LOOK: Duration = Duration::from_millis(200);
@@ -44,8 +45,9 @@ impl Members {
 
     /// *Reads.* Asks all members for their status at the same time.
     ///
-    /// Members that answer during an election are asked again. If a machine is lost, its member takes the whole of [`STATUS_TIMEOUT`]; by
-    /// then the others have a new leader, and their first answers would look like an outage.
+    /// Members that answer during an election are asked again. If a machine is lost, its member
+    /// takes the whole of [`STATUS_TIMEOUT`]; by then the others have a new leader, and their
+    /// first answers would look like an outage.
     pub async fn statuses(&self) -> Answers {
         let mut answers = self.ask(&self.addresses).await;
         let until = Instant::now() + ELECTION;

@@ -126,8 +126,8 @@ impl Metrics {
     }
 }
 
-/// Serves `/livez`, `/readyz` and `/metrics` until the process ends. Liveness does not depend on the API server, since a restart would
-/// not bring it back.
+/// Serves `/livez`, `/readyz` and `/metrics` until the process ends. Liveness does not depend on
+/// the API server, since a restart would not bring it back.
 pub async fn serve(listener: TcpListener, metrics: Metrics) {
     let router = Router::new()
         .route("/livez", get(async || "ok\n"))

@@ -1,4 +1,5 @@
-//! The values that the steps of a reconciliation hand to each other. This module imports none of the steps.
+//! The values that the steps of a reconciliation hand to each other. This module imports none of
+//! the steps.
 
 mod address;
 pub mod cluster;

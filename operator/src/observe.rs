@@ -1,6 +1,7 @@
 //! The step *observe*: reads everything that belongs to a cluster from the API server.
 //!
-//! All of it comes from the API server's quorum and not from a cache, since a step may follow that cannot be undone.
+//! All of it comes from the API server's quorum and not from a cache, since a step may follow that
+//! cannot be undone.
 
 mod external;
 
@@ -21,7 +22,8 @@ use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::{CONTAINER, REVOKE};
 
-/// Age up to which an event counts. Kubernetes repeats an event more often than that while its cause lasts.
+/// Age up to which an event counts. Kubernetes repeats an event more often than that while its
+/// cause lasts.
 const RECENT: Duration = Duration::from_secs(900);
 
 /// Everything that a reconciliation has read from the API server.
@@ -29,7 +31,8 @@ const RECENT: Duration = Duration::from_secs(900);
 pub struct Observed {
     /// Objects that have the cluster's labels.
     pub objects: Objects,
-    /// The content of the cluster's Secrets, and of the Secrets and ConfigMaps that the resource names.
+    /// The content of the cluster's Secrets, and of the Secrets and ConfigMaps that the resource
+    /// names.
     pub secrets: Secrets,
     /// The Secrets that the resource names, and whose owner has revoked them.
     pub revoked: BTreeSet<String>,
@@ -37,7 +40,8 @@ pub struct Observed {
     pub pods: Vec<KubePod>,
     /// The claims of the members' volumes.
     pub claims: Vec<Object>,
-    /// Recent events about claims without a volume, and about a StatefulSet with missing pods, by kind and name of the object.
+    /// Recent events about claims without a volume, and about a StatefulSet with missing pods, by
+    /// kind and name of the object.
     pub events: BTreeMap<(&'static str, String), Vec<SeenEvent>>,
 }
 
@@ -101,7 +105,8 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, Api
     Ok(observed)
 }
 
-/// *Reads.* Reads Prosody's StatefulSet in Jitsi's Helm release, and the objects that it takes its variables from.
+/// *Reads.* Reads Prosody's StatefulSet in Jitsi's Helm release, and the objects that it takes its
+/// variables from.
 async fn chart(access: &Access, cluster: &Cluster, known: &Secrets) -> Result<Chart, ApiError> {
     let namespace = cluster.names.namespace.as_str();
     let asked = cluster.spec.jitsi.as_ref();
@@ -139,7 +144,8 @@ pub(crate) fn is_past(time: Timestamp, by: Duration, now: Timestamp) -> bool {
 }
 
 impl Observed {
-    /// Objects whose trouble only events can explain: claims without a volume, and a StatefulSet with missing pods.
+    /// Objects whose trouble only events can explain: claims without a volume, and a StatefulSet
+    /// with missing pods.
     fn unexplained(&self, cluster: &Cluster) -> Vec<(&'static str, String)> {
         let bound = |claim: &&Object| claim.0["status"]["phase"] == "Bound";
         let claims = self.claims.iter().filter(|claim| !bound(claim));
@@ -152,7 +158,8 @@ impl Observed {
         claims.chain(set).collect()
     }
 
-    /// Adds the events that explain these objects' trouble. `of` returns the events about an object of that kind and name.
+    /// Adds the events that explain these objects' trouble. `of` returns the events about an object
+    /// of that kind and name.
     pub fn explain(
         &mut self,
         cluster: &Cluster,
@@ -185,7 +192,8 @@ impl Observed {
         self.object("StatefulSet", cluster.names.cluster())
     }
 
-    /// The operator's record of the cluster. `None` if the cluster is new, so that its record has to be created.
+    /// The operator's record of the cluster. `None` if the cluster is new, so that its record has
+    /// to be created.
     #[must_use]
     pub fn record(&self, cluster: &Cluster) -> Option<Record> {
         let map = self.object("ConfigMap", &cluster.names.record());
@@ -201,7 +209,8 @@ impl Observed {
         }
     }
 
-    /// Why data that an earlier resource of the same name has left cannot be served by this one: a message that says what to do.
+    /// Why data that an earlier resource of the same name has left cannot be served by this one: a
+    /// message that says what to do.
     #[must_use]
     pub fn misfit(&self, cluster: &Cluster) -> Option<String> {
         let record = &self.object("ConfigMap", &cluster.names.record())?.0["data"];

@@ -16,28 +16,35 @@
 //! | 10 | a pod is outdated | drain and restart it: followers first, from the highest ordinal down; the leader last, once another member leads |
 //! | 11 | a drained pod is to stay after all | let it serve again |
 //!
-//! To drain a pod means to take it out of the Services, and to wait until name servers no longer return it. Its streams stay until
-//! it stops, and then resume at another member. The last pod that serves is not drained, as its streams would find no other one.
+//! To drain a pod means to take it out of the Services, and to wait until name servers no longer
+//! return it. Its streams stay until it stops, and then resume at another member. The last pod that
+//! serves is not drained, as its streams would find no other one.
 //!
-//! Every step keeps three promises. If a majority of the voters is reachable, has caught up and can write, it stays so. The operator stops at
-//! most one member at a time. A voter leaves the Raft group before its pod is deleted.
+//! Every step keeps three promises. If a majority of the voters is reachable, has caught up and can
+//! write, it stays so. The operator stops at most one member at a time. A voter leaves the Raft
+//! group before its pod is deleted.
 //!
-//! **No volume is deleted but here**, by the steps 8 and 9, and only when the leader says that its member has left. Anybody may lower the
-//! StatefulSet's number of replicas, or delete it. While there is no leader, there is a pod for every volume, since any of them may hold
-//! the member that is missing for a majority. Kubernetes keeps a deleted claim until its pod ends, so such a pod is neither restarted nor
-//! hibernated before its member has left.
+//! **No volume is deleted but here**, by the steps 8 and 9, and only when the leader says that its
+//! member has left. Anybody may lower the StatefulSet's number of replicas, or delete it. While
+//! there is no leader, there is a pod for every volume, since any of them may hold the member that
+//! is missing for a majority. Kubernetes keeps a deleted claim until its pod ends, so such a pod is
+//! neither restarted nor hibernated before its member has left.
 //!
-//! **A member whose state differs** is neither removed nor replaced before an administrator confirms that its stanzas are saved.
+//! **A member whose state differs** is neither removed nor replaced before an administrator
+//! confirms that its stanzas are saved.
 //!
 //! **A store that is still needed** keeps its volume: see `stores`.
 //!
-//! **A step that keeps failing** lets the later steps pass, since one of them may be its correction.
+//! **A step that keeps failing** lets the later steps pass, since one of them may be its
+//! correction.
 //!
-//! **Members join one at a time.** Each new voter raises the number of live members together with the majority that is needed. A
-//! cluster on its way from three members over four to five therefore never survives fewer failures than it did before.
+//! **Members join one at a time.** Each new voter raises the number of live members together with
+//! the majority that is needed. A cluster on its way from three members over four to five therefore
+//! never survives fewer failures than it did before.
 //!
-//! **Members leave together**, in one joint change of the voters. If they left one by one, a cluster on its way from three members
-//! to one would pass through a group of two, in which no member may fail.
+//! **Members leave together**, in one joint change of the voters. If they left one by one, a
+//! cluster on its way from three members to one would pass through a group of two, in which no
+//! member may fail.
 
 use crate::members::view::{Pod, View};
 use crate::model::names::Names;
@@ -66,8 +73,8 @@ pub fn plan(names: &Names, view: &View) -> Plan {
 }
 
 impl Plan {
-    /// The same plan in a reconciliation that has just changed objects. The cluster cannot be at rest before Kubernetes' controllers have observed
-    /// the changes.
+    /// The same plan in a reconciliation that has just changed objects. The cluster cannot be at
+    /// rest before Kubernetes' controllers have observed the changes.
     #[must_use]
     pub fn after_changes(self) -> Self {
         match self.step {
@@ -132,7 +139,8 @@ fn next(names: &Names, view: &View) -> Next {
         rolling::roll,
         group::serve,
     ];
-    // A step that is possible now comes before one that has to wait. Otherwise two steps could wait for each other for ever.
+    // A step that is possible now comes before one that has to wait. Otherwise two steps could wait
+    // for each other for ever.
     let (mut waits, mut failing) = (None, Vec::new());
     for step in steps {
         let next = step(names, view, &group).map(|next| divergence::guard(names, view, next));
@@ -157,8 +165,8 @@ fn wait(what: Waiting, why: impl Into<String>) -> Next {
     (Step::Wait(what), why.into())
 }
 
-/// Restarts an outdated pod that does not run. Its deletion disrupts nothing, whatever state the other members are in, and a
-/// corrected image or resource request can take effect.
+/// Restarts an outdated pod that does not run. Its deletion disrupts nothing, whatever state the
+/// other members are in, and a corrected image or resource request can take effect.
 fn broken(view: &View) -> Option<Next> {
     let dead = |pod: &&Pod| pod.outdated && !pod.running && !pod.terminating && pod.node.is_none();
     let mut lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
@@ -219,7 +227,8 @@ fn first_start(view: &View, id: &str) -> Next {
     }
 }
 
-/// Restores a lost record from any member's volume. The volumes count as empty only if every member reports that its own is.
+/// Restores a lost record from any member's volume. The volumes count as empty only if every member
+/// reports that its own is.
 fn recover_record(view: &View) -> Next {
     if let Some(id) = view.pods.iter().find_map(Pod::cluster_id) {
         return (

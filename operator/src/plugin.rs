@@ -1,11 +1,13 @@
-//! `kubectl xmpp`: inspects and administers an `XmppCluster` with the permissions of its user. Each command has a file of its own.
+//! `kubectl xmpp`: inspects and administers an `XmppCluster` with the permissions of its user. Each
+//! command has a file of its own.
 //!
-//! The plugin reads no Secret, except that of a bridge for `bridge secret --reveal`. If a permission is missing, it reports that and
-//! shows the rest.
+//! The plugin reads no Secret, except that of a bridge for `bridge secret --reveal`. If a
+//! permission is missing, it reports that and shows the rest.
 //!
-//! **The plugin asks members by running the `xmpp` command line in their pods.** The admin port accepts only certificates of the internal
-//! CA, and its users would have to read that CA's key to make one. An aggregated API server would be one more component that must be
-//! available, just when something else is not.
+//! **The plugin asks members by running the `xmpp` command line in their pods.** The admin port
+//! accepts only certificates of the internal CA, and its users would have to read that CA's key to
+//! make one. An aggregated API server would be one more component that must be available, just when
+//! something else is not.
 //!
 //! | Exit code | Meaning |
 //! |---|---|
@@ -78,7 +80,8 @@ struct Target {
     /// The kubeconfig context. Default: the current context.
     #[arg(long, global = true, value_name = "CONTEXT")]
     context: Option<String>,
-    /// The kubeconfig file. Default: $KUBECONFIG, then ~/.kube/config, then the pod's service account.
+    /// The kubeconfig file. Default: $KUBECONFIG, then ~/.kube/config, then the pod's service
+    /// account.
     #[arg(long, global = true, value_name = "FILE")]
     kubeconfig: Option<PathBuf>,
     /// Name of the XmppCluster. Default: the only one in the namespace.

@@ -1,6 +1,8 @@
-//! One reconciliation of one `XmppCluster`: from the manifest to running members, one safe step at a time.
+//! One reconciliation of one `XmppCluster`: from the manifest to running members, one safe step at
+//! a time.
 //!
-//! [`Reconciler::run`] runs a reconciliation. These are its steps, in their order; each takes the results of those before it:
+//! [`Reconciler::run`] runs a reconciliation. These are its steps, in their order; each takes the
+//! results of those before it:
 //!
 //! | # | Step | Module | Does | In | Out |
 //! |---|---|---|---|---|---|
@@ -21,13 +23,15 @@
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`](crate::report::Findings) |
 //! | 14 | report | `report` | *writes* status and events | `Findings` | |
 //!
-//! Before *build*, `timeline` rewinds the operator's records if the state has gone back in time; the reconciliation then ends.
-//! Only *apply* writes a StatefulSet, except that *retain* corrects its owners.
-//! While `spec.paused` is true, only certificates are renewed, and that label and the status are written.
+//! Before *build*, `timeline` rewinds the operator's records if the state has gone back in time;
+//! the reconciliation then ends. Only *apply* writes a StatefulSet, except that *retain* corrects
+//! its owners. While `spec.paused` is true, only certificates are renewed, and that label and the
+//! status are written.
 //!
-//! A reconciliation may end after any write, and the next one goes on from what it then finds. At most one step that cannot be undone is
-//! taken, and none in a reconciliation that has just changed an object on which the plan stands. What the API server refuses, or what cannot be
-//! built from the spec, holds back only what depends on it: the reconciliation goes on, and reports it.
+//! A reconciliation may end after any write, and the next one goes on from what it then finds. At
+//! most one step that cannot be undone is taken, and none in a reconciliation that has just changed
+//! an object on which the plan stands. What the API server refuses, or what cannot be built from
+//! the spec, holds back only what depends on it: the reconciliation goes on, and reports it.
 
 use std::collections::BTreeSet;
 
@@ -158,7 +162,8 @@ pub struct Outcome {
     pub members: Option<Members>,
     /// The [`fingerprint()`] of the members' answers.
     pub fingerprint: u64,
-    /// The objects of Jitsi's chart that were looked for. The spec does not name them, but the controller must watch them.
+    /// The objects of Jitsi's chart that were looked for. The spec does not name them, but the
+    /// controller must watch them.
     pub followed: BTreeSet<crate::keyring::jitsi_chart::Name>,
 }
 
@@ -323,7 +328,8 @@ impl Reconciler {
         done.proxy = self.reconcile_proxy(ctx).await?;
         done.refused = done.refused.take().or(built.refused);
         if done.applied.changed {
-            // A new operator brings objects up to date that nobody has asked for. That must not end `Ready`.
+            // A new operator brings objects up to date that nobody has asked for. That must not end
+            // `Ready`.
             let is_upkeep = ctx.spec_was_seen() && !done.applied.affects_pods;
             return Ok(match plan.step {
                 Step::Rest if is_upkeep => plan,
@@ -348,7 +354,8 @@ impl ReconcileContext<'_> {
         status.and_then(|it| it.observed_generation) == Some(self.cluster.generation)
     }
 
-    /// The leader's status, once the cluster has been started: only then does it accept bridges and users.
+    /// The leader's status, once the cluster has been started: only then does it accept bridges and
+    /// users.
     fn started_leader(&self) -> Option<&NodeStatus> {
         let started = matches!(self.view.record, Record::Started(_));
         self.view.leader().filter(|_| started)
@@ -356,7 +363,8 @@ impl ReconcileContext<'_> {
 }
 
 impl Outcome {
-    /// The result of a reconciliation that ended after it had created missing objects, or rewound its records.
+    /// The result of a reconciliation that ended after it had created missing objects, or rewound
+    /// its records.
     const fn incomplete() -> Self {
         Self {
             requeue: Requeue::Soon,

@@ -32,7 +32,8 @@ pub(crate) const SERVED: [&str; 7] = [
     "JitsiProxyReady",
 ];
 
-/// The reasons of these conditions that leave `Ready` true: the cluster is as the spec says, and something around it fails.
+/// The reasons of these conditions that leave `Ready` true: the cluster is as the spec says, and
+/// something around it fails.
 const TOLERATED: [&str; 5] = [
     "DirectoryUnavailable",
     "KeysUnavailable",
@@ -49,7 +50,8 @@ const OF_CHART: [&str; 4] = [
     "UnsupportedInChart",
 ];
 
-/// Whether one of these conditions leaves `Ready` true if it is false for this reason. See [`Findings::jitsi_predates_chart`].
+/// Whether one of these conditions leaves `Ready` true if it is false for this reason. See
+/// [`Findings::jitsi_predates_chart`].
 pub(crate) fn is_tolerated(reason: &str, jitsi_predates_chart: bool) -> bool {
     TOLERATED.contains(&reason) || (jitsi_predates_chart && OF_CHART.contains(&reason))
 }
@@ -83,13 +85,15 @@ pub struct Findings<'a> {
     pub volumes: Option<(&'static str, String)>,
     /// The state of the SRV records, if they were looked up.
     pub dns: Option<DnsFinding>,
-    /// The update of the pods that waits for the owner. It is not known while the cluster is paused, or its spec is not valid.
+    /// The update of the pods that waits for the owner. It is not known while the cluster is
+    /// paused, or its spec is not valid.
     pub update: Option<Option<Update>>,
     /// Bridges with two accepted secrets, each with the time since when.
     pub rotating: BTreeMap<String, Timestamp>,
     /// What there is to say about backups.
     pub backup_findings: BackupFindings,
-    /// Jitsi runs as the spec says, and as it was set up by release 0.3.0, which ignored the settings of its chart.
+    /// Jitsi runs as the spec says, and as it was set up by release 0.3.0, which ignored the
+    /// settings of its chart.
     pub jitsi_predates_chart: bool,
     /// The addresses at which bridges outside the Kubernetes network reach the members.
     pub outside: Vec<ExternalAddress>,
@@ -105,7 +109,8 @@ impl Findings<'_> {
         update.is_some_and(|update| matches!(update.waits, Waits::Time(_)))
     }
 
-    /// The first condition by which a domain, a room service, chat, a limit or Jitsi is not as the spec says.
+    /// The first condition by which a domain, a room service, chat, a limit or Jitsi is not as the
+    /// spec says.
     #[must_use]
     pub fn unserved(&self) -> Option<&Verdict> {
         self.backup_findings.told.iter().find(|told| {
@@ -213,7 +218,8 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
     }
 }
 
-/// *Pure.* The status after a failed reconciliation: the last one, with conditions that name the failure.
+/// *Pure.* The status after a failed reconciliation: the last one, with conditions that name the
+/// failure.
 #[must_use]
 pub fn failed(
     cluster: &Cluster,

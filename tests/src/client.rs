@@ -1,4 +1,5 @@
-//! A minimal client, so that one process can have thousands: direct TLS, SCRAM-SHA-256, a resource, XEP-0198.
+//! A minimal client, so that one process can have thousands: direct TLS, SCRAM-SHA-256, a resource,
+//! XEP-0198.
 //!
 //! It keeps one message at a time in memory. Tests with real clients are in `tests/interop`.
 
@@ -258,8 +259,8 @@ impl Client {
         Ok(self.bind_for(resource, None).await?.0)
     }
 
-    /// Like [`Self::bind`], and asks for a session that waits so many seconds to be resumed. Also returns the seconds that
-    /// the server grants.
+    /// Like [`Self::bind`], and asks for a session that waits so many seconds to be resumed. Also
+    /// returns the seconds that the server grants.
     ///
     /// # Errors
     /// If the server refuses.
@@ -292,7 +293,8 @@ impl Client {
         self.resume_counting(id, handled).await.map(drop)
     }
 
-    /// Like [`Self::resume`], and returns how many stanzas of the client the server has accepted. Fails in the same way.
+    /// Like [`Self::resume`], and returns how many stanzas of the client the server has accepted.
+    /// Fails in the same way.
     pub async fn resume_counting(&mut self, id: &str, handled: u32) -> Result<usize> {
         let sm = ns::SM;
         self.send(&format!(
@@ -308,8 +310,8 @@ impl Client {
         Ok(resumed.attribute("h").context("no count")?.parse()?)
     }
 
-    /// Waits for the next message and returns its body. Meanwhile it answers `<r/>`, and counts all other stanzas. Nothing
-    /// is lost if the caller does not wait for the end.
+    /// Waits for the next message and returns its body. Meanwhile it answers `<r/>`, and counts all
+    /// other stanzas. Nothing is lost if the caller does not wait for the end.
     ///
     /// # Errors
     /// If the stream ends.
@@ -356,7 +358,8 @@ impl Client {
         self.write().await
     }
 
-    /// Writes what is not written yet. If the caller does not wait for the end, the next call continues.
+    /// Writes what is not written yet. If the caller does not wait for the end, the next call
+    /// continues.
     async fn write(&mut self) -> Result<()> {
         if self.unwritten.is_empty() {
             return Ok(());

@@ -15,7 +15,8 @@ use crate::lab::Lab;
 const AT_ONCE: usize = 32;
 /// The password of all users.
 pub const PASSWORD: &str = "correct horse battery staple";
-/// Clients are spread over so many users, since a user with thousands of resources is slow on some servers.
+/// Clients are spread over so many users, since a user with thousands of resources is slow on some
+/// servers.
 pub const USERS: usize = 128;
 
 /// The name of a user.
@@ -49,7 +50,8 @@ pub fn trusting(lab: &Lab) -> Result<Arc<Clients>> {
     Ok(Arc::new(Clients::new(&ca, PASSWORD)?))
 }
 
-/// Lets all nodes show a self-signed certificate with an RSA key, which [`trusting`] and new bridges then trust.
+/// Lets all nodes show a self-signed certificate with an RSA key, which [`trusting`] and new
+/// bridges then trust.
 ///
 /// # Errors
 /// If the program `openssl` is missing, or a node refuses the certificate.

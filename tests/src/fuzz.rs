@@ -1,5 +1,5 @@
-//! Fuzz targets for everything that reads input from strangers. Each function panics on a defect. `make fuzz` calls
-//! them with generated input, and a test with all inputs in `fuzz/corpus`.
+//! Fuzz targets for everything that reads input from strangers. Each function panics on a defect.
+//! `make fuzz` calls them with generated input, and a test with all inputs in `fuzz/corpus`.
 
 mod servers;
 

@@ -1,5 +1,5 @@
-//! A cluster of real processes for one test, with its own temporary directory and ports, and with checks for the end of
-//! the test.
+//! A cluster of real processes for one test, with its own temporary directory and ports, and with
+//! checks for the end of the test.
 //!
 //! Every wait ends with an observed state or after [`PATIENCE`]. Nothing here measures speed.
 
@@ -35,14 +35,15 @@ static ROOM: Semaphore = Semaphore::const_new(2);
 pub struct Lab {
     /// The cluster.
     pub cluster: Cluster,
-    // Declared after the cluster, so that the directory is removed after the processes have ended. `XMPP_TESTS_KEEP`
-    // keeps it.
+    // Declared after the cluster, so that the directory is removed after the processes have ended.
+    // `XMPP_TESTS_KEEP` keeps it.
     _dir: TempDir,
     _room: Option<SemaphorePermit<'static>>,
 }
 
 impl Lab {
-    /// Starts three nodes with the bridges `cb1` to `cb3`, which each prefer another node, and `spare1` and `spare2`.
+    /// Starts three nodes with the bridges `cb1` to `cb3`, which each prefer another node, and
+    /// `spare1` and `spare2`.
     ///
     /// # Errors
     /// If the binary `xmpp-node` was not built, or the cluster does not start.
@@ -133,8 +134,8 @@ impl Lab {
         bail!("no attempt")
     }
 
-    /// Starts traffic between these bridges, with `rate` messages per second in total. Returns after a delivery to
-    /// every pair.
+    /// Starts traffic between these bridges, with `rate` messages per second in total. Returns
+    /// after a delivery to every pair.
     ///
     /// # Errors
     /// If a bridge does not register, or no message arrives.
@@ -204,8 +205,9 @@ impl Lab {
         }
     }
 
-    /// Ends the traffic and checks the result: every message was delivered once and in order, or answered by an error
-    /// if `errors` allows it. All nodes must agree, and no stanza may be unaccounted or queued.
+    /// Ends the traffic and checks the result: every message was delivered once and in order, or
+    /// answered by an error if `errors` allows it. All nodes must agree, and no stanza may be
+    /// unaccounted or queued.
     ///
     /// # Errors
     /// A description of the failed check.
@@ -221,8 +223,9 @@ impl Lab {
         Ok(totals)
     }
 
-    /// Waits until the cluster is whole, all nodes have the same applied index, and each status satisfies `also`. Then
-    /// checks that all digests are equal and no stanza is unaccounted. Returns the statuses.
+    /// Waits until the cluster is whole, all nodes have the same applied index, and each status
+    /// satisfies `also`. Then checks that all digests are equal and no stanza is unaccounted.
+    /// Returns the statuses.
     ///
     /// # Errors
     /// A description of the failed check.

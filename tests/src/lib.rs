@@ -1,6 +1,7 @@
 //! Support code for tests that need more than one crate, and for the benchmarks in `tests/bench`.
 //!
-//! - [`lab`]: a cluster of real processes in a temporary directory, with checks for the end of a test.
+//! - [`lab`]: a cluster of real processes in a temporary directory, with checks for the end of a
+//!   test.
 //! - [`proxy`]: a TCP proxy between a bridge and a node that can cut connections.
 //! - [`links`]: proxies between nodes, for distance and for faults that close no socket.
 //! - [`measure`]: CPU time and memory of processes.

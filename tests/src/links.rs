@@ -1,7 +1,8 @@
-//! The network between the nodes of a [`Lab`](crate::lab::Lab): a proxy in front of each peer port, which delays bytes or
-//! holds them back. No socket closes by a fault, and it takes no privileges.
+//! The network between the nodes of a [`Lab`](crate::lab::Lab): a proxy in front of each peer port,
+//! which delays bytes or holds them back. No socket closes by a fault, and it takes no privileges.
 //!
-//! The proxies have threads of their own, since the timers of tokio cannot delay bytes by less than a millisecond.
+//! The proxies have threads of their own, since the timers of tokio cannot delay bytes by less than
+//! a millisecond.
 
 use std::collections::HashMap;
 use std::fs;
@@ -51,7 +52,8 @@ struct Route {
 }
 
 impl Links {
-    /// Changes the configuration of a node so that others reach it, and it reaches its seeds, through proxies.
+    /// Changes the configuration of a node so that others reach it, and it reaches its seeds,
+    /// through proxies.
     ///
     /// # Panics
     /// The function that is returned panics if there is no free port.
@@ -70,7 +72,8 @@ impl Links {
         self.0.lock().round_trip = round_trip;
     }
 
-    /// Lets nothing pass to the peer port of a node, like a wrong firewall rule. The node's own links still work.
+    /// Lets nothing pass to the peer port of a node, like a wrong firewall rule. The node's own
+    /// links still work.
     pub fn close_port(&self, cluster: &Cluster, node: usize) {
         self.0.lock().closed = Some(cluster.sites()[node].addresses.peer);
     }
@@ -176,7 +179,8 @@ impl Shared {
         Ok(())
     }
 
-    /// Waits while a fault holds this connection. `known` keeps for each process whether it is the caller.
+    /// Waits while a fault holds this connection. `known` keeps for each process whether it is the
+    /// caller.
     fn wait_until_open(&self, route: Route, known: &mut HashMap<u32, bool>) {
         let muted = self.lock().muted;
         // A socket that is no longer found was closed, and its last bytes can wait.
@@ -194,7 +198,8 @@ impl Shared {
 }
 
 impl Route {
-    /// Whether this process has dialled. All nodes dial from the same address, so only the kernel can tell (proc(5)).
+    /// Whether this process has dialled. All nodes dial from the same address, so only the kernel
+    /// can tell (proc(5)).
     fn is_from(self, pid: u32) -> Result<bool> {
         let ports = [self.caller, self.proxy].map(|port| format!(":{port:04X}"));
         let sockets = fs::read_to_string("/proc/net/tcp")?;

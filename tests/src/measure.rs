@@ -10,7 +10,8 @@ pub fn cpu(pid: u32) -> Option<Duration> {
     ticks(pid, 2)
 }
 
-/// The sum of the first `count` of these times: user, system, and the same of children that have ended.
+/// The sum of the first `count` of these times: user, system, and the same of children that have
+/// ended.
 #[must_use]
 pub fn ticks(pid: u32, count: usize) -> Option<Duration> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
@@ -46,7 +47,8 @@ pub fn field(pid: u32, file: &str, key: &str) -> Option<u64> {
     line.split_whitespace().next()?.parse().ok()
 }
 
-/// The CPU time of the threads of some processes at one moment. Unlike [`cpu`] it is exact enough for a second of light load.
+/// The CPU time of the threads of some processes at one moment. Unlike [`cpu`] it is exact enough
+/// for a second of light load.
 pub struct Threads {
     pids: Vec<u32>,
     nanos: HashMap<PathBuf, u64>,
@@ -85,7 +87,8 @@ impl Threads {
             nanos.saturating_sub(self.nanos.get(thread).copied().unwrap_or_default())
         };
         let exact = Duration::from_nanos(now.nanos.iter().map(more).sum());
-        // Threads that have ended show only in the coarse time of their process, which is off by two steps at most.
+        // Threads that have ended show only in the coarse time of their process, which is off by
+        // two steps at most.
         let coarse = now.ticks.saturating_sub(self.ticks);
         let error = Duration::from_millis(20 * self.pids.len() as u64);
         if coarse > exact + error {

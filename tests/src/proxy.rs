@@ -1,7 +1,8 @@
 //! A TCP proxy between a bridge and a node, for tests that cut connections.
 //!
-//! A cut ends the present connections, and new ones still work. After a cut on the bridge's side alone, the node does
-//! not notice the loss of its peer, as when a machine disappears from the network.
+//! A cut ends the present connections, and new ones still work. After a cut on the bridge's side
+//! alone, the node does not notice the loss of its peer, as when a machine disappears from the
+//! network.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

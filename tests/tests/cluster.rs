@@ -1,5 +1,5 @@
-//! Tests with real nodes that are killed, frozen and disconnected under load. They check correctness; the benchmarks
-//! measure speed.
+//! Tests with real nodes that are killed, frozen and disconnected under load. They check
+//! correctness; the benchmarks measure speed.
 
 mod admin;
 mod backups;

@@ -1,4 +1,5 @@
-//! Checks the documents: their commands run, their lists are complete, and generated parts are up to date.
+//! Checks the documents: their commands run, their lists are complete, and generated parts are up
+//! to date.
 
 mod advice;
 mod commands;
@@ -12,8 +13,9 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 
-/// The documents with commands to run, in this order. The page of the admin API shows generations of secrets, which
-/// need a cluster without removed bridges. The upgrade guide reviews rooms, so it follows the page that enables them.
+/// The documents with commands to run, in this order. The page of the admin API shows generations
+/// of secrets, which need a cluster without removed bridges. The upgrade guide reviews rooms, so it
+/// follows the page that enables them.
 const DOCUMENTS: &[&str] = &[
     "README.md",
     "docs/getting-started/demo.md",

@@ -1,5 +1,5 @@
-//! Checks the manifests of `xmpp import` with the operator's types, and with the patterns and lengths in the CRD, as
-//! the API server does.
+//! Checks the manifests of `xmpp import` with the operator's types, and with the patterns and
+//! lengths in the CRD, as the API server does.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,8 @@
-//! What users have from a released version keeps working: stored data, configuration, JSON output, command lines, log filters.
+//! What users have from a released version keeps working: stored data, configuration, JSON output,
+//! command lines, log filters.
 //!
-//! Except for `admin_api`, the tests only run programs and read files, so a renamed module or type can break them only if users would notice it too.
-//! `data/README.md` describes the files.
+//! Except for `admin_api`, the tests only run programs and read files, so a renamed module or type
+//! can break them only if users would notice it too. `data/README.md` describes the files.
 
 mod admin_api;
 mod backup;
@@ -45,7 +46,8 @@ fn this_build() -> Result<PathBuf> {
         .to_owned())
 }
 
-/// The path of a program of this build. If `XMPP_NODE_BIN` is set, all programs are taken from the directory of that file.
+/// The path of a program of this build. If `XMPP_NODE_BIN` is set, all programs are taken from the
+/// directory of that file.
 fn program(name: &str) -> Result<PathBuf> {
     let this = std::env::current_exe()?;
     let beside = std::env::var_os("XMPP_NODE_BIN").map(PathBuf::from);
@@ -59,7 +61,8 @@ fn program(name: &str) -> Result<PathBuf> {
     Ok(program)
 }
 
-/// What a command prints. The exit code is ignored: `xmpp status` reports by it that a node is not ready.
+/// What a command prints. The exit code is ignored: `xmpp status` reports by it that a node is not
+/// ready.
 fn printed(command: &mut Command) -> Result<String> {
     let output = command.output()?;
     let errors = String::from_utf8_lossy(&output.stderr);

@@ -1,4 +1,5 @@
-//! `scripts/test-rust` and `scripts/test-report`, with tests that hang, fail, or pass only at the second try.
+//! `scripts/test-rust` and `scripts/test-report`, with tests that hang, fail, or pass only at the
+//! second try.
 
 use std::fs;
 use std::path::Path;

@@ -1,7 +1,8 @@
 //! Finds the commit that the programs are built from, for `src/version.rs`.
 //!
-//! The variable `XMPP_COMMIT` names it, for builds without a repository. Otherwise git is asked, but only for release
-//! and dist builds: a development build would compile almost everything again after each commit.
+//! The variable `XMPP_COMMIT` names it, for builds without a repository. Otherwise git is asked,
+//! but only for release and dist builds: a development build would compile almost everything again
+//! after each commit.
 
 use std::process::Command;
 

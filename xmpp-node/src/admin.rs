@@ -1,12 +1,14 @@
-//! The admin API: HTTP/1.1 and JSON, with mutual TLS or on a unix socket; and plain HTTP for health and metrics.
+//! The admin API: HTTP/1.1 and JSON, with mutual TLS or on a unix socket; and plain HTTP for health
+//! and metrics.
 //!
-//! The types of all requests are in [`xmpp_node_api::admin`]. The listeners know only the trait [`Control`], and
-//! nothing of consensus or sessions; `requests` implements it for a node.
+//! The types of all requests are in [`xmpp_node_api::admin`]. The listeners know only the trait
+//! [`Control`], and nothing of consensus or sessions; `requests` implements it for a node.
 //!
 //! Every process that can open the socket (mode 0600) may use the whole API. With TLS, the caller
 //! needs a certificate of the internal CA with a role. The certificate of a node allows only
-//! requests that change nothing and show no secret. So does a read-only account of the web pages, which make the same requests.
-//! Each change is logged with its caller, its object and its values (`audit`).
+//! requests that change nothing and show no secret. So does a read-only account of the web pages,
+//! which make the same requests. Each change is logged with its caller, its object and its values
+//! (`audit`).
 //!
 //! Connections, times and sizes are bounded, see [`http`].
 //!
@@ -51,10 +53,12 @@ pub trait Control: Send + Sync + 'static {
     /// Fulfils a request, also if its caller has given up meanwhile.
     fn call(&self, request: Request) -> BoxFuture<'_, Result<Response, AdminError>>;
 
-    /// Makes a backup of the cluster. With `after`, it can be continued, and continues after that position if it can.
+    /// Makes a backup of the cluster. With `after`, it can be continued, and continues after that
+    /// position if it can.
     fn backup(&self, after: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>>;
 
-    /// Makes a new cluster of an empty node, with a backup. The cluster gets this `id`, or one that the node chooses.
+    /// Makes a new cluster of an empty node, with a backup. The cluster gets this `id`, or one that
+    /// the node chooses.
     fn restore(
         &self,
         input: Box<dyn BufRead + Send>,

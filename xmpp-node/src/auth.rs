@@ -1,4 +1,5 @@
-//! Authentication of users: passwords, JWTs, directories, TURN credentials, and the login methods of each domain.
+//! Authentication of users: passwords, JWTs, directories, TURN credentials, and the login methods
+//! of each domain.
 
 pub(crate) mod directory;
 pub mod domains;

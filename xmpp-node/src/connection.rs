@@ -1,13 +1,16 @@
-//! The connection of a component or a client: one task for each stream, between its socket and the replicated state.
+//! The connection of a component or a client: one task for each stream, between its socket and the
+//! replicated state.
 //!
 //! Incoming bytes go through the framer to the stream machine of `xmpp-core`, and its stanzas on to
-//! [`crate::replication::proposals`]. Outgoing stanzas come from the session's queue in [`crate::replication::applied_state`]. Reading and
-//! writing go on side by side: the task still reads from a peer that does not read itself, so two components that never
-//! read from each other stop only themselves.
+//! [`crate::replication::proposals`]. Outgoing stanzas come from the session's queue in
+//! [`crate::replication::applied_state`]. Reading and writing go on side by side: the task still
+//! reads from a peer that does not read itself, so two components that never read from each other
+//! stop only themselves.
 //!
-//! Many clients are idle for most of their time, so an idle stream must need little memory. The future of a task lives
-//! as long as its stream, and has room for the largest of its steps. What is large is therefore in boxes, and the TLS
-//! handshake is a task of its own, see [`crate::ports::listener`]. Buffers exist only while they have content.
+//! Many clients are idle for most of their time, so an idle stream must need little memory. The
+//! future of a task lives as long as its stream, and has room for the largest of its steps. What is
+//! large is therefore in boxes, and the TLS handshake is a task of its own, see
+//! [`crate::ports::listener`]. Buffers exist only while they have content.
 //!
 //! | Kept for a stream | Bound |
 //! |---|---|
@@ -91,13 +94,16 @@ const UNREAD_BYTES: usize = 64 * 1024;
 /// How long the peer may take to close its side after we closed ours (RFC 6120, 4.4).
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// How long to wait, before our end of the stream, for the acceptance of what the peer sent before it closed.
+/// How long to wait, before our end of the stream, for the acceptance of what the peer sent before
+/// it closed.
 const ACCEPTANCE: Duration = Duration::from_secs(5);
-/// The timer of a stream follows a deadline that has moved so far, or each answer of an idle peer would be followed by a useless step.
+/// The timer of a stream follows a deadline that has moved so far, or each answer of an idle peer
+/// would be followed by a useless step.
 const POSTPONEMENT: Duration = Duration::from_secs(5);
 
-/// Serves a component until its stream is over. It must authenticate until `authenticate_by`; then it gives its place
-/// among the `unauthenticated` back. `certificate` is the one that it showed, verified.
+/// Serves a component until its stream is over. It must authenticate until `authenticate_by`; then
+/// it gives its place among the `unauthenticated` back. `certificate` is the one that it showed,
+/// verified.
 pub fn serve_component<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     certificate: Option<CertificateDer<'static>>,
@@ -126,8 +132,8 @@ pub struct Identification {
     pub token: Option<String>,
 }
 
-/// Serves a client inside TLS until its stream is over, like [`serve_component`]. `channel` is what authentication
-/// can be bound by.
+/// Serves a client inside TLS until its stream is over, like [`serve_component`]. `channel` is what
+/// authentication can be bound by.
 pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     channel: Channel,
@@ -155,8 +161,8 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
     serve(split(socket), connection, unauthenticated)
 }
 
-/// Runs the stream. Large values are in boxes, since this future lives as long as the stream and has room for each
-/// value twice.
+/// Runs the stream. Large values are in boxes, since this future lives as long as the stream and
+/// has room for each value twice.
 async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     (mut reader, mut writer): (ReadHalf<S>, WriteHalf<S>),
     connection: Option<Box<Connection>>,
@@ -197,7 +203,8 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             connection.may_write()
         };
         let deadline = connection.deadline();
-        // Most steps postpone the deadline a little. It is cheaper to wake up too early now and then than to move the timer each time.
+        // Most steps postpone the deadline a little. It is cheaper to wake up too early now and
+        // then than to move the timer each time.
         if deadline < alarm.deadline()
             || alarm.is_elapsed()
             || deadline > alarm.deadline() + POSTPONEMENT
@@ -273,8 +280,8 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     if let Some(request) = detached
         && (connection.closed_by_peer || !share.is_empty())
     {
-        // A peer that closes its stream in order may take our closing tag as a confirmation that everything was
-        // accepted.
+        // A peer that closes its stream in order may take our closing tag as a confirmation that
+        // everything was accepted.
         let _ = timeout(ACCEPTANCE, connection.context.applied.wait_for(request)).await;
     }
     drop(share);
@@ -330,8 +337,8 @@ struct Connection {
     /// The present step of the negotiation must be complete by then.
     negotiate_by: Instant,
     heard_at: Instant,
-    /// Set when writing has failed. A peer may send its stanzas and close its socket at once, so its remaining input is
-    /// still read until then.
+    /// Set when writing has failed. A peer may send its stanzas and close its socket at once, so
+    /// its remaining input is still read until then.
     drain_by: Option<Instant>,
     /// Set while a stopping node reads the stream to its end.
     stop: Option<stopping::Stop>,
@@ -394,7 +401,8 @@ impl Connection {
 
     /// Does everything that needs no waiting, and returns whether more may be read.
     fn advance(&mut self) -> bool {
-        // A pause may end at any moment. The socket is read only when no frame is left, or the buffer would grow.
+        // A pause may end at any moment. The socket is read only when no frame is left, or the
+        // buffer would grow.
         loop {
             let is_exhausted = self.step();
             if !self.reads() {
@@ -436,7 +444,8 @@ impl Connection {
     }
 
     fn reads(&mut self) -> bool {
-        // Besides stanzas from its queue, a peer gets answers, and it may ask for more of them than it reads.
+        // Besides stanzas from its queue, a peer gets answers, and it may ask for more of them than
+        // it reads.
         let answers = FILL_BYTES + self.context.limits.framer.max_stanza_bytes + UNREAD_BYTES;
         !self.finished
             && !self.pending.is_under_way()
@@ -448,7 +457,8 @@ impl Connection {
         matches!(&self.session, ServedSession::Bound(bound) if !bound.account.is_program())
     }
 
-    /// Waits until a large stanza may be parsed or written. Meanwhile the session returns its permits, which others may need.
+    /// Waits until a large stanza may be parsed or written. Meanwhile the session returns its
+    /// permits, which others may need.
     async fn bulk_turn(&mut self) {
         let context = Arc::clone(&self.context);
         let mut turn = std::pin::pin!(context.applied.meter().bulk.turn());
@@ -480,7 +490,8 @@ impl Connection {
         }
     }
 
-    /// Logs whether a bridge that has authenticated got its session, and which limit keeps a client from getting one.
+    /// Logs whether a bridge that has authenticated got its session, and which limit keeps a client
+    /// from getting one.
     fn note(&mut self, input: &Input) {
         let Some(domain) = self.machine.bridge() else {
             return match input {
@@ -721,7 +732,8 @@ impl Connection {
         }
     }
 
-    /// Ends the stream: proposes what was read, then gives the session up. Returns the number of that last request.
+    /// Ends the stream: proposes what was read, then gives the session up. Returns the number of
+    /// that last request.
     fn detach(&mut self) -> Option<u64> {
         let session = std::mem::replace(&mut self.session, ServedSession::Nothing);
         session.detach(&self.context, self.closed_by_peer)

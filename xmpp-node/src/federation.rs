@@ -39,7 +39,8 @@ const ROOTS_LIFETIME: Duration = Duration::from_secs(3600);
 #[derive(Debug)]
 pub struct Federation {
     pub(crate) context: Arc<StreamContext>,
-    /// Why remote servers were refused. They have their own records, so that they never hide those of clients.
+    /// Why remote servers were refused. They have their own records, so that they never hide those
+    /// of clients.
     pub(crate) refusals: Refusals,
     /// The node's own certificate.
     shown: Arc<Swapped>,
@@ -73,7 +74,8 @@ impl Federation {
         })
     }
 
-    /// The CAs of the system, and the CAs and certificates in the settings. They are read when they are first needed.
+    /// The CAs of the system, and the CAs and certificates in the settings. They are read when they
+    /// are first needed.
     pub(crate) async fn roots(&self) -> Arc<Trust> {
         let mut known = self.roots.lock().await;
         let (authorities, by_domain) = {
@@ -114,8 +116,9 @@ impl Federation {
         *self.roots.lock().await = None;
     }
 
-    /// Our certificate for a local domain or service, if one is valid for it. The candidates are, in this order: those of the name
-    /// and of its parent domains, of the first domain, of the node, and of all other domains.
+    /// Our certificate for a local domain or service, if one is valid for it. The candidates are,
+    /// in this order: those of the name and of its parent domains, of the first domain, of the
+    /// node, and of all other domains.
     pub(crate) fn certificate(&self, local: &str) -> Option<Arc<CertifiedKey>> {
         let (name, router) = (ascii_name(local)?, self.context.applied.router());
         let of = |domain: &str| {
@@ -137,7 +140,8 @@ impl Federation {
             .unwrap_or_else(|| self.shown.in_force().key())
     }
 
-    /// The secret for dialback keys, which all members derive from the sealing key; `None` before the node has that key.
+    /// The secret for dialback keys, which all members derive from the sealing key; `None` before
+    /// the node has that key.
     pub(crate) fn dialback(&self) -> Option<DialbackSecret> {
         let key = self.context.sealing.load_full()?;
         let secret = zeroize::Zeroizing::new([&b"dialback "[..], key.expose()].concat());
@@ -153,7 +157,8 @@ impl Federation {
         *lock(&self.ports) = ports;
     }
 
-    /// Sets the maximum number of connections from remote servers, and evicts the streams that no longer fit.
+    /// Sets the maximum number of connections from remote servers, and evicts the streams that no
+    /// longer fit.
     pub(crate) fn set_connections(&self, connections: usize) {
         self.senders.set_connections(connections);
     }

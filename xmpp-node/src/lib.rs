@@ -1,6 +1,8 @@
-//! The server: everything that awaits. Decisions about XMPP and about the replicated state are in `xmpp-core`.
+//! The server: everything that awaits. Decisions about XMPP and about the replicated state are in
+//! `xmpp-core`.
 //!
-//! Each folder is a layer that uses only the layers below it. ARCHITECTURE.md describes them, and `tests/layers.rs` checks their order.
+//! Each folder is a layer that uses only the layers below it. ARCHITECTURE.md describes them, and
+//! `tests/layers.rs` checks their order.
 
 pub mod admin;
 pub mod auth;

@@ -4,9 +4,11 @@
 //! - A member takes part in votes once a quorum confirms its id.
 //! - A node that was removed deletes its state, and is a new, empty node.
 //! - A member with an old copy of its directory takes no part, and joins again as a new member.
-//! - A node whose cluster begins anew, from a backup or with this node alone, starts again in the same process.
-//! - On a planned stop, a node hands leadership over, closes its streams so that their peers connect to other nodes,
-//!   and closes its links in order, so that no other node takes it for dead.
+//! - A node whose cluster begins anew, from a backup or with this node alone, starts again in the
+//!   same process.
+//! - On a planned stop, a node hands leadership over, closes its streams so that their peers
+//!   connect to other nodes, and closes its links in order, so that no other node takes it for
+//!   dead.
 
 pub(crate) mod acme;
 pub mod copies;
@@ -245,7 +247,8 @@ impl Node {
         }))
     }
 
-    /// Closes streams while the node drains, and when it could get nothing accepted for `timing.quorum_grace`.
+    /// Closes streams while the node drains, and when it could get nothing accepted for
+    /// `timing.quorum_grace`.
     pub(crate) async fn welcome(self: Arc<Self>) {
         let mut draining = self.draining.subscribe();
         let mut unserved = Lasting::default();
@@ -298,7 +301,8 @@ impl Node {
         Ok(own.encode())
     }
 
-    /// Reloads certificates that have changed. If one is bad, the old ones stay in force, and the faults are returned.
+    /// Reloads certificates that have changed. If one is bad, the old ones stay in force, and the
+    /// faults are returned.
     pub(crate) fn reload(&self) -> Vec<String> {
         match self.settings.tls.reload() {
             Ok(changed) => {

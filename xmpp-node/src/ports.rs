@@ -1,4 +1,5 @@
-//! The ports for components and clients: TCP listeners, and HTTP with WebSocket, BOSH, file uploads and the pages for users.
+//! The ports for components and clients: TCP listeners, and HTTP with WebSocket, BOSH, file uploads
+//! and the pages for users.
 
 pub(crate) mod api;
 pub(crate) mod bosh;

@@ -1,4 +1,5 @@
-//! The path of a command: [`proposals`] queues it, [`consensus`] commits it over [`peer`] links, and [`applied_state`] applies it.
+//! The path of a command: [`proposals`] queues it, [`consensus`] commits it over [`peer`] links,
+//! and [`applied_state`] applies it.
 
 pub mod applied_state;
 pub mod consensus;

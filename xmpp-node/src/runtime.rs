@@ -1,4 +1,5 @@
-//! Shared by all other layers: threads, periodic work, admission control, rate limits, and the parser of the configuration file.
+//! Shared by all other layers: threads, periodic work, admission control, rate limits, and the
+//! parser of the configuration file.
 
 pub mod admission;
 pub mod cgroup;
@@ -13,7 +14,8 @@ pub(crate) mod workers;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// The fan-out in rooms that one node may have under way. A command with a greater one is under way alone.
+/// The fan-out in rooms that one node may have under way. A command with a greater one is under way
+/// alone.
 pub const FAN_OUT: usize = 4096;
 
 /// Locks `mutex`, even if a thread panicked while holding it.

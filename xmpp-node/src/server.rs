@@ -36,9 +36,10 @@ const SYNC_PERIOD: Duration = Duration::from_secs(1);
 
 /// Runs a node until `shutdown`.
 ///
-/// If its id was removed from the cluster, or its memory is outdated, it leaves a tombstone, deletes its log, and goes on
-/// as a new, empty node. After a removal it asks its seeds to take it in only if it was removed while it was away.
-/// Otherwise it waits for a request to join, or for the next start of the process.
+/// If its id was removed from the cluster, or its memory is outdated, it leaves a tombstone,
+/// deletes its log, and goes on as a new, empty node. After a removal it asks its seeds to take it
+/// in only if it was removed while it was away. Otherwise it waits for a request to join, or for
+/// the next start of the process.
 ///
 /// # Errors
 /// A port, file or certificate cannot be used at the start, or storage or consensus failed later.
@@ -82,7 +83,8 @@ async fn live(
     };
     match ended {
         Ok(None) => node.shut_down().await,
-        // Commands that are still under way will not be decided here, so there is nothing to wait for.
+        // Commands that are still under way will not be decided here, so there is nothing to wait
+        // for.
         Ok(Some(_)) => node.redirect_streams(),
         Err(_) => {}
     }

@@ -1,5 +1,5 @@
-//! A seeded simulation of whole clusters: real nodes, with everything but their ports for users, on a simulated network
-//! and simulated time.
+//! A seeded simulation of whole clusters: real nodes, with everything but their ports for users, on
+//! a simulated network and simulated time.
 //!
 //! | File | Contents |
 //! |---|---|
@@ -20,19 +20,21 @@
 //! | `remote` | another server that stalls, restarts and disappears; no message to or from it may be lost |
 //! | `phone` | phones that sleep, with sessions that were recorded from real apps |
 //!
-//! All nodes run in turn on one thread, a millisecond each, or longer where hours must pass. Each has a tokio runtime with a paused clock of its own, so
-//! that it can be killed at any moment like a process: whatever its log has not written yet is lost.
+//! All nodes run in turn on one thread, a millisecond each, or longer where hours must pass. Each
+//! has a tokio runtime with a paused clock of its own, so that it can be killed at any moment like
+//! a process: whatever its log has not written yet is lost.
 //!
 //! # What it looks for
 //! Faults that show as a broken invariant, a node that ends, or a cluster that does not come to
 //! rest: members that vote or lead although their disks lack what they have confirmed, changes of
 //! members that stay half done, members that are not found again, commands that are lost or have
 //! two effects, also those that arrive after their sender has died, states that differ, levels that
-//! rise too early. And faults that break a rule of `liveness`: nodes that say "ready" and serve nobody, a majority that
-//! does not serve, streams of healthy nodes that end. The simulation rarely reaches one case: a member skips a snapshot because it has
-//! all entries in memory, while its disk still lacks some of them. It does not simulate TLS
-//! failures, damaged disks, or several old copies at the same time. Computing takes no simulated time, so a flood of
-//! log-ins tests their way through the cluster, and not what their handshakes and passwords cost.
+//! rise too early. And faults that break a rule of `liveness`: nodes that say "ready" and serve
+//! nobody, a majority that does not serve, streams of healthy nodes that end. The simulation rarely
+//! reaches one case: a member skips a snapshot because it has all entries in memory, while its disk
+//! still lacks some of them. It does not simulate TLS failures, damaged disks, or several old
+//! copies at the same time. Computing takes no simulated time, so a flood of log-ins tests their
+//! way through the cluster, and not what their handshakes and passwords cost.
 //!
 //! To test the simulation itself, put one of these faults into the node:
 //!
@@ -60,8 +62,9 @@
 //! hash maps look at things, the threads that write snapshots, or TLS. So a failure may need
 //! several runs of its seed to come back.
 //!
-//! `XMPP_SIM_SEEDS=n` runs n seeds, beginning with `XMPP_SIM_SEED` (by default 1), which is also the seed of the
-//! scenarios. `XMPP_SIM_LOG=info` prints what the nodes log, with the simulated time; it takes any filter of `RUST_LOG`.
+//! `XMPP_SIM_SEEDS=n` runs n seeds, beginning with `XMPP_SIM_SEED` (by default 1), which is also
+//! the seed of the scenarios. `XMPP_SIM_LOG=info` prints what the nodes log, with the simulated
+//! time; it takes any filter of `RUST_LOG`.
 
 mod bridge;
 mod chat;

@@ -1,15 +1,23 @@
 //! This node's store: it feeds a database ([`xmpp_store`]) from the journal, and answers queries.
 //!
-//! - [`writer`] takes the records of the journal in batches, and syncs them. [`filling`] fetches those that the journal has dropped.
-//! - [`gap`] goes on without records that are lost, and [`full`] makes space in a store that cannot write.
-//! - [`lookups`] answers the lookups of this node's sessions, by [`reading`], and keeps their [`pages`]. [`remote`] asks and answers other members.
-//! - On the leader, [`returning`] and [`retracting`] read the rows that `apply` needs and no session waits for.
-//! - [`trimming`] lets the leader drop what the members' stores have synced. [`space`] reports the free space for shares.
-//! - [`embedded`] is the directory of SQLite, and [`external`] a database of PostgreSQL, which [`feeding`] writes on the leader.
-//! - [`backend`] says which database has the rows, and [`moving`] takes them to another one. [`backup`] writes and reads all of them.
+//! - [`writer`] takes the records of the journal in batches, and syncs them. [`filling`] fetches
+//!   those that the journal has dropped.
+//! - [`gap`] goes on without records that are lost, and [`full`] makes space in a store that cannot
+//!   write.
+//! - [`lookups`] answers the lookups of this node's sessions, by [`reading`], and keeps their
+//!   [`pages`]. [`remote`] asks and answers other members.
+//! - On the leader, [`returning`] and [`retracting`] read the rows that `apply` needs and no
+//!   session waits for.
+//! - [`trimming`] lets the leader drop what the members' stores have synced. [`space`] reports the
+//!   free space for shares.
+//! - [`embedded`] is the directory of SQLite, and [`external`] a database of PostgreSQL, which
+//!   [`feeding`] writes on the leader.
+//! - [`backend`] says which database has the rows, and [`moving`] takes them to another one.
+//!   [`backup`] writes and reads all of them.
 //!
-//! Decisions are made on the serving thread, and each call of the database runs on a blocking thread. Nothing else waits for them, so a
-//! store that fails or hangs stops no stanza. A cluster without a store, or with a small one at rest, wakes none of these tasks.
+//! Decisions are made on the serving thread, and each call of the database runs on a blocking
+//! thread. Nothing else waits for them, so a store that fails or hangs stops no stanza. A cluster
+//! without a store, or with a small one at rest, wakes none of these tasks.
 //!
 //! Bounds: one thread writes, and those of [`Lanes`] read.
 
@@ -57,7 +65,8 @@ use crate::replication::peer::Peers;
 use crate::replication::proposals::Proposals;
 use crate::security::sealing::SealingKey;
 
-/// A store is slow while one call of its writer has taken so long, or the writer has been behind for so long.
+/// A store is slow while one call of its writer has taken so long, or the writer has been behind
+/// for so long.
 const SLOW: Duration = Duration::from_secs(5);
 
 /// The most damaged rows that wait to be mended.
@@ -93,19 +102,23 @@ struct Shared {
     obstacle: Option<(StoreState, String)>,
     /// What was found to be damaged. The store is used until a complete member can replace it.
     damage: Option<String>,
-    /// The numbers of damaged rows, and whether the last attempt to fetch each from another member has failed.
+    /// The numbers of damaged rows, and whether the last attempt to fetch each from another member
+    /// has failed.
     bad_rows: BTreeMap<u64, bool>,
     /// When the writer's present call began.
     busy_since: Option<Instant>,
     /// Since when each batch has left records behind.
     behind_since: Option<Instant>,
-    /// Until the store is complete, filling gives up the records up to this one if no member has them.
+    /// Until the store is complete, filling gives up the records up to this one if no member has
+    /// them.
     waived: u64,
-    /// While the store is full: the record up to which it has taken the erasures ahead of its cursor.
+    /// While the store is full: the record up to which it has taken the erasures ahead of its
+    /// cursor.
     erased_ahead: Option<u64>,
 }
 
-/// The threads that read, by the work that they may have. Each lane serves in order of arrival, so a page never waits for a search.
+/// The threads that read, by the work that they may have. Each lane serves in order of arrival, so
+/// a page never waits for a search.
 struct Lanes {
     pages: Arc<Semaphore>,
     /// Counts, pages with one peer, and batches.
@@ -235,7 +248,8 @@ impl Store {
         })
     }
 
-    /// Whether records should leave the journal sooner than usual. Files may take only a quarter of it.
+    /// Whether records should leave the journal sooner than usual. Files may take only a quarter of
+    /// it.
     fn is_journal_filling(&self) -> bool {
         let budget = budget(&self.applied.router());
         budget.used > budget.limit / 16
@@ -274,8 +288,8 @@ impl Store {
         self.others().into_iter().find(is_served).map(|it| it.name)
     }
 
-    /// The other members that are reachable, with what they said last about their stores. Complete ones come first, then those that
-    /// are further.
+    /// The other members that are reachable, with what they said last about their stores. Complete
+    /// ones come first, then those that are further.
     fn others(&self) -> Vec<Other> {
         let members = self.consensus.members().into_iter();
         let told = members.filter_map(|(id, member)| {

@@ -1,8 +1,10 @@
-//! The web pages of a node: its live status with findings, the log, and those that administer the cluster (`admin`).
+//! The web pages of a node: its live status with findings, the log, and those that administer the
+//! cluster (`admin`).
 //!
-//! The server renders the pages, and also their changes: an open page receives the parts that have changed as HTML, and
-//! replaces them by their ids. So there is one way to show a thing, and the pages work without scripts. The status is
-//! rendered once for all visitors, each second and at each change of leader, and only while there are any.
+//! The server renders the pages, and also their changes: an open page receives the parts that have
+//! changed as HTML, and replaces them by their ids. So there is one way to show a thing, and the
+//! pages work without scripts. The status is rendered once for all visitors, each second and at
+//! each change of leader, and only while there are any.
 //!
 //! Bounds are those of [`xmpp_web`]; `traffic` keeps five minutes.
 

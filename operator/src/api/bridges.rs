@@ -13,8 +13,8 @@ use super::{Access, ApiError};
 use crate::crd::{XmppBridge, XmppBridgeStatus};
 use crate::model::names::MANAGER;
 
-/// The watched `XmppBridge`s, by namespace; `*` stands for all. The cache may be behind, so it never
-/// decides who has access.
+/// The watched `XmppBridge`s, by namespace; `*` stands for all. The cache may be behind, so it
+/// never decides who has access.
 #[derive(Clone, Default)]
 pub struct BridgeCache(pub Vec<(String, Store<XmppBridge>)>);
 

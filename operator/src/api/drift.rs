@@ -1,12 +1,13 @@
-//! Detects drift: whether an object differs from what the operator applied. An unchanged object must cause no write, and drift
-//! must be undone.
+//! Detects drift: whether an object differs from what the operator applied. An unchanged object
+//! must cause no write, and drift must be undone.
 
 use ring::digest::{SHA256, digest};
 use serde_json::Value;
 
 use crate::model::quantity;
 
-/// Fields of a pod that the API server leaves out if they are `false`. In any other field, `false` differs from an absent value.
+/// Fields of a pod that the API server leaves out if they are `false`. In any other field, `false`
+/// differs from an absent value.
 const FALSE_IF_ABSENT: [&str; 7] = [
     "hostIPC",
     "hostNetwork",
@@ -34,9 +35,10 @@ pub(super) fn is_applied(wanted: &Value, found: &Value, annotation: &str, hash: 
     found["metadata"]["annotations"][annotation] == hash && covers(wanted, found)
 }
 
-/// Whether `found` contains everything in `wanted`. Fields that defaults or other managers have added do not matter, and neither do
-/// items that others have added to a list in which server-side apply tells the items apart by keys. Nor does it matter how the API
-/// server stores a value: it leaves out empty ones, and writes quantities as text.
+/// Whether `found` contains everything in `wanted`. Fields that defaults or other managers have
+/// added do not matter, and neither do items that others have added to a list in which server-side
+/// apply tells the items apart by keys. Nor does it matter how the API server stores a value: it
+/// leaves out empty ones, and writes quantities as text.
 #[must_use]
 pub fn covers(wanted: &Value, found: &Value) -> bool {
     difference(wanted, found).is_none()
@@ -124,7 +126,8 @@ impl Path {
         differs
     }
 
-    /// The keys, in alphabetical order, by which server-side apply tells the items of this list apart. None if it replaces the list.
+    /// The keys, in alphabetical order, by which server-side apply tells the items of this list
+    /// apart. None if it replaces the list.
     fn keys(&self, item: &Value) -> &'static [&'static str] {
         let Some(Part::Field(list)) = self.0.last() else {
             return &[];
@@ -140,7 +143,8 @@ impl Path {
         }
     }
 
-    /// The field manager, other than `but`, that set this field last, according to the object's `managedFields`.
+    /// The field manager, other than `but`, that set this field last, according to the object's
+    /// `managedFields`.
     #[must_use]
     pub fn manager<'a>(&self, object: &'a Value, but: &str) -> Option<&'a str> {
         let entries = object["metadata"]["managedFields"].as_array()?.iter();

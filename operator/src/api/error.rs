@@ -29,7 +29,8 @@ pub enum ApiError {
 }
 
 impl ApiError {
-    /// The object was changed, created or deleted in the meantime, so the next reconciliation will see another state.
+    /// The object was changed, created or deleted in the meantime, so the next reconciliation will
+    /// see another state.
     #[must_use]
     pub fn is_race(&self) -> bool {
         let Self::Kube { error, .. } = self else {
@@ -52,7 +53,8 @@ impl ApiError {
         }
     }
 
-    /// The API server does not accept the object as it is, or the object is not the cluster's. Other objects may be accepted.
+    /// The API server does not accept the object as it is, or the object is not the cluster's.
+    /// Other objects may be accepted.
     #[must_use]
     pub fn is_refusal(&self) -> bool {
         match self {

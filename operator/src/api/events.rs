@@ -1,4 +1,5 @@
-//! Kubernetes events: those about the cluster's objects that the operator reads, and those about the `XmppCluster` that it writes.
+//! Kubernetes events: those about the cluster's objects that the operator reads, and those about
+//! the `XmppCluster` that it writes.
 
 use jiff::Timestamp;
 use k8s_openapi::api::events::v1::Event as KubeEvent;
@@ -56,8 +57,9 @@ impl Access {
         Ok(events)
     }
 
-    /// Writes an event about a resource. Events with the same reason and subject within some minutes become one event with a count. A
-    /// failure is only logged, since nothing depends on an event.
+    /// Writes an event about a resource. Events with the same reason and subject within some
+    /// minutes become one event with a count. A failure is only logged, since nothing depends
+    /// on an event.
     pub async fn publish(&self, resource: &XmppCluster, notice: NewEvent) {
         let NewEvent {
             warning,
@@ -93,8 +95,8 @@ impl Access {
     }
 }
 
-/// Takes reason, message and time from a warning; `None` if one of them is missing, or if the event tells of nothing wrong, as those of
-/// each new volume do.
+/// Takes reason, message and time from a warning; `None` if one of them is missing, or if the event
+/// tells of nothing wrong, as those of each new volume do.
 pub fn seen_event(event: KubeEvent) -> Option<SeenEvent> {
     if event.type_.as_deref() != Some("Warning") {
         return None;

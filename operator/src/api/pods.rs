@@ -22,8 +22,8 @@ impl Access {
         Ok(found.map_err(failed("list", "Pod", labels))?.items)
     }
 
-    /// Takes the pod with this unique id out of the Services that bridges look up, and notes the time `since`. Without a time, the pod is
-    /// put back.
+    /// Takes the pod with this unique id out of the Services that bridges look up, and notes the
+    /// time `since`. Without a time, the pod is put back.
     ///
     /// # Errors
     /// [`ApiError`].
@@ -75,7 +75,8 @@ impl Access {
         Ok(())
     }
 
-    /// Deletes the pod with this unique id, if it does not change between the two requests that this takes.
+    /// Deletes the pod with this unique id, if it does not change between the two requests that
+    /// this takes.
     ///
     /// # Errors
     /// [`ApiError`].

@@ -3,8 +3,8 @@
 /// A permission: API group, resource, verbs.
 pub type Right = (&'static str, &'static str, &'static [&'static str]);
 
-/// Verbs for the objects that a cluster consists of. Some are never deleted, but on OpenShift only who may delete an object may change
-/// its owners.
+/// Verbs for the objects that a cluster consists of. Some are never deleted, but on OpenShift only
+/// who may delete an object may change its owners.
 const OWNED: &[&str] = &["create", "delete", "get", "list", "patch", "watch"];
 /// Verbs for the objects for other controllers, and for the proxy of Jitsi.
 const INTEGRATION: &[&str] = &["create", "delete", "get", "patch"];

@@ -6,7 +6,8 @@ use super::*;
 
 type Granted = BTreeSet<(String, String, String)>;
 
-/// What a Role of the template grants. Rules are plain YAML there; lines of the template language are left out.
+/// What a Role of the template grants. Rules are plain YAML there; lines of the template language
+/// are left out.
 fn granted(text: &str, role: usize) -> Granted {
     let plain: Vec<&str> = text.lines().filter(|line| !line.contains("{{")).collect();
     let documents: Vec<Value> = serde_saphyr::from_multiple(&plain.join("\n")).expect("YAML");

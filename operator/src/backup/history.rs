@@ -66,7 +66,8 @@ pub(super) fn end(job: &Object) -> Option<End> {
     })
 }
 
-/// Why a Job failed, or does not get on: the last words of its newest pod, or the trouble of that pod, or what Kubernetes says.
+/// Why a Job failed, or does not get on: the last words of its newest pod, or the trouble of that
+/// pod, or what Kubernetes says.
 pub(super) fn words(job: &Object, pods: &[Pod], now: Timestamp) -> String {
     if let Some(cause) = job.0["metadata"]["annotations"][NOT_STARTED].as_str() {
         return cause.to_owned();
@@ -88,7 +89,8 @@ pub(super) fn trouble(job: &Object, pods: &[Pod], now: Timestamp) -> Option<Stri
     Some(format!("{}: {}", trouble.reason, trouble.message))
 }
 
-/// The termination message of the newest pod of a Job, in one line: the error of its command, or its report about the backup.
+/// The termination message of the newest pod of a Job, in one line: the error of its command, or
+/// its report about the backup.
 pub(super) fn said(job: &Object, pods: &[Pod]) -> Option<String> {
     if let Some(result) = job.0["metadata"]["annotations"][RESULT].as_str() {
         return Some(result.to_owned());

@@ -1,9 +1,11 @@
-//! Builds the CronJobs that make and verify backups, the Job that restores one, and the claim of a volume for them. Pure.
+//! Builds the CronJobs that make and verify backups, the Job that restores one, and the claim of a
+//! volume for them. Pure.
 //!
-//! A Job has no deadline, since its time grows with the data. The command ends by itself when it makes no progress, and
-//! [`super::stuck`] ends a Job that hangs for another reason.
+//! A Job has no deadline, since its time grows with the data. The command ends by itself when it
+//! makes no progress, and [`super::stuck`] ends a Job that hangs for another reason.
 //!
-//! What older releases do not know is passed in variables: they ignore those, and would refuse options.
+//! What older releases do not know is passed in variables: they ignore those, and would refuse
+//! options.
 
 use anyhow::bail;
 use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, JobSpec, JobTemplateSpec};
@@ -27,9 +29,11 @@ pub const BACKUP: &str = "backup";
 /// Component in the labels of Jobs that restore a backup.
 pub const RESTORE: &str = "restore";
 
-/// Further attempts after a failed one. Kubernetes waits 10 s before the first of them, and then twice as long each time.
+/// Further attempts after a failed one. Kubernetes waits 10 s before the first of them, and then
+/// twice as long each time.
 const RETRIES: i32 = 3;
-/// Time after which a Job that restores is removed. If it failed, the operator then makes another one.
+/// Time after which a Job that restores is removed. If it failed, the operator then makes another
+/// one.
 const FORGET_SECONDS: i32 = 300;
 
 const DATABASE_DIR: &str = "/etc/xmpp/database";
@@ -157,8 +161,8 @@ fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<Va
     Ok(metadata)
 }
 
-/// *Pure.* The Job that lets the empty member `pod` begin the cluster of this `id` with the backup that the spec names. Another spec
-/// gives it another name.
+/// *Pure.* The Job that lets the empty member `pod` begin the cluster of this `id` with the backup
+/// that the spec names. Another spec gives it another name.
 ///
 /// # Errors
 /// `spec.jobTemplate` is refused.
@@ -199,7 +203,8 @@ pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Re
     }))
 }
 
-/// *Pure.* The claim of a new volume for backups, if the spec asks for one. It has no owner, so it outlives the cluster.
+/// *Pure.* The claim of a new volume for backups, if the spec asks for one. It has no owner, so it
+/// outlives the cluster.
 #[must_use]
 pub fn claim(cluster: &Cluster) -> Option<Value> {
     let volume = cluster.spec.backup.as_ref()?.volume.as_ref()?;

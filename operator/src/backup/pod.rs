@@ -32,7 +32,8 @@ impl<'a> Pod<'a> {
             cluster,
             arguments: Vec::new(),
             env: vec![
-                // A backup passes through it on its way to a bucket, and the state of a chain at a restore.
+                // A backup passes through it on its way to a bucket, and the state of a chain at a
+                // restore.
                 json!({ "name": "TMPDIR", "value": "/tmp" }),
                 // The conditions show which backup the command wrote or read, and its warnings.
                 json!({ "name": "XMPP_BACKUP_REPORT", "value": "/dev/termination-log" }),
@@ -121,7 +122,8 @@ impl<'a> Pod<'a> {
         self.words([option, &file]);
     }
 
-    /// The place of backups, or of the one with this name: a bucket, or a claim and whether it is only read.
+    /// The place of backups, or of the one with this name: a bucket, or a claim and whether it is
+    /// only read.
     pub(super) fn place(
         &mut self,
         s3: Option<&S3Spec>,

@@ -1,12 +1,13 @@
-//! Goes on with one member when a majority has lost its volumes for good, once an administrator has named it in an annotation. Pure, but for
-//! [`ask`].
+//! Goes on with one member when a majority has lost its volumes for good, once an administrator has
+//! named it in an annotation. Pure, but for [`ask`].
 //!
-//! A member is *lost* if an empty node answers in its pod: its volume was replaced. So is one whose volume is older than
-//! what it had confirmed, as after a restore of snapshots that were taken at different times. A member that merely does not
-//! answer may still come back, so it does not count as lost. If its machine is gone for good, somebody deletes its claim and its pod.
+//! A member is *lost* if an empty node answers in its pod: its volume was replaced. So is one whose
+//! volume is older than what it had confirmed, as after a restore of snapshots that were taken at
+//! different times. A member that merely does not answer may still come back, so it does not count
+//! as lost. If its machine is gone for good, somebody deletes its claim and its pod.
 //!
-//! The consent names the member, and the term in which its log ends. Each leader begins a new term, so the same annotation is no consent
-//! to a later recovery.
+//! The consent names the member, and the term in which its log ends. Each leader begins a new term,
+//! so the same annotation is no consent to a later recovery.
 
 use std::cmp::Reverse;
 

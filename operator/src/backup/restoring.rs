@@ -1,8 +1,9 @@
 //! Begins a new cluster with the backup that `spec.restoreFrom` names. Pure.
 //!
-//! It takes the place of the step *Initialize*, so it concerns only a cluster of which no member was ever initialised. The Job gives the
-//! restored cluster the id that the operator has recorded; when a member reports that id, the cluster has been started. Once it has
-//! data, `restoreFrom` changes nothing any more, and the condition `Restored` says so.
+//! It takes the place of the step *Initialize*, so it concerns only a cluster of which no member
+//! was ever initialised. The Job gives the restored cluster the id that the operator has recorded;
+//! when a member reports that id, the cluster has been started. Once it has data, `restoreFrom`
+//! changes nothing any more, and the condition `Restored` says so.
 
 use jiff::Timestamp;
 
@@ -88,7 +89,8 @@ pub fn progress(
     })
 }
 
-/// *Pure.* Jobs that restore something else than what the spec names now, or that are no longer needed.
+/// *Pure.* Jobs that restore something else than what the spec names now, or that are no longer
+/// needed.
 pub fn outdated<'a>(
     cluster: &Cluster,
     found: &'a BackupJobs,
@@ -107,8 +109,8 @@ pub fn outdated<'a>(
         .collect()
 }
 
-/// *Pure.* Which backup was restored, and what is in it. The Job is removed after some minutes; from then on, this is taken from
-/// the message that the condition `Restored` had `before`.
+/// *Pure.* Which backup was restored, and what is in it. The Job is removed after some minutes;
+/// from then on, this is taken from the message that the condition `Restored` had `before`.
 #[must_use]
 pub fn report(found: &BackupJobs, before: Option<&str>) -> Option<String> {
     let succeeded = |job: &&crate::api::Object| end(job).is_some_and(|end| end.succeeded);
@@ -120,8 +122,8 @@ pub fn report(found: &BackupJobs, before: Option<&str>) -> Option<String> {
     })
 }
 
-/// *Pure.* The condition `Restored`, if the spec names a backup. `restored` tells whether the cluster's record says that it began with
-/// one, and `report` with which.
+/// *Pure.* The condition `Restored`, if the spec names a backup. `restored` tells whether the
+/// cluster's record says that it began with one, and `report` with which.
 #[must_use]
 pub fn told(
     cluster: &Cluster,

@@ -158,7 +158,8 @@ fn unstarted(job: &Object, found: &BackupJobs, now: Timestamp) -> Option<Value> 
     Some(json!({ NOT_STARTED: format!("its pod did not start {limit}: {cause}") }))
 }
 
-/// The annotations for a Job whose command has ended, while another container keeps its pod running.
+/// The annotations for a Job whose command has ended, while another container keeps its pod
+/// running.
 fn outlived(job: &Object, pods: &[Pod], now: Timestamp) -> Option<Value> {
     let pod = newest(job, pods).filter(|it| phase(it) == Some("Running"))?;
     let ended = exit_time(pod).filter(|it| now.duration_since(*it) >= SIDECAR_DELAY)?;

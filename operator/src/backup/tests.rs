@@ -1,4 +1,5 @@
-//! Backups in each state of their Jobs, a restoration from begin to end, and a recovery with and without consent.
+//! Backups in each state of their Jobs, a restoration from begin to end, and a recovery with and
+//! without consent.
 
 mod conditions;
 mod jobs;
@@ -273,7 +274,8 @@ fn the_restored_backup_is_still_named_when_its_job_is_gone() {
     assert_eq!(message(&BackupJobs::default(), Some(&named)), named);
 }
 
-/// Members of which `replaced` have lost their volumes, and `silent` do not answer. None of them leads.
+/// Members of which `replaced` have lost their volumes, and `silent` do not answer. None of them
+/// leads.
 fn remnant(count: i32, replaced: &[i32], silent: &[i32]) -> View {
     let peer = |n: i32| (names().pod(n), n as u64 + 1, true, false, false);
     let pods = (0..count).map(|n| {

@@ -1,4 +1,5 @@
-//! Adds to a member's configuration what concerns browsers: origins, proxies, clients without a password, tokens and relays.
+//! Adds to a member's configuration what concerns browsers: origins, proxies, clients without a
+//! password, tokens and relays.
 
 use serde_json::json;
 use toml::{Table, Value};
@@ -10,7 +11,8 @@ use crate::keyring::{relay_file, token_file};
 use crate::model::cluster::Cluster;
 use crate::model::release::Release;
 
-/// Where the pods of a proxy can be. The operator may not read the pod network, and their addresses change (RFC 1918, 6598, 4193).
+/// Where the pods of a proxy can be. The operator may not read the pod network, and their addresses
+/// change (RFC 1918, 6598, 4193).
 const PRIVATE_NETWORKS: [&str; 5] = [
     "10.0.0.0/8",
     "172.16.0.0/12",
@@ -19,10 +21,12 @@ const PRIVATE_NETWORKS: [&str; 5] = [
     "fc00::/7",
 ];
 
-/// Anonymous users of a cluster that serves Jitsi, where most participants are such users: as many as one member has connections.
+/// Anonymous users of a cluster that serves Jitsi, where most participants are such users: as many
+/// as one member has connections.
 const JITSI_PARTICIPANTS: i64 = 10_000;
 
-/// The configuration as a text. Only keys that the spec asks for are in it, since a node refuses those that it does not know.
+/// The configuration as a text. Only keys that the spec asks for are in it, since a node refuses
+/// those that it does not know.
 pub(super) fn written(
     cluster: &Cluster,
     config: &Config,

@@ -1,8 +1,8 @@
-//! Builds the ConfigMap of the members' configuration: one file for each member, named after its pod, and the CAs of bridges and
-//! clients.
+//! Builds the ConfigMap of the members' configuration: one file for each member, named after its
+//! pod, and the CAs of bridges and clients.
 //!
-//! Members read their file only when they start, but a changed CA at once. The hash by which pods are restarted therefore covers the
-//! files alone.
+//! Members read their file only when they start, but a changed CA at once. The hash by which pods
+//! are restarted therefore covers the files alone.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -71,7 +71,8 @@ pub(super) fn config_map(
     Ok((map, read_once))
 }
 
-/// The keys that must be left out, because a node treats even a default value in its file as the owner's choice.
+/// The keys that must be left out, because a node treats even a default value in its file as the
+/// owner's choice.
 fn unset_keys(cluster: &Cluster) -> Vec<(&'static str, &'static str)> {
     let (spec, mut keys) = (&cluster.spec, Vec::new());
     if leaves_detach_timeout_unset(cluster) {
@@ -98,8 +99,9 @@ fn unset_keys(cluster: &Cluster) -> Vec<(&'static str, &'static str)> {
     keys
 }
 
-/// Whether `timing.detach_timeout` must be left out. A node takes that key for a time that the owner has set, and then lets no session
-/// wait longer after a node has failed. Where that makes no difference, the files keep the key, so that no pod is replaced for it.
+/// Whether `timing.detach_timeout` must be left out. A node takes that key for a time that the
+/// owner has set, and then lets no session wait longer after a node has failed. Where that makes no
+/// difference, the files keep the key, so that no pod is replaced for it.
 fn leaves_detach_timeout_unset(cluster: &Cluster) -> bool {
     let spec = &cluster.spec;
     let for_all = spec
@@ -110,7 +112,8 @@ fn leaves_detach_timeout_unset(cluster: &Cluster) -> bool {
         .clients
         .as_ref()
         .and_then(|it| it.detach_timeout_seconds);
-    // Only the tag counts: what members say of their release would change the files after they have started.
+    // Only the tag counts: what members say of their release would change the files after they have
+    // started.
     let is_older = Release::of_image(cluster.image()).is_some_and(|it| it < Release::LONGER_WAIT);
     spec.serves_clients() && for_all.is_none() && for_clients.is_none() && !is_older
 }
@@ -167,7 +170,8 @@ pub(super) fn node(cluster: &Cluster, pod: &str) -> anyhow::Result<Config> {
         metrics: Metrics {
             listen: Some(listen(METRICS_PORT)),
         },
-        // Only a port forward reaches the loopback address, so Kubernetes authorises each connection.
+        // Only a port forward reaches the loopback address, so Kubernetes authorises each
+        // connection.
         web: Web {
             listen: cluster
                 .spec
@@ -176,7 +180,8 @@ pub(super) fn node(cluster: &Cluster, pod: &str) -> anyhow::Result<Config> {
                 .map(|_| (std::net::Ipv4Addr::LOCALHOST, WEB_PORT).into()),
             ..Web::default()
         },
-        // There are neither seeds nor an id: the operator lets members join, and an empty member takes the id that it is given.
+        // There are neither seeds nor an id: the operator lets members join, and an empty member
+        // takes the id that it is given.
         cluster: xmpp_node_api::config::Cluster::default(),
         limits,
         timing,

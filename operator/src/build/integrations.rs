@@ -1,7 +1,8 @@
-//! Builds the objects for third-party controllers: an Ingress or a route of the Gateway API for browsers, a certificate of cert-manager,
-//! and the records of ExternalDNS. Pure.
+//! Builds the objects for third-party controllers: an Ingress or a route of the Gateway API for
+//! browsers, a certificate of cert-manager, and the records of ExternalDNS. Pure.
 //!
-//! Their CRDs may be missing, so `crate::reconcile` applies them one by one, and reports what is refused.
+//! Their CRDs may be missing, so `crate::reconcile` applies them one by one, and reports what is
+//! refused.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,8 @@ const PATHS: [&str; 4] = [
     "/.well-known/host-meta",
     "/.well-known/host-meta.json",
 ];
-/// Annotations by which ingress-nginx speaks TLS to members and does not end a quiet stream. Members ping more often.
+/// Annotations by which ingress-nginx speaks TLS to members and does not end a quiet stream.
+/// Members ping more often.
 const OF_NGINX: [(&str, &str); 3] = [
     ("nginx.ingress.kubernetes.io/backend-protocol", "HTTPS"),
     ("nginx.ingress.kubernetes.io/proxy-read-timeout", "3600"),
@@ -27,11 +29,13 @@ const OF_NGINX: [(&str, &str); 3] = [
 ];
 /// The path below which files are.
 const UPLOAD: &str = "/upload";
-/// The path below which the landing pages of invitations are. By default, their links use the URL for files.
+/// The path below which the landing pages of invitations are. By default, their links use the URL
+/// for files.
 const INVITE: &str = "/invite";
 /// The path below which the web client is.
 const WEB_CLIENT: &str = "/chat";
-/// Annotations by which ingress-nginx passes files on as they come. By default it refuses those above 1 MiB; members check the size.
+/// Annotations by which ingress-nginx passes files on as they come. By default it refuses those
+/// above 1 MiB; members check the size.
 const OF_NGINX_FOR_FILES: [(&str, &str); 2] = [
     ("nginx.ingress.kubernetes.io/proxy-body-size", "0"),
     ("nginx.ingress.kubernetes.io/proxy-request-buffering", "off"),
@@ -50,8 +54,8 @@ pub struct Integration {
     pub object: Option<Value>,
 }
 
-/// *Pure.* All objects for third-party controllers, also those that the spec does not ask for. `trusted` tells whether there is a
-/// ConfigMap with the CA of the members' certificate.
+/// *Pure.* All objects for third-party controllers, also those that the spec does not ask for.
+/// `trusted` tells whether there is a ConfigMap with the CA of the members' certificate.
 #[must_use]
 pub fn integrations(
     cluster: &Cluster,

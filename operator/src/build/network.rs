@@ -1,12 +1,14 @@
 //! Builds the NetworkPolicy of the members' pods.
 //!
-//! Incoming connections are allowed to the ports for bridges, clients and metrics from everywhere, to the peer port from other members,
-//! to the admin port from the operator and from Jobs for backups, and to the port for Jitsi's web server from its proxy. Outgoing
-//! connections are allowed to other members, to DNS, and to the ports of the URLs of token keys, directories, webhooks, the database and the bucket.
-//! With federation, other servers may connect from everywhere, and members may connect to them.
-//! `spec.networkPolicy` replaces "everywhere" by lists of peers.
+//! Incoming connections are allowed to the ports for bridges, clients and metrics from everywhere,
+//! to the peer port from other members, to the admin port from the operator and from Jobs for
+//! backups, and to the port for Jitsi's web server from its proxy. Outgoing connections are allowed
+//! to other members, to DNS, and to the ports of the URLs of token keys, directories, webhooks, the
+//! database and the bucket. With federation, other servers may connect from everywhere, and members
+//! may connect to them. `spec.networkPolicy` replaces "everywhere" by lists of peers.
 //!
-//! The policy has an effect only if the network plugin enforces policies. The two internal ports require mutual TLS in any case.
+//! The policy has an effect only if the network plugin enforces policies. The two internal ports
+//! require mutual TLS in any case.
 
 use std::collections::BTreeSet;
 
@@ -19,10 +21,12 @@ use crate::model::names::{
 };
 use crate::model::network;
 
-/// Ports of name servers. Policies apply to the ports of pods, which are not 53 everywhere: OpenShift's listen on 5353, Gardener's on 8053.
+/// Ports of name servers. Policies apply to the ports of pods, which are not 53 everywhere:
+/// OpenShift's listen on 5353, Gardener's on 8053.
 const DNS_PORTS: [u16; 3] = [53, 5353, 8053];
 
-/// The private, shared and link-local networks of IPv4, in which pods, Nodes and the metadata services of clouds are.
+/// The private, shared and link-local networks of IPv4, in which pods, Nodes and the metadata
+/// services of clouds are.
 const PRIVATE: [&str; 5] = [
     "10.0.0.0/8",
     "100.64.0.0/10",
@@ -168,7 +172,8 @@ fn namespace_of<'a>(cluster: &'a Cluster, url: &'a str) -> Option<&'a str> {
     }
 }
 
-/// An SRV record may name any port. Some network plugins never match a pod by its address, so the usual ports have a rule without one.
+/// An SRV record may name any port. Some network plugins never match a pod by its address, so the
+/// usual ports have a rule without one.
 fn to_other_servers(cluster: &Cluster) -> Vec<Value> {
     let usual = cluster.server_ports();
     let Some(asked) = cluster

@@ -6,7 +6,8 @@ use xmpp_node_api::config::File;
 
 use crate::model::cluster::Cluster;
 
-/// Sections and keys that other objects of the cluster must agree with, each with what to do in its place.
+/// Sections and keys that other objects of the cluster must agree with, each with what to do in its
+/// place.
 const OWNED: [(&str, &str); 21] = [
     ("node", "see spec.storage"),
     ("xmpp", "see spec.domain and spec.expose"),

@@ -1,8 +1,9 @@
 //! Builds the StatefulSet of the members and their PodDisruptionBudgets.
 //!
-//! `podManagementPolicy` is `Parallel`, since members need each other to become ready: after an outage of all, they must start
-//! together. `updateStrategy` is `OnDelete`, since only [`crate::plan`] knows which pod may be restarted. The template contains nothing
-//! that changes while members run; they read changed certificates from their volumes by themselves.
+//! `podManagementPolicy` is `Parallel`, since members need each other to become ready: after an
+//! outage of all, they must start together. `updateStrategy` is `OnDelete`, since only
+//! [`crate::plan`] knows which pod may be restarted. The template contains nothing that changes
+//! while members run; they read changed certificates from their volumes by themselves.
 
 use serde_json::{Value, json};
 
@@ -45,11 +46,12 @@ pub struct ClaimTemplate {
     pub metadata: TemplateMetadata,
 }
 
-/// The two PodDisruptionBudgets of [`crate::plan::disruption`]. No pod matches both: Kubernetes answers its eviction with an error that
-/// `kubectl drain` does not retry.
+/// The two PodDisruptionBudgets of [`crate::plan::disruption`]. No pod matches both: Kubernetes
+/// answers its eviction with an error that `kubectl drain` does not retry.
 ///
-/// `minAvailable` is a number, so that a member counts as missing while its pod is in the other budget or does not exist. With
-/// `IfHealthyBudget`, a pod that is not ready is evicted only while all others are: without a majority, each one that runs is needed.
+/// `minAvailable` is a number, so that a member counts as missing while its pod is in the other
+/// budget or does not exist. With `IfHealthyBudget`, a pod that is not ready is evicted only while
+/// all others are: without a majority, each one that runs is needed.
 pub(super) fn disruption_budgets(cluster: &Cluster, replicas: i32) -> [Value; 2] {
     let budget = |name: &str, (limit, count): (&str, i32), operator: &str, values: &[&str]| {
         json!({
@@ -97,7 +99,8 @@ pub(super) fn stateful_set(
             "serviceName": names.governing(),
             "podManagementPolicy": "Parallel",
             "updateStrategy": { "type": "OnDelete" },
-            // Anybody may scale or delete a StatefulSet. Volumes belong to the XmppCluster, and only the plan knows which may go.
+            // Anybody may scale or delete a StatefulSet. Volumes belong to the XmppCluster, and
+            // only the plan knows which may go.
             "persistentVolumeClaimRetentionPolicy": { "whenDeleted": "Retain", "whenScaled": "Retain" },
             "selector": { "matchLabels": names.selector() },
             "template": template(cluster, inputs, configuration)?,
@@ -148,7 +151,8 @@ pub(super) fn template(
     };
     let mut template = json!({
         "metadata": { "labels": labels, "annotations": {
-            // A node reads its configuration only when it starts, so a changed one makes the pod outdated.
+            // A node reads its configuration only when it starts, so a changed one makes the pod
+            // outdated.
             CONFIGURATION: configuration,
             "kubectl.kubernetes.io/default-container": CONTAINER,
         } },
@@ -161,7 +165,8 @@ pub(super) fn template(
                 spread("kubernetes.io/hostname"),
                 spread("topology.kubernetes.io/zone"),
             ],
-            // The scheduler ignores both constraints on machines that have no zone, as is usual outside clouds.
+            // The scheduler ignores both constraints on machines that have no zone, as is usual
+            // outside clouds.
             "affinity": { "podAntiAffinity": { "preferredDuringSchedulingIgnoredDuringExecution": [{
                 "weight": 100,
                 "podAffinityTerm": {
@@ -251,7 +256,8 @@ fn container(cluster: &Cluster, inputs: &Inputs) -> Value {
         "args": arguments,
         "env": [
             { "name": "POD_NAME", "valueFrom": { "fieldRef": { "fieldPath": "metadata.name" } } },
-            // The `xmpp` command line in the pod reads these two: the node's directory, and who manages the node.
+            // The `xmpp` command line in the pod reads these two: the node's directory, and who
+            // manages the node.
             { "name": "XMPP_NODE", "value": format!("{DATA_DIR}/node") },
             { "name": "XMPP_MANAGED_BY", "value": format!("XmppCluster {}/{}", names.namespace, names.cluster()) },
         ],

@@ -1,8 +1,10 @@
-//! Builds the proxy between Jitsi's pods and the members, and the ConfigMap that tells these pods of it. Pure.
+//! Builds the proxy between Jitsi's pods and the members, and the ConfigMap that tells these pods
+//! of it. Pure.
 //!
-//! jicofo and the videobridge do not notice that the host of their member has gone silent. HAProxy does, and closes their connections,
-//! so that they resume their sessions at another member. A proxy on a third host would bring the same fault back when that host dies.
-//! So the proxy is a DaemonSet, and its Service leads each pod only to the proxy on its own Node.
+//! jicofo and the videobridge do not notice that the host of their member has gone silent. HAProxy
+//! does, and closes their connections, so that they resume their sessions at another member. A
+//! proxy on a third host would bring the same fault back when that host dies. So the proxy is a
+//! DaemonSet, and its Service leads each pod only to the proxy on its own Node.
 //!
 //! The configuration names all members that there can be, so that scaling restarts no proxy.
 
@@ -28,8 +30,9 @@ const CONFIG_DIR: &str = "/etc/xmpp-proxy";
 /// The field that asks for all of this.
 const FIELD: &str = "spec.jitsi";
 
-/// *Pure.* The objects of the proxy in the order in which they are applied, also if the spec does not ask for them, and what is wrong
-/// with the additions to its pods. With such a fault, the DaemonSet stays as it is.
+/// *Pure.* The objects of the proxy in the order in which they are applied, also if the spec does
+/// not ask for them, and what is wrong with the additions to its pods. With such a fault, the
+/// DaemonSet stays as it is.
 #[must_use]
 pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
     let (names, spec) = (&cluster.names, &cluster.spec);

@@ -9,8 +9,8 @@ use crate::model::names::{
     ADMIN_PORT, METRICS_PORT, PEER_PORT, SERVER_PORTS, SERVING, WEB_SOCKET_PORT_NAME,
 };
 
-/// The governing Service, which gives each pod a DNS name. It includes pods that are not ready, since members must find each other to
-/// become ready.
+/// The governing Service, which gives each pod a DNS name. It includes pods that are not ready,
+/// since members must find each other to become ready.
 pub(super) fn governing(cluster: &Cluster) -> Value {
     json!({
         "apiVersion": "v1",
@@ -29,8 +29,8 @@ pub(super) fn governing(cluster: &Cluster) -> Value {
     })
 }
 
-/// The Service that bridges look up: DNS has SRV records of its ready members. It is headless, since a bridge chooses a member itself,
-/// and must reach another one with its second choice.
+/// The Service that bridges look up: DNS has SRV records of its ready members. It is headless,
+/// since a bridge chooses a member itself, and must reach another one with its second choice.
 pub(super) fn clients(cluster: &Cluster) -> Value {
     let mut selector = cluster.names.selector();
     selector.insert(SERVING.to_owned(), "true".to_owned());
@@ -46,7 +46,8 @@ pub(super) fn clients(cluster: &Cluster) -> Value {
     })
 }
 
-/// The Service for proxies in front of the port for browsers. It has an address, as not every proxy can do without.
+/// The Service for proxies in front of the port for browsers. It has an address, as not every proxy
+/// can do without.
 pub(super) fn web_socket(cluster: &Cluster) -> Option<Value> {
     let asked = cluster.spec.web_socket()?;
     let name = cluster.names.web_socket();
@@ -75,8 +76,8 @@ pub(super) fn web_socket(cluster: &Cluster) -> Option<Value> {
     }))
 }
 
-/// Lines for the DNS zone of the XMPP domain: SRV records with the members' external addresses, or aliases of the Service's records if
-/// the cluster is not exposed.
+/// Lines for the DNS zone of the XMPP domain: SRV records with the members' external addresses, or
+/// aliases of the Service's records if the cluster is not exposed.
 #[must_use]
 pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String> {
     let domain = &cluster.spec.domain;

@@ -1,7 +1,9 @@
-//! Merges the owner's additions (`spec.podTemplate`, `spec.serviceTemplate`) over the pods and Services that the operator makes.
+//! Merges the owner's additions (`spec.podTemplate`, `spec.serviceTemplate`) over the pods and
+//! Services that the operator makes.
 //!
-//! A list whose items have names is merged by them, as in a strategic merge patch, and any other is replaced; `null` removes a field. An
-//! addition that would break the member is refused with the reason. Everything else is Kubernetes' own matter, which checks it once more.
+//! A list whose items have names is merged by them, as in a strategic merge patch, and any other is
+//! replaced; `null` removes a field. An addition that would break the member is refused with the
+//! reason. Everything else is Kubernetes' own matter, which checks it once more.
 
 use anyhow::{Context as _, bail};
 use k8s_openapi::api::core::v1::PodSpec;
@@ -83,7 +85,8 @@ pub(super) fn merge_pod(cluster: &Cluster, template: Value) -> anyhow::Result<Va
     merge_other(template, given, "spec.podTemplate")
 }
 
-/// *Pure.* Merges the additions in the field `at` over the template of any pods that look members up.
+/// *Pure.* Merges the additions in the field `at` over the template of any pods that look members
+/// up.
 ///
 /// # Errors
 /// An addition is refused. The message names the field and the reason.

@@ -1,4 +1,5 @@
-//! Objects as they were read and approved: `golden/*.yaml`. `UPDATE_GOLDEN=1` writes them anew, to be read again.
+//! Objects as they were read and approved: `golden/*.yaml`. `UPDATE_GOLDEN=1` writes them anew, to
+//! be read again.
 
 mod access;
 mod federation;

@@ -1,7 +1,8 @@
 //! Compares the PersistentVolumeClaims with the spec. Pure.
 //!
-//! What counts is the capacity of a claim, not an earlier spec: a size or class that never took effect can be corrected. No decision here
-//! deletes a volume. Only claims that never had one are replaced.
+//! What counts is the capacity of a claim, not an earlier spec: a size or class that never took
+//! effect can be corrected. No decision here deletes a volume. Only claims that never had one are
+//! replaced.
 
 use crate::api::{Object, quantity};
 use crate::build::ClaimTemplate;
@@ -48,7 +49,8 @@ impl<'a> Wanted<'a> {
         })
     }
 
-    /// Whether the claim should request this size: its volume is smaller, and it requests less, or more than it has got.
+    /// Whether the claim should request this size: its volume is smaller, and it requests less, or
+    /// more than it has got.
     #[must_use]
     pub fn resizes(&self, claim: &Object) -> bool {
         let size = quantity(self.size);
@@ -92,9 +94,11 @@ impl<'a> Wanted<'a> {
     }
 }
 
-/// *Pure.* The template for new claims of members. A new volume is never smaller than an existing one, whose store it has to hold.
+/// *Pure.* The template for new claims of members. A new volume is never smaller than an existing
+/// one, whose store it has to hold.
 ///
-/// `expectedUsers` sizes only the first volumes of a cluster. Volumes cannot shrink, so a mistyped number could not be reverted.
+/// `expectedUsers` sizes only the first volumes of a cluster. Volumes cannot shrink, so a mistyped
+/// number could not be reverted.
 #[must_use]
 pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
     let wanted = Wanted::of_members(spec);
@@ -117,7 +121,8 @@ pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
     }
 }
 
-/// *Pure.* The spec with the capacity of the smallest volume as `storage.size`, if a member has a volume.
+/// *Pure.* The spec with the capacity of the smallest volume as `storage.size`, if a member has a
+/// volume.
 #[must_use]
 pub fn with_real_size(spec: &XmppClusterSpec, claims: &[Object]) -> XmppClusterSpec {
     let mut spec = spec.clone();
@@ -180,7 +185,8 @@ mod tests {
 
     #[test]
     fn a_size_is_compared_with_the_capacity() {
-        // The spec, the request and the capacity; then whether the request changes, the fault, and the size of a new claim.
+        // The spec, the request and the capacity; then whether the request changes, the fault, and
+        // the size of a new claim.
         for (size, asked, has, resizes, fault, new) in [
             (Some("2Gi"), "2Gi", "2048Mi", false, "", "2Gi"),
             (Some("2Gi"), "1Gi", "1Gi", true, "VolumeGrowing", "2Gi"),

@@ -127,7 +127,8 @@ async fn watch_secrets(
     }
 }
 
-/// Waits longer after each failure. The library's backoff starts again at the `Init` of each attempt.
+/// Waits longer after each failure. The library's backoff starts again at the `Init` of each
+/// attempt.
 fn paced<K, E>(
     events: impl Stream<Item = Result<Event<K>, E>>,
 ) -> impl Stream<Item = Result<Event<K>, E>> {

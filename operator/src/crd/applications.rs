@@ -23,8 +23,8 @@ pub struct ApplicationSpec {
     )]
     pub name: String,
 
-    /// The requests that the application may make. `users` includes setting passwords, and so taking
-    /// accounts over. Requires `clients.webSocket` or `chat`.
+    /// The requests that the application may make. `users` includes setting passwords, and so
+    /// taking accounts over. Requires `clients.webSocket` or `chat`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 6))]
     pub scopes: Vec<Scope>,
@@ -58,7 +58,8 @@ pub struct ApplicationSpec {
     #[schemars(length(max = 20), inner(length(min = 1, max = 40)))]
     pub events: Vec<String>,
 
-    /// The receiver of the events. Without one, the application needs the scope `events` to read them.
+    /// The receiver of the events. Without one, the application needs the scope `events` to read
+    /// them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<WebhookSpec>,
 }
@@ -67,8 +68,8 @@ pub struct ApplicationSpec {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WebhookSpec {
-    /// The URL. A public address requires HTTPS. The members' NetworkPolicy allows its port, and for
-    /// a host such as `<service>.<namespace>.svc`, the pods of that namespace.
+    /// The URL. A public address requires HTTPS. The members' NetworkPolicy allows its port, and
+    /// for a host such as `<service>.<namespace>.svc`, the pods of that namespace.
     #[schemars(
         length(max = 2048),
         regex(pattern = r"^https?://[^/?#@ ]+([/?#][^ ]*)?$")

@@ -1,4 +1,5 @@
-//! The parts of the spec that concern backups: where they are, what seals them, and what opens them.
+//! The parts of the spec that concern backups: where they are, what seals them, and what opens
+//! them.
 
 use std::collections::BTreeMap;
 
@@ -14,8 +15,8 @@ use super::{
 const CRON: &str =
     r"^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|[^\s=]+( +[^\s=]+){4})$";
 
-/// Scheduled backups. Set exactly one of `volume` and `s3` as the destination. Backups are always encrypted, either
-/// with the public keys in `recipients` or with a passphrase.
+/// Scheduled backups. Set exactly one of `volume` and `s3` as the destination. Backups are always
+/// encrypted, either with the public keys in `recipients` or with a passphrase.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -23,7 +24,8 @@ const CRON: &str =
     validation = Rule::new("has(self.recipients) != has(self.passphraseRef)").message("backup must have exactly one of recipients and passphraseRef: a backup is always encrypted")
 )]
 pub struct BackupSpec {
-    /// Backup schedule in cron format: minute, hour, day of the month, month, day of the week. For example, `0 3 *
+    /// Backup schedule in cron format: minute, hour, day of the month, month, day of the week. For
+    /// example, `0 3 *
     /// * *` runs daily at 03:00.
     #[schemars(length(min = 1, max = 100), regex(pattern = CRON))]
     pub schedule: String,
@@ -31,31 +33,32 @@ pub struct BackupSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_+/-]+$"))]
     pub time_zone: Option<String>,
-    /// Number of backups to keep. Older backups of the same cluster are deleted, unless a retained incremental backup
-    /// depends on them. Default 14.
+    /// Number of backups to keep. Older backups of the same cluster are deleted, unless a retained
+    /// incremental backup depends on them. Default 14.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000))]
     pub keep: Option<i32>,
-    /// Enables incremental backups, which contain only the changes since the previous backup. Restoring one requires
-    /// the preceding full backup and all incremental backups in between. Recommended if `spec.chat` is set. Default
-    /// false.
+    /// Enables incremental backups, which contain only the changes since the previous backup.
+    /// Restoring one requires the preceding full backup and all incremental backups in
+    /// between. Recommended if `spec.chat` is set. Default false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incremental: Option<bool>,
-    /// Number of days between full backups when `incremental` is true. Incremental backups can extend the time that
-    /// erased data remains in backups by up to this number of days. Default 7.
+    /// Number of days between full backups when `incremental` is true. Incremental backups can
+    /// extend the time that erased data remains in backups by up to this number of days.
+    /// Default 7.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 365))]
     pub full_every_days: Option<i32>,
-    /// Public keys used to encrypt backups, as printed by `xmpp backup key`. Decrypting a backup requires one of
-    /// the matching private keys.
+    /// Public keys used to encrypt backups, as printed by `xmpp backup key`. Decrypting a backup
+    /// requires one of the matching private keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(min = 1, max = 8),
         inner(length(max = 100), regex(pattern = r"^age1[a-z0-9]+$"))
     )]
     pub recipients: Vec<String>,
-    /// A Secret that contains the passphrase used to encrypt backups. Keep a copy of the passphrase outside this
-    /// Kubernetes cluster.
+    /// A Secret that contains the passphrase used to encrypt backups. Keep a copy of the
+    /// passphrase outside this Kubernetes cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase_ref: Option<SecretKeyRef>,
     /// The volume in which backups are stored.
@@ -64,12 +67,13 @@ pub struct BackupSpec {
     /// The S3 bucket in which backups are stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Spec>,
-    /// Minutes after which a running backup or verification is stopped, if the next one is due. Default 720.
+    /// Minutes after which a running backup or verification is stopped, if the next one is due.
+    /// Default 720.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 43_200))]
     pub timeout_minutes: Option<i32>,
-    /// Regularly reads the newest backup and all files that it needs. The condition `BackupsVerified` has the result.
-    /// Disabled by default.
+    /// Regularly reads the newest backup and all files that it needs. The condition
+    /// `BackupsVerified` has the result. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verify: Option<VerifySpec>,
 }
@@ -81,8 +85,9 @@ pub struct VerifySpec {
     /// Verification schedule in cron format, in the time zone of the backups.
     #[schemars(length(min = 1, max = 100), regex(pattern = CRON))]
     pub schedule: String,
-    /// A Secret with the private key of one of the `recipients`, to test decryption too. Without it, only the checksums
-    /// are verified. Not used with `passphraseRef`, because those backups are always decrypted.
+    /// A Secret with the private key of one of the `recipients`, to test decryption too. Without
+    /// it, only the checksums are verified. Not used with `passphraseRef`, because those
+    /// backups are always decrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity_ref: Option<SecretKeyRef>,
 }
@@ -94,11 +99,12 @@ pub struct JobTemplate {
     /// Labels and annotations of the CronJobs, the Jobs and their pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<TemplateMetadata>,
-    /// CPU and memory of a Job. By default, it requests `100m` and `64Mi`, and is limited to `1Gi` and to the CPU limit of
-    /// the members. A passphrase needs 256 MiB of memory.
+    /// CPU and memory of a Job. By default, it requests `100m` and `64Mi`, and is limited to `1Gi`
+    /// and to the CPU limit of the members. A passphrase needs 256 MiB of memory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourcesSpec>,
-    /// Further customizations of the pods, merged like `spec.podTemplate`. The container is named `xmpp`.
+    /// Further customizations of the pods, merged like `spec.podTemplate`. The container is named
+    /// `xmpp`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_template: Option<PodTemplate>,
 }
@@ -118,8 +124,8 @@ pub struct BackupVolume {
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub claim_name: Option<String>,
-    /// Size of a new volume. The operator creates the claim `<cluster>-backups` and expands it when you increase
-    /// this value. The operator never deletes the volume.
+    /// Size of a new volume. The operator creates the claim `<cluster>-backups` and expands it
+    /// when you increase this value. The operator never deletes the volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
@@ -154,17 +160,18 @@ pub struct S3Spec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_-]+$"))]
     pub region: Option<String>,
-    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this field is
-    /// required. In `backup.s3` and `restoreFrom.s3`, it is optional and defaults to the workload identity of the
-    /// service account in `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
+    /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In
+    /// `chat.upload.s3`, this field is required. In `backup.s3` and `restoreFrom.s3`, it is
+    /// optional and defaults to the workload identity of the service account in
+    /// `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
     /// `AWS_SESSION_TOKEN`.
     #[serde(default, skip_serializing_if = "SecretRef::is_absent")]
     pub credentials_ref: SecretRef,
     /// The CA used to verify the certificate of the S3 endpoint. Default: the standard public CAs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
-    /// Up to 16 additional environment variables for the `xmpp backup` command. Examples: `HTTPS_PROXY`,
-    /// `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
+    /// Up to 16 additional environment variables for the `xmpp backup` command. Examples:
+    /// `HTTPS_PROXY`, `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
     pub env: BTreeMap<String, String>,
@@ -178,15 +185,16 @@ pub struct S3Spec {
     validation = Rule::new("has(self.identityRef) != has(self.passphraseRef)").message("restoreFrom must have exactly one of identityRef and passphraseRef to decrypt the backup")
 )]
 pub struct RestoreSpec {
-    /// Name of the backup, such as `xmpp-20261221T030000Z-0123456789abcdef.backup`. Default: the newest one.
+    /// Name of the backup, such as `xmpp-20261221T030000Z-0123456789abcdef.backup`. Default: the
+    /// newest one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 255),
         regex(pattern = r"^[A-Za-z0-9_][A-Za-z0-9._-]*\.backup$")
     )]
     pub name: Option<String>,
-    /// A Secret that contains the private key for decrypting the backup. This is the key that `xmpp backup key`
-    /// generated.
+    /// A Secret that contains the private key for decrypting the backup. This is the key that
+    /// `xmpp backup key` generated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity_ref: Option<SecretKeyRef>,
     /// A Secret that contains the passphrase for decrypting the backup.

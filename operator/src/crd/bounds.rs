@@ -45,8 +45,8 @@ pub struct LimitsSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 10_000, max = 1_048_576))]
     pub max_stanza_bytes: Option<i64>,
-    /// Maximum number of connections per member, counting both bridges and clients. Default: three times
-    /// `expectedUsers` or 10000, whichever is higher.
+    /// Maximum number of connections per member, counting both bridges and clients. Default: three
+    /// times `expectedUsers` or 10000, whichever is higher.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1_000, max = 1_000_000))]
     pub connections: Option<i64>,
@@ -58,14 +58,15 @@ pub struct LimitsSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 65_536, max = 268_435_456))]
     pub session_queue_bytes: Option<i64>,
-    /// Seconds to keep stanzas queued for a disconnected bridge before returning them to their senders as errors.
-    /// Default 30.
+    /// Seconds to keep stanzas queued for a disconnected bridge before returning them to their
+    /// senders as errors. Default 30.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 3_600))]
     pub detach_timeout_seconds: Option<i64>,
-    /// Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must be at least twice the
-    /// sum of the budgets. Changes do not restart pods. Modules that are not listed keep their current budget. The
-    /// default budgets are calculated from `expectedUsers`.
+    /// Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must
+    /// be at least twice the sum of the budgets. Changes do not restart pods. Modules that are
+    /// not listed keep their current budget. The default budgets are calculated from
+    /// `expectedUsers`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub budgets: BTreeMap<String, Size>,
@@ -85,26 +86,31 @@ pub struct Size(
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct BridgeLimitsSpec {
-    /// Maximum number of stanzas per second that the bridge may send. Excess traffic is delayed, not rejected.
+    /// Maximum number of stanzas per second that the bridge may send. Excess traffic is delayed,
+    /// not rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000_000))]
     pub stanzas_per_second: Option<i64>,
-    /// Maximum number of bytes per second that the bridge may send. Excess traffic is delayed, not rejected.
+    /// Maximum number of bytes per second that the bridge may send. Excess traffic is delayed, not
+    /// rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1024, max = 1_073_741_824))]
     pub bytes_per_second: Option<i64>,
-    /// Maximum number of stanzas queued for the bridge. Values above `limits.sessionQueueStanzas` have no effect.
+    /// Maximum number of stanzas queued for the bridge. Values above `limits.sessionQueueStanzas`
+    /// have no effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000_000))]
     pub queue_stanzas: Option<i64>,
-    /// Maximum number of bytes queued for the bridge. Values above `limits.sessionQueueBytes` have no effect.
+    /// Maximum number of bytes queued for the bridge. Values above `limits.sessionQueueBytes` have
+    /// no effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 65_536, max = 268_435_456))]
     pub queue_bytes: Option<i64>,
 }
 
 impl BridgeLimitsSpec {
-    /// The limits of the bridge in the form of the admin API. A value outside the CRD's bounds counts as absent.
+    /// The limits of the bridge in the form of the admin API. A value outside the CRD's bounds
+    /// counts as absent.
     #[must_use]
     pub fn bounds(&self) -> BridgeLimits {
         let few = |value: Option<i64>| u32::try_from(value?).ok();

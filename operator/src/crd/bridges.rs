@@ -49,8 +49,8 @@ use super::{BridgeLimitsSpec, ObjectTemplate, SecretKeyRef, XmppClusterSpec};
 )]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct XmppBridgeSpec {
-    /// The XmppCluster to connect to. Its `spec.bridgeResources.allowedNamespaces` must include the
-    /// namespace of this resource. Cannot be changed later.
+    /// The XmppCluster to connect to. Its `spec.bridgeResources.allowedNamespaces` must include
+    /// the namespace of this resource. Cannot be changed later.
     #[x_kube(validation = Rule::new("self == oldSelf").message("clusterRef is immutable: delete the XmppBridge and create it again"))]
     pub cluster_ref: ClusterRef,
 
@@ -72,9 +72,9 @@ pub struct XmppBridgeSpec {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
 
-    /// What remains when this resource is deleted. `Retain` keeps the Secret, and reserves the name
-    /// for this namespace during the cluster's grace period. `Delete` deletes the Secret and
-    /// releases the name. With either policy, the bridge loses access at once.
+    /// What remains when this resource is deleted. `Retain` keeps the Secret, and reserves the
+    /// name for this namespace during the cluster's grace period. `Delete` deletes the Secret
+    /// and releases the name. With either policy, the bridge loses access at once.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
 }

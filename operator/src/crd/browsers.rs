@@ -1,4 +1,5 @@
-//! The parts of the spec that concern browsers: WebSocket, guests without a password, tokens, relays for calls, and chat rooms.
+//! The parts of the spec that concern browsers: WebSocket, guests without a password, tokens,
+//! relays for calls, and chat rooms.
 
 use std::collections::BTreeMap;
 
@@ -20,8 +21,8 @@ pub struct WebSocketSpec {
     #[schemars(range(min = 1024, max = 65_535))]
     #[x_kube(validation = Rule::new("!(self in [5221, 5222, 5223, 7222, 8443, 9090])").message("webSocket.port must not be one of the members' other ports: 5221, 5222, 5223, 7222, 8443, 9090"))]
     pub port: Option<i32>,
-    /// Origins of the web pages that may connect, at most 64. Example: `https://meet.example.test`. By default, all
-    /// origins are allowed.
+    /// Origins of the web pages that may connect, at most 64. Example: `https://meet.example.test`.
+    /// By default, all origins are allowed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),
@@ -33,13 +34,15 @@ pub struct WebSocketSpec {
         )
     )]
     pub origins: Vec<String>,
-    /// Serves plain HTTP instead of HTTPS on the WebSocket and BOSH port. Use this setting if your proxy terminates TLS
-    /// and cannot re-encrypt traffic. WebSocket connections are then accepted only from trusted proxies, and passwords
-    /// cross the pod network unencrypted. Default false.
+    /// Serves plain HTTP instead of HTTPS on the WebSocket and BOSH port. Use this setting if your
+    /// proxy terminates TLS and cannot re-encrypt traffic. WebSocket connections are then
+    /// accepted only from trusted proxies, and passwords cross the pod network unencrypted.
+    /// Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub plain_http: bool,
-    /// The `appProtocol` value of the WebSocket port in the Service `<cluster>-websocket`. Proxies use it to select the
-    /// backend protocol. Default: `kubernetes.io/wss`, or `kubernetes.io/ws` if `plainHttp` is true.
+    /// The `appProtocol` value of the WebSocket port in the Service `<cluster>-websocket`. Proxies
+    /// use it to select the backend protocol. Default: `kubernetes.io/wss`, or
+    /// `kubernetes.io/ws` if `plainHttp` is true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-./_a-zA-Z0-9]+$"))]
     pub app_protocol: Option<String>,
@@ -49,8 +52,8 @@ pub struct WebSocketSpec {
     /// Creates a Gateway API HTTPRoute and a BackendTLSPolicy for the WebSocket and BOSH port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http_route: Option<HttpRouteSpec>,
-    /// The part of the HTTP API for `spec.applications` that the Ingress or HTTPRoute forwards: the
-    /// incoming `Hooks`, or `All`. Default: none.
+    /// The part of the HTTP API for `spec.applications` that the Ingress or HTTPRoute forwards:
+    /// the incoming `Hooks`, or `All`. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expose_api: Option<ExposedApi>,
 }
@@ -66,11 +69,13 @@ pub struct IngressSpec {
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub host: Option<String>,
-    /// Class of the Ingress, such as `nginx`. Default: the default class of the Kubernetes cluster.
+    /// Class of the Ingress, such as `nginx`. Default: the default class of the Kubernetes
+    /// cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub class_name: Option<String>,
-    /// Name of the Secret with the TLS certificate for the Ingress. Default: the ingress controller's certificate.
+    /// Name of the Secret with the TLS certificate for the Ingress. Default: the ingress
+    /// controller's certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),
@@ -116,13 +121,15 @@ pub struct GatewayRef {
     pub section_name: Option<String>,
 }
 
-/// Anonymous login (SASL ANONYMOUS). Each client gets a random user name that is valid for one session.
+/// Anonymous login (SASL ANONYMOUS). Each client gets a random user name that is valid for one
+/// session.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AnonymousSpec {
     /// Allows clients to log in anonymously.
     pub enabled: bool,
-    /// Maximum number of anonymous clients that each member admits. Default 1000, or 10000 if `spec.jitsi` is set.
+    /// Maximum number of anonymous clients that each member admits. Default 1000, or 10000 if
+    /// `spec.jitsi` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub users: Option<i64>,
@@ -131,7 +138,8 @@ pub struct AnonymousSpec {
 /// The former name of the settings of `clients.token`.
 pub type TokenSpec = TokensSpec;
 
-/// A STUN or TURN server that is advertised to clients (XEP-0215) so that calls work across firewalls.
+/// A STUN or TURN server that is advertised to clients (XEP-0215) so that calls work across
+/// firewalls.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("(self.type == 'stun') != has(self.secretName)").message("a relay of type turn or turns must have a secretName, and one of type stun must not"))]
@@ -149,11 +157,13 @@ pub struct RelaySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65_535))]
     pub port: Option<i32>,
-    /// Transport protocol that clients use to reach the server. Default: `udp`, or `tcp` for `turns`.
+    /// Transport protocol that clients use to reach the server. Default: `udp`, or `tcp` for
+    /// `turns`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transport: Option<RelayTransport>,
-    /// Name of a Secret whose key `secret` contains the TURN server's shared secret (`static-auth-secret` in
-    /// coturn). Clients receive temporary passwords that are derived from this secret and expire after `ttl`.
+    /// Name of a Secret whose key `secret` contains the TURN server's shared secret
+    /// (`static-auth-secret` in coturn). Clients receive temporary passwords that are derived
+    /// from this secret and expire after `ttl`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),
@@ -197,7 +207,8 @@ pub enum RelayTransport {
 pub struct RoomsSpec {
     /// Enables chat rooms. Setting it to `false` closes all rooms, including persistent rooms.
     pub enabled: bool,
-    /// Domain of the room service. Changing it closes all existing rooms. Default: `conference.<XMPP domain>`.
+    /// Domain of the room service. Changing it closes all existing rooms. Default:
+    /// `conference.<XMPP domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),

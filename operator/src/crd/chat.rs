@@ -1,4 +1,5 @@
-//! The part of the spec that concerns chat: history, PEP, files, push, and the database of the store.
+//! The part of the spec that concerns chat: history, PEP, files, push, and the database of the
+//! store.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
@@ -21,8 +22,8 @@ pub struct ChatSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub archive_days: Option<i32>,
-    /// Daily quota per user for archived messages and other stored data. Applies when `archive` is true. Default
-    /// `100Mi`.
+    /// Daily quota per user for archived messages and other stored data. Applies when `archive` is
+    /// true. Default `100Mi`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub archive_daily_size: Option<String>,
@@ -32,28 +33,31 @@ pub struct ChatSpec {
     /// Clients may register for push notifications (XEP-0357). Default true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub push: Option<bool>,
-    /// Seconds during which a disconnected client with a push registration can resume its session, and stays in its
-    /// rooms. With 0, the usual timeout applies. Requires cluster level 6. Default 259200 (72 hours), unless
-    /// `detachTimeoutSeconds` is set in `spec.clients` or `spec.limits`.
+    /// Seconds during which a disconnected client with a push registration can resume its session,
+    /// and stays in its rooms. With 0, the usual timeout applies. Requires cluster level 6.
+    /// Default 259200 (72 hours), unless `detachTimeoutSeconds` is set in `spec.clients` or
+    /// `spec.limits`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 2_592_000))]
     pub push_timeout_seconds: Option<i32>,
     /// Users may change their own passwords (XEP-0077). Default true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_change: Option<bool>,
-    /// Serves Converse.js under `/chat/` on the HTTPS port, so that people can chat in a browser. The members' image
-    /// must contain it. Requires cluster level 7. Default false.
+    /// Serves Converse.js under `/chat/` on the HTTPS port, so that people can chat in a browser.
+    /// The members' image must contain it. Requires cluster level 7. Default false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_client: Option<bool>,
-    /// The name that invitations and the web client show. Requires cluster level 7. Default: the domain.
+    /// The name that invitations and the web client show. Requires cluster level 7. Default: the
+    /// domain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100))]
     pub organization: Option<String>,
     /// File uploads (XEP-0363).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upload: Option<UploadSpec>,
-    /// Stores chat data, such as the message archive, in PostgreSQL. If you add, change or remove this field, the data
-    /// is migrated while the cluster keeps running. Default: SQLite on each member's volume.
+    /// Stores chat data, such as the message archive, in PostgreSQL. If you add, change or remove
+    /// this field, the data is migrated while the cluster keeps running. Default: SQLite on
+    /// each member's volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgresql: Option<PostgresqlSpec>,
 }
@@ -69,8 +73,9 @@ pub struct UploadSpec {
     /// Users may upload files. Default true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
-    /// Public URL of the HTTPS port, such as `https://chat.example.test`. Files are served under `/upload`.
-    /// Default: `https://<host>`, using the host of the Ingress or HTTPRoute in `clients.webSocket`.
+    /// Public URL of the HTTPS port, such as `https://chat.example.test`. Files are served under
+    /// `/upload`. Default: `https://<host>`, using the host of the Ingress or HTTPRoute in
+    /// `clients.webSocket`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512), regex(pattern = r"^https?://[^\s@?#]+$"))]
     pub url: Option<String>,
@@ -78,12 +83,13 @@ pub struct UploadSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub file_size: Option<String>,
-    /// Maximum amount of data that one user may upload per day. Default: ten times the maximum file size.
+    /// Maximum amount of data that one user may upload per day. Default: ten times the maximum
+    /// file size.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub daily_size: Option<String>,
-    /// Maximum total size of all files. The default is 40% of a member's volume with SQLite, `4Gi` if `postgresql` is
-    /// set, and unlimited if `s3` is set.
+    /// Maximum total size of all files. The default is 40% of a member's volume with SQLite, `4Gi`
+    /// if `postgresql` is set, and unlimited if `s3` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
     pub total_size: Option<String>,
@@ -91,8 +97,9 @@ pub struct UploadSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub days: Option<i32>,
-    /// An S3 bucket for uploaded files. Both members and clients must be able to reach it. `credentialsRef` is
-    /// required, and `env` is not supported. By default, files are kept in the store (SQLite or PostgreSQL).
+    /// An S3 bucket for uploaded files. Both members and clients must be able to reach it.
+    /// `credentialsRef` is required, and `env` is not supported. By default, files are kept in
+    /// the store (SQLite or PostgreSQL).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Spec>,
 }
@@ -104,8 +111,8 @@ pub type UploadS3Spec = S3Spec;
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PostgresqlSpec {
-    /// Name of a Secret that contains the connection URL. With CloudNativePG, use the Secret `<database cluster>-app`.
-    /// The operator never changes the Secret.
+    /// Name of a Secret that contains the connection URL. With CloudNativePG, use the Secret
+    /// `<database cluster>-app`. The operator never changes the Secret.
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub secret_name: String,
     /// The Secret key whose value is the connection URL. Default `uri`.
@@ -152,7 +159,8 @@ impl XmppClusterSpec {
         self.chat.as_ref()?.postgresql.as_ref()
     }
 
-    /// Fills in what chat needs and the spec leaves out: clients, the port for browsers, and for files or the web client an Ingress.
+    /// Fills in what chat needs and the spec leaves out: clients, the port for browsers, and for
+    /// files or the web client an Ingress.
     pub fn complete_for_chat(&mut self) {
         if self.chat.is_none() {
             return;

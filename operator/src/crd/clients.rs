@@ -1,6 +1,8 @@
-//! The parts of the spec that concern XMPP clients, their users, and the CAs of bridges and clients.
+//! The parts of the spec that concern XMPP clients, their users, and the CAs of bridges and
+//! clients.
 //!
-//! The spec only names the Secret with the users' passwords. A CA is not secret, so it may also be in a ConfigMap.
+//! The spec only names the Secret with the users' passwords. A CA is not secret, so it may also be
+//! in a ConfigMap.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
@@ -12,32 +14,34 @@ use super::{AnonymousSpec, RelaySpec, SecretRef, TokenSpec, WebSocketSpec};
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClientsSpec {
-    /// Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. If `spec.expose` is set,
-    /// both ports are exposed by default.
+    /// Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. If
+    /// `spec.expose` is set, both ports are exposed by default.
     pub enabled: bool,
-    /// Offers the SASL mechanism PLAIN in addition to SCRAM. Each PLAIN login uses a few milliseconds of CPU time.
-    /// Default false.
+    /// Offers the SASL mechanism PLAIN in addition to SCRAM. Each PLAIN login uses a few
+    /// milliseconds of CPU time. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub plain: bool,
-    /// Seconds that a client may be idle before the server pings it. Default 30, or 600 for chat clients if
-    /// `spec.chat` is set.
+    /// Seconds that a client may be idle before the server pings it. Default 30, or 600 for chat
+    /// clients if `spec.chat` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 86_400))]
     pub idle_timeout_seconds: Option<i64>,
-    /// Seconds during which a disconnected client can resume its session. A client can request a shorter timeout.
-    /// Default: the value of `limits.detachTimeoutSeconds`. If you set neither this field nor
-    /// `limits.detachTimeoutSeconds`, the timeout is 600 seconds for chat clients, and after a member failure.
-    /// In Jitsi's domains it is then 60 seconds, or 15 if jicofo or a videobridge disconnects from a healthy member.
+    /// Seconds during which a disconnected client can resume its session. A client can request a
+    /// shorter timeout. Default: the value of `limits.detachTimeoutSeconds`. If you set
+    /// neither this field nor `limits.detachTimeoutSeconds`, the timeout is 600 seconds for
+    /// chat clients, and after a member failure. In Jitsi's domains it is then 60 seconds, or
+    /// 15 if jicofo or a videobridge disconnects from a healthy member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 86_400))]
     pub detach_timeout_seconds: Option<i64>,
-    /// The CAs that are trusted when users log in with a client certificate instead of a password. The client
-    /// certificate must contain the user's address (`id-on-xmppAddr`) and be issued by one of these CAs. CA changes
-    /// take effect without a restart. By default, certificate login is disabled.
+    /// The CAs that are trusted when users log in with a client certificate instead of a password.
+    /// The client certificate must contain the user's address (`id-on-xmppAddr`) and be issued
+    /// by one of these CAs. CA changes take effect without a restart. By default, certificate
+    /// login is disabled.
     #[serde(default, rename = "clientCA", skip_serializing_if = "Option::is_none")]
     pub client_ca: Option<CaRef>,
-    /// The source of users and their passwords. If this field is not set, the operator does not change any users,
-    /// including users that it created earlier.
+    /// The source of users and their passwords. If this field is not set, the operator does not
+    /// change any users, including users that it created earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
     /// WebSocket and BOSH connections for browsers. Disabled by default.
@@ -62,14 +66,14 @@ pub struct ClientsSpec {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct UsersFrom {
-    /// A Secret with at most 1000 users. Each key is a user name, and its value is the password. Deleting a key
-    /// removes the user only if the operator created that user. For a user that already existed, the operator only
-    /// sets the password.
+    /// A Secret with at most 1000 users. Each key is a user name, and its value is the password.
+    /// Deleting a key removes the user only if the operator created that user. For a user that
+    /// already existed, the operator only sets the password.
     pub secret_ref: SecretRef,
 }
 
-/// PEM-encoded CA certificates from either a Secret or a ConfigMap in the same namespace. The operator never
-/// changes the referenced object.
+/// PEM-encoded CA certificates from either a Secret or a ConfigMap in the same namespace. The
+/// operator never changes the referenced object.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("has(self.secretRef) != has(self.configMapRef)").message("a CA must have exactly one of secretRef and configMapRef"))]
@@ -92,7 +96,8 @@ pub struct CaKeyRef {
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub name: String,
-    /// Key that contains the certificates. Its value must not exceed 65 536 bytes. Default `ca.crt`.
+    /// Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+    /// `ca.crt`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,
@@ -105,7 +110,8 @@ impl CaRef {
         let (kind, given) = match (&self.secret_ref, &self.config_map_ref) {
             (Some(given), _) => ("Secret", given),
             (None, Some(given)) => ("ConfigMap", given),
-            // The API server refuses a spec that names neither. An object without a name does not exist.
+            // The API server refuses a spec that names neither. An object without a name does not
+            // exist.
             (None, None) => return ("ConfigMap", "", "ca.crt"),
         };
         (kind, &given.name, given.key.as_deref().unwrap_or("ca.crt"))

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::TokenKeyRef;
 use super::domains::URL;
 
-/// An external directory that authenticates users. Set exactly one of `ldap`, `oidc` and `hook`. The members'
-/// NetworkPolicy allows connections to the directory's ports.
+/// An external directory that authenticates users. Set exactly one of `ldap`, `oidc` and `hook`.
+/// The members' NetworkPolicy allows connections to the directory's ports.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("[has(self.ldap), has(self.oidc), has(self.hook)].exists_one(given, given)").message("directory must have exactly one of ldap, oidc and hook"))]
@@ -24,17 +24,19 @@ pub struct DirectorySpec {
     /// A web service that verifies passwords. It receives one POST request per login.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hook: Option<HookSpec>,
-    /// The PEM-encoded CA used to verify the directory's certificate. Default: the CAs in the member image.
+    /// The PEM-encoded CA used to verify the directory's certificate. Default: the CAs in the
+    /// member image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_ref: Option<TokenKeyRef>,
 }
 
-/// An LDAP server. To verify a password, a member searches for the user's entry and then binds as that user.
+/// An LDAP server. To verify a password, a member searches for the user's entry and then binds as
+/// that user.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LdapSpec {
-    /// URLs of the LDAP servers. All listed servers must hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or
-    /// `ldap://HOST[:PORT]` for STARTTLS.
+    /// URLs of the LDAP servers. All listed servers must hold the same data. Use
+    /// `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for STARTTLS.
     #[schemars(
         length(min = 1, max = 8),
         inner(length(max = 300), regex(pattern = r"^ldaps?://[^/@ ]+/?$"))
@@ -43,8 +45,8 @@ pub struct LdapSpec {
     /// Base DN for user searches.
     #[schemars(length(min = 1, max = 2048))]
     pub base: String,
-    /// Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID` as the unique
-    /// ID. Default false.
+    /// Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID`
+    /// as the unique ID. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub active_directory: bool,
     /// Search filter for users, in which `%u` is replaced with the user name. Default `(uid=%u)`.
@@ -61,8 +63,9 @@ pub struct LdapSpec {
     /// TLS mode for LDAP connections. Default `Verified`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<LdapTlsKind>,
-    /// The LDAP attribute that identifies a person, used to detect renames and to keep a new person with a reused name out of
-    /// the existing account. Default: the server's ID of the entry, such as `entryUUID` or `objectGUID`.
+    /// The LDAP attribute that identifies a person, used to detect renames and to keep a new
+    /// person with a reused name out of the existing account. Default: the server's ID of the
+    /// entry, such as `entryUUID` or `objectGUID`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub id_attribute: Option<String>,
@@ -78,8 +81,8 @@ pub struct LdapSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub shared_groups: Option<String>,
-    /// Interval in seconds at which users are synchronized with the directory. 0 disables synchronization. Default
-    /// 300.
+    /// Interval in seconds at which users are synchronized with the directory. 0 disables
+    /// synchronization. Default 300.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 86400))]
     pub sync_seconds: Option<i32>,
@@ -122,11 +125,13 @@ pub struct OidcSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 256)))]
     pub login_groups: Vec<String>,
-    /// The groups whose members appear in each other's rosters (contact lists). Use `*` to select all groups.
+    /// The groups whose members appear in each other's rosters (contact lists). Use `*` to select
+    /// all groups.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 256)))]
     pub shared_groups: Vec<String>,
-    /// The claim that permanently identifies a person, such as `oid` for Microsoft Entra ID. Default `sub`.
+    /// The claim that permanently identifies a person, such as `oid` for Microsoft Entra ID.
+    /// Default `sub`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 255))]
     pub id_claim: Option<String>,
@@ -134,7 +139,8 @@ pub struct OidcSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 253)))]
     pub name_domains: Vec<String>,
-    /// Up to 16 claims that each token must have, each with its allowed values, such as `hd: [example.test]`.
+    /// Up to 16 claims that each token must have, each with its allowed values, such as `hd:
+    /// [example.test]`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
     pub required_claims: BTreeMap<String, Vec<String>>,

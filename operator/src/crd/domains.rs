@@ -1,4 +1,5 @@
-//! The parts of the spec that concern further domains of users, and room services. They change without replacing a pod.
+//! The parts of the spec that concern further domains of users, and room services. They change
+//! without replacing a pod.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
@@ -20,13 +21,13 @@ pub(super) const URL: &str = r"^https?://[^/@ ]+(/[!-~]*)?$";
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("!has(self.passwords) || self.passwords || (has(self.anonymous) && self.anonymous) || has(self.tokens) || has(self.directory)").message("this domain has no login method: enable passwords, anonymous, tokens or a directory"))]
 pub struct DomainSpec {
-    /// The domain name, in lower case. If it equals `spec.domain`, this entry overrides `clients.anonymous` and
-    /// `clients.token`.
+    /// The domain name, in lower case. If it equals `spec.domain`, this entry overrides
+    /// `clients.anonymous` and `clients.token`.
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub name: String,
-    /// Allows login with passwords stored in the cluster. The default is normally true. If `directory` is set and
-    /// `usersFrom` is not, the default is false, so that users rejected by the directory cannot log in with an old
-    /// password.
+    /// Allows login with passwords stored in the cluster. The default is normally true. If
+    /// `directory` is set and `usersFrom` is not, the default is false, so that users rejected
+    /// by the directory cannot log in with an old password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passwords: Option<bool>,
     /// Allows anyone to log in without a password or token. Default false.
@@ -35,19 +36,20 @@ pub struct DomainSpec {
     /// Allows clients to log in with a JSON Web Token. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tokens: Option<TokensSpec>,
-    /// An external directory that authenticates users. If this field is set, passwords stored in the cluster (see
-    /// `passwords`) work only for users who are not in the directory.
+    /// An external directory that authenticates users. If this field is set, passwords stored in
+    /// the cluster (see `passwords`) work only for users who are not in the directory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySpec>,
-    /// The certificate presented to clients of this domain. Default: the certificate from `spec.tls`.
+    /// The certificate presented to clients of this domain. Default: the certificate from
+    /// `spec.tls`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<DomainTls>,
     /// Maximum number of concurrent sessions per user. Default 16.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub resources: Option<i32>,
-    /// The source of this domain's users and their passwords. If this field is not set, the operator does not
-    /// change the domain's users.
+    /// The source of this domain's users and their passwords. If this field is not set, the
+    /// operator does not change the domain's users.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
 }
@@ -60,8 +62,8 @@ pub struct DomainTls {
     pub secret_ref: SecretRef,
 }
 
-/// Settings for verifying JSON Web Tokens. Set exactly one of `keyRef`, `jwksRef`, `jwksUrl` and `keyServer` as the
-/// source of keys.
+/// Settings for verifying JSON Web Tokens. Set exactly one of `keyRef`, `jwksRef`, `jwksUrl` and
+/// `keyServer` as the source of keys.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -75,16 +77,19 @@ pub struct TokensSpec {
     /// A Secret that contains a JSON Web Key Set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jwks_ref: Option<TokenKeyRef>,
-    /// URL of a JSON Web Key Set. The members' NetworkPolicy allows connections to the port in this URL.
+    /// URL of a JSON Web Key Set. The members' NetworkPolicy allows connections to the port in
+    /// this URL.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub jwks_url: Option<String>,
-    /// URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`, where `<hash>` is the
-    /// SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy allows connections to the port in this URL.
+    /// URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`,
+    /// where `<hash>` is the SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy
+    /// allows connections to the port in this URL.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub key_server: Option<String>,
-    /// The required signature algorithm, such as `RS256`. Default: any algorithm that matches the key type.
+    /// The required signature algorithm, such as `RS256`. Default: any algorithm that matches the
+    /// key type.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(max = 5),
@@ -193,7 +198,8 @@ pub struct RoomServiceSpec {
     /// Domain of the rooms.
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub domain: String,
-    /// Addresses and user domains that may create rooms, at most 100. By default, anyone can create rooms.
+    /// Addresses and user domains that may create rooms, at most 100. By default, anyone can
+    /// create rooms.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub creators: Vec<String>,
@@ -201,24 +207,24 @@ pub struct RoomServiceSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub owners: Vec<String>,
-    /// Up to 100 addresses and domains that may use the service. The addresses in `owners` may also use it. By default,
-    /// anyone can use the service.
+    /// Up to 100 addresses and domains that may use the service. The addresses in `owners` may
+    /// also use it. By default, anyone can use the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub senders: Vec<String>,
     /// Default settings for new rooms. Existing rooms are not affected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub defaults: Option<RoomDefaults>,
-    /// Room configuration fields that room owners cannot change. Omit the `muc#roomconfig_` prefix, as in
-    /// `persistentroom`.
+    /// Room configuration fields that room owners cannot change. Omit the `muc#roomconfig_`
+    /// prefix, as in `persistentroom`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), inner(length(min = 1, max = 32)))]
     pub fixed: Vec<String>,
     /// Allows users to join a new room before its owner has configured it. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unlocked: bool,
-    /// Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches exactly one DNS label. Each
-    /// tenant has separate rooms.
+    /// Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches exactly
+    /// one DNS label. Each tenant has separate rooms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+\.\*\.[-a-z0-9.]+$"))]
     pub wildcard: Option<String>,
@@ -322,7 +328,8 @@ impl XmppClusterSpec {
         further.chain(self.jitsi.iter().filter_map(|it| it.tokens.as_ref()))
     }
 
-    /// The Secrets with users, with keys of tokens, for directories, and with certificates of domains.
+    /// The Secrets with users, with keys of tokens, for directories, and with certificates of
+    /// domains.
     pub(super) fn given_for_domains(&self) -> impl Iterator<Item = &str> {
         let of_tokens = self
             .all_tokens()

@@ -1,4 +1,5 @@
-//! The part of the spec that says how bridges and clients outside the Kubernetes network reach the members.
+//! The part of the spec that says how bridges and clients outside the Kubernetes network reach the
+//! members.
 
 use std::collections::BTreeMap;
 
@@ -24,11 +25,12 @@ const NO_IGNORED_RANGES: &str = "self.type != 'nodePort' || !has(self.loadBalanc
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new(NO_IGNORED_RANGES).message("loadBalancerSourceRanges would not protect a NodePort: set type to loadBalancer, or use spec.networkPolicy"))]
 pub struct ExposeSpec {
-    /// Type of the Services that are created, one for each member. With `none`, only `clientService`
-    /// is created.
+    /// Type of the Services that are created, one for each member. With `none`, only
+    /// `clientService` is created.
     #[serde(rename = "type")]
     pub kind: Expose,
-    /// Annotations for the per-member Services, at most 16. Use them to configure a cloud load balancer, for example.
+    /// Annotations for the per-member Services, at most 16. Use them to configure a cloud load
+    /// balancer, for example.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
     pub annotations: BTreeMap<String, String>,
@@ -36,12 +38,13 @@ pub struct ExposeSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 7))]
     pub members: Vec<ExposedMember>,
-    /// Creates a DNSEndpoint so that ExternalDNS publishes the records in `status.dns.zone`. Default false.
+    /// Creates a DNSEndpoint so that ExternalDNS publishes the records in `status.dns.zone`.
+    /// Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub dns_endpoint: bool,
     /// The ports of the per-member Services: `xmpp-component`, `xmpp-client`, `xmpps-client`,
-    /// `xmpp-websocket`, `xmpp-server` or `xmpps-server`. A port is exposed only while its feature is
-    /// enabled. Default: all ports that `clientService` does not have.
+    /// `xmpp-websocket`, `xmpp-server` or `xmpps-server`. A port is exposed only while its feature
+    /// is enabled. Default: all ports that `clientService` does not have.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(min = 1, max = 6), inner(length(max = 15), regex(pattern = PORT)))]
     pub ports: Vec<String>,
@@ -50,12 +53,13 @@ pub struct ExposeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 317))]
     pub load_balancer_class: Option<String>,
-    /// The networks that may connect through the load balancer, such as `192.0.2.0/24`. Default: all.
+    /// The networks that may connect through the load balancer, such as `192.0.2.0/24`. Default:
+    /// all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 4, max = 49), regex(pattern = CIDR)))]
     pub load_balancer_source_ranges: Vec<String>,
-    /// One Service, `<cluster>-clients`, that leads to all members. It inherits no settings from the
-    /// per-member Services. Disabled by default.
+    /// One Service, `<cluster>-clients`, that leads to all members. It inherits no settings from
+    /// the per-member Services. Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_service: Option<ClientService>,
 }
@@ -68,8 +72,8 @@ pub struct ClientService {
     /// Type of the Service.
     #[serde(rename = "type")]
     pub kind: Expose,
-    /// DNS name or IP address of the Service in `status.dns.zone`. Default: the address of the load
-    /// balancer, or the internal addresses of the members' Kubernetes nodes.
+    /// DNS name or IP address of the Service in `status.dns.zone`. Default: the address of the
+    /// load balancer, or the internal addresses of the members' Kubernetes nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = HOST))]
     pub host: Option<String>,
@@ -92,7 +96,8 @@ pub struct ClientService {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 317))]
     pub load_balancer_class: Option<String>,
-    /// The networks that may connect through the load balancer, such as `192.0.2.0/24`. Default: all.
+    /// The networks that may connect through the load balancer, such as `192.0.2.0/24`. Default:
+    /// all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 4, max = 49), regex(pattern = CIDR)))]
     pub load_balancer_source_ranges: Vec<String>,
@@ -106,8 +111,8 @@ pub struct NodePort(#[schemars(range(min = 1, max = 65_535))] pub i32);
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ExposedMember {
-    /// DNS name or IP address that external bridges use to reach this member. Default: the address of the load
-    /// balancer, or the internal address of the pod's Kubernetes node.
+    /// DNS name or IP address that external bridges use to reach this member. Default: the address
+    /// of the load balancer, or the internal address of the pod's Kubernetes node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = HOST))]
     pub host: Option<String>,
@@ -129,7 +134,8 @@ pub struct ExposedMember {
 pub enum Expose {
     /// No Service is created.
     None,
-    /// The member is exposed on a port of its Kubernetes node. The address is shown in `status.members`.
+    /// The member is exposed on a port of its Kubernetes node. The address is shown in
+    /// `status.members`.
     NodePort,
     /// The member is reached through a load balancer.
     LoadBalancer,

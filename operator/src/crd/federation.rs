@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::domains::DOMAIN;
 use super::{CaRef, XmppClusterSpec};
 
-/// Federation with other XMPP servers. `mode`, `allow`, `push` and `rejectStrangers` apply to `spec.domain`.
+/// Federation with other XMPP servers. `mode`, `allow`, `push` and `rejectStrangers` apply to
+/// `spec.domain`.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("!has(self.allow) || has(self.mode)").message("allow needs a mode: set mode to List to federate only with these domains"))]
@@ -27,13 +28,15 @@ pub struct FederationSpec {
     /// Rejects messages from remote users who are not contacts. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reject_strangers: bool,
-    /// Additional local domains that federate, at most 32. Domains that are not listed do not federate.
+    /// Additional local domains that federate, at most 32. Domains that are not listed do not
+    /// federate.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub domains: Vec<FederatedDomain>,
-    /// The domains of the room services that remote users may use, such as `conference.example.test`. At most 32. The
-    /// domain that a service belongs to needs the mode `List` or `Open`. By default, all rooms are closed to remote users.
+    /// The domains of the room services that remote users may use, such as
+    /// `conference.example.test`. At most 32. The domain that a service belongs to needs the
+    /// mode `List` or `Open`. By default, all rooms are closed to remote users.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32), inner(length(min = 1, max = 253), regex(pattern = DOMAIN)))]
     pub room_services: Vec<String>,
@@ -47,8 +50,8 @@ pub struct FederationSpec {
         )
     )]
     pub bridges: Vec<String>,
-    /// Blocked remote domains, each with its subdomains. At most 1000. Domains that were blocked with `kubectl xmpp
-    /// federation block` also stay blocked.
+    /// Blocked remote domains, each with its subdomains. At most 1000. Domains that were blocked
+    /// with `kubectl xmpp federation block` also stay blocked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1000), inner(length(min = 1, max = 253), regex(pattern = DOMAIN)))]
     pub blocked: Vec<String>,
@@ -59,13 +62,14 @@ pub struct FederationSpec {
     /// CAs that are trusted for all remote servers, in addition to the public CAs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
-    /// Certificates or CAs that are each trusted only for one remote domain. At most 64. Requires cluster level 7.
+    /// Certificates or CAs that are each trusted only for one remote domain. At most 64. Requires
+    /// cluster level 7.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["domain".into()]))]
     pub trusted: Vec<TrustedDomain>,
-    /// Private networks in which DNS may place remote servers, such as `10.0.0.0/8`. At most 64. By default, members
-    /// connect only to public addresses and to those in `addresses`.
+    /// Private networks in which DNS may place remote servers, such as `10.0.0.0/8`. At most 64.
+    /// By default, members connect only to public addresses and to those in `addresses`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),
@@ -87,7 +91,8 @@ pub struct FederationSpec {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("!has(self.allow) || has(self.mode)").message("allow needs a mode: set mode to List to federate only with these domains"))]
 pub struct FederatedDomain {
-    /// The name of a domain in `spec.domains`. If it equals `spec.domain`, this entry overrides the settings for that domain.
+    /// The name of a domain in `spec.domains`. If it equals `spec.domain`, this entry overrides
+    /// the settings for that domain.
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub name: String,
     /// The remote domains that its users can reach. Default `Open`.
@@ -136,8 +141,8 @@ pub struct RemoteAddressSpec {
     /// The remote domain. Its subdomains, such as its room service, need their own entries.
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub domain: String,
-    /// DNS name or IP address of the server, which may be private. Use the full name of a Service, such as
-    /// `xmpp.chat.svc.cluster.local`.
+    /// DNS name or IP address of the server, which may be private. Use the full name of a Service,
+    /// such as `xmpp.chat.svc.cluster.local`.
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$")
@@ -185,7 +190,8 @@ impl XmppClusterSpec {
         all
     }
 
-    /// The domains, room services and bridges to which other servers connect. Each needs SRV records and a certificate.
+    /// The domains, room services and bridges to which other servers connect. Each needs SRV
+    /// records and a certificate.
     #[must_use]
     pub fn federated_names(&self) -> BTreeSet<String> {
         let domains = self.federated_domains().into_iter();
@@ -203,8 +209,8 @@ impl XmppClusterSpec {
         names
     }
 
-    /// The names for the certificate of `spec.tls`, beginning with `spec.domain`. An additional domain with its own certificate must
-    /// also cover its room services.
+    /// The names for the certificate of `spec.tls`, beginning with `spec.domain`. An additional
+    /// domain with its own certificate must also cover its room services.
     #[must_use]
     pub fn certificate_names(&self) -> Vec<String> {
         let is_within = |name: &str, domain: &str| {

@@ -12,17 +12,20 @@ const NAME: &str = r"^[^A-Z\s/@]+(@[a-z0-9.-]+)?$";
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct GroupSpec {
-    /// The name that apps show in the contact list. To give rooms to a group of a directory, use that group's name.
+    /// The name that apps show in the contact list. To give rooms to a group of a directory, use
+    /// that group's name.
     #[schemars(length(min = 1, max = 255))]
     pub name: String,
     /// The domain of its members. Default: `spec.domain`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub domain: Option<String>,
-    /// Includes all present and future users of the domain, up to 1000. A domain can have one such group.
+    /// Includes all present and future users of the domain, up to 1000. A domain can have one such
+    /// group.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub everyone: bool,
-    /// Up to 100 users, by name or address, in lower case. Members who were added in another way stay.
+    /// Up to 100 users, by name or address, in lower case. Members who were added in another way
+    /// stay.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 255), regex(pattern = NAME)))]
     pub members: Vec<String>,
@@ -32,7 +35,8 @@ pub struct GroupSpec {
     pub rooms: Vec<GroupRoomSpec>,
 }
 
-/// A room of a group. If it does not exist, the operator creates a private room. The operator never destroys it.
+/// A room of a group. If it does not exist, the operator creates a private room. The operator never
+/// destroys it.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct GroupRoomSpec {

@@ -1,4 +1,5 @@
-//! The part of the spec that concerns Jitsi Meet, and the names of the objects of its Helm chart (jitsi-contrib/jitsi-helm 3).
+//! The part of the spec that concerns Jitsi Meet, and the names of the objects of its Helm chart
+//! (jitsi-contrib/jitsi-helm 3).
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
@@ -17,23 +18,25 @@ use super::{DirectorySpec, PodTemplate, RelaySpec, TokensSpec, UsersFrom};
     validation = Rule::new("(has(self.login) && self.login == 'Directory') == has(self.directory)").message("'jitsi.login: Directory' and jitsi.directory must be set together")
 )]
 pub struct JitsiSpec {
-    /// Name of the Jitsi Helm release. The operator reads the credentials of the Jitsi components and the settings of
-    /// Prosody from the release. These settings are the defaults of `login`, `tokens`, `directory`, `allowEmptyToken`,
-    /// `guests`, `features`, `relays` and `admins`.
+    /// Name of the Jitsi Helm release. The operator reads the credentials of the Jitsi components
+    /// and the settings of Prosody from the release. These settings are the defaults of
+    /// `login`, `tokens`, `directory`, `allowEmptyToken`, `guests`, `features`, `relays` and
+    /// `admins`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 53), regex(pattern = OBJECT))]
     pub release: Option<String>,
-    /// Name prefix of the Jitsi chart's objects. Set it if the chart uses `fullnameOverride` or `nameOverride`.
-    /// Default: `<release>-jitsi-meet`, or `<release>` if the release name contains `jitsi-meet`.
+    /// Name prefix of the Jitsi chart's objects. Set it if the chart uses `fullnameOverride` or
+    /// `nameOverride`. Default: `<release>-jitsi-meet`, or `<release>` if the release name
+    /// contains `jitsi-meet`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63), regex(pattern = OBJECT))]
     pub fullname: Option<String>,
-    /// Secrets with the credentials of the Jitsi components, to use instead of the Secrets of the Helm release. This
-    /// corresponds to `existingSecretName` in the Jitsi chart.
+    /// Secrets with the credentials of the Jitsi components, to use instead of the Secrets of the
+    /// Helm release. This corresponds to `existingSecretName` in the Jitsi chart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<JitsiSecrets>,
-    /// Domain for participants (`xmpp.domain` in the Jitsi chart). It may equal `spec.domain`. Default
-    /// `meet.jitsi`.
+    /// Domain for participants (`xmpp.domain` in the Jitsi chart). It may equal `spec.domain`.
+    /// Default `meet.jitsi`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 200), regex(pattern = DOMAIN))]
     pub domain: Option<String>,
@@ -53,7 +56,8 @@ pub struct JitsiSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub muc_domain: Option<String>,
-    /// Domain of the rooms in which videobridges announce themselves. Default `internal-muc.<jitsi.domain>`.
+    /// Domain of the rooms in which videobridges announce themselves. Default
+    /// `internal-muc.<jitsi.domain>`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub internal_muc_domain: Option<String>,
@@ -66,22 +70,25 @@ pub struct JitsiSpec {
     /// The directory that checks passwords when `login` is `Directory`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySpec>,
-    /// Allows login to the participant domain (`jitsi.domain`) without a token, even if `login` is `Tokens`. This
-    /// corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default: the setting of the Jitsi chart, or false.
+    /// Allows login to the participant domain (`jitsi.domain`) without a token, even if `login` is
+    /// `Tokens`. This corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default: the setting of the
+    /// Jitsi chart, or false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allow_empty_token: Option<bool>,
     /// The source of participants and their passwords when `login` is `Passwords`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
-    /// Allows login to the guest domain without a password or token (`enableGuests` in the Jitsi chart). Default:
-    /// the setting of the Jitsi chart, or false.
+    /// Allows login to the guest domain without a password or token (`enableGuests` in the Jitsi
+    /// chart). Default: the setting of the Jitsi chart, or false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guests: Option<bool>,
-    /// Conference features and restrictions. The settings of the Jitsi chart take precedence over the defaults.
+    /// Conference features and restrictions. The settings of the Jitsi chart take precedence over
+    /// the defaults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub features: Option<JitsiFeaturesSpec>,
-    /// STUN and TURN servers, at most 16. The Secret of a TURN server may store the shared secret under the key
-    /// `secret` or, as in the Jitsi chart, under `TURN_CREDENTIALS`. Default: the relays of the Jitsi chart, or `clients.relays`.
+    /// STUN and TURN servers, at most 16. The Secret of a TURN server may store the shared secret
+    /// under the key `secret` or, as in the Jitsi chart, under `TURN_CREDENTIALS`. Default:
+    /// the relays of the Jitsi chart, or `clients.relays`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub relays: Vec<RelaySpec>,
@@ -108,7 +115,8 @@ pub enum JitsiLoginKind {
     Directory,
 }
 
-/// Names of the Secrets that contain the credentials of the Jitsi components. The user name keys are optional.
+/// Names of the Secrets that contain the credentials of the Jitsi components. The user name keys
+/// are optional.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct JitsiSecrets {
@@ -142,12 +150,14 @@ pub struct JitsiSecrets {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct JitsiProxy {
-    /// A container image that contains `haproxy` 2.6 or later. Default `docker.io/library/haproxy:3.2-alpine`.
+    /// A container image that contains `haproxy` 2.6 or later. Default
+    /// `docker.io/library/haproxy:3.2-alpine`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Customizes the proxy pods. The main container is named `haproxy`. A proxy pod must run on every Node that
-    /// runs a Jitsi pod. By default, proxy pods run on all Nodes and tolerate all taints.
+    /// Customizes the proxy pods. The main container is named `haproxy`. A proxy pod must run on
+    /// every Node that runs a Jitsi pod. By default, proxy pods run on all Nodes and tolerate
+    /// all taints.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_template: Option<PodTemplate>,
 }
@@ -164,7 +174,8 @@ macro_rules! features {
                 #[serde(default, skip_serializing_if = "Option::is_none")]
                 pub $name: Option<bool>,
             )*
-            /// Maximum number of participants per conference, excluding Jitsi components. Default 1000.
+            /// Maximum number of participants per conference, excluding Jitsi components. Default
+            /// 1000.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             #[schemars(range(min = 1, max = 1000))]
             pub max_participants: Option<i32>,
@@ -197,11 +208,14 @@ features! {
     file_sharing,
     /// Enables conference URLs of the form `/<tenant>/<room>`. Default true.
     tenants,
-    /// Restricts nicknames to ASCII letters, digits and `_`, and prevents nickname changes. Default true.
+    /// Restricts nicknames to ASCII letters, digits and `_`, and prevents nickname changes. Default
+    /// true.
     validate_nicks,
-    /// Rejects messages from non-moderators while a moderator has restricted the chat. Default false.
+    /// Rejects messages from non-moderators while a moderator has restricted the chat. Default
+    /// false.
     filter_messages,
-    /// Guests wait in the lobby until a host (a participant with a token or password) joins. Default false.
+    /// Guests wait in the lobby until a host (a participant with a token or password) joins.
+    /// Default false.
     wait_for_host,
     /// If `waitForHost` is true, every host becomes a moderator. Default true.
     hosts_are_moderators,
@@ -209,22 +223,21 @@ features! {
     token_affiliation,
     /// Every participant is a moderator. Default false.
     all_moderators,
-    /// Requires a token's `sub` claim to be either `*` or the name of the room's tenant. For a room without a tenant,
-    /// the claim must be `*` or the value of `jitsi.domain`. Default false.
+    /// Requires a token's `sub` claim to be either `*` or the name of the room's tenant. For a room
+    /// without a tenant, the claim must be `*` or the value of `jitsi.domain`. Default false.
     verify_subject,
     /// Every conference starts with the lobby enabled.
     /// Requires cluster level 6. Default false.
     lobby_autostart,
-    /// Every conference starts with the lobby enabled, and a token whose `context.room.lobby_autostart` is false
-    /// disables that lobby.
-    /// Requires cluster level 6. Default false.
+    /// Every conference starts with the lobby enabled, and a token whose
+    /// `context.room.lobby_autostart` is false disables that lobby. Requires cluster level 6.
+    /// Default false.
     token_lobby_autostart,
     /// A token whose `context.user.lobby_bypass` is true bypasses the lobby.
     /// Requires cluster level 6. Default false.
     token_lobby_bypass,
-    /// A token whose `context.user.lobby` is true enables the lobby, and its holder waits there. All other tokens
-    /// bypass the lobby.
-    /// Requires cluster level 6. Default false.
+    /// A token whose `context.user.lobby` is true enables the lobby, and its holder waits there.
+    /// All other tokens bypass the lobby. Requires cluster level 6. Default false.
     token_lobby_on_demand,
     /// Tokens that are valid for all rooms, or whose `sub` is `*`, cannot enter a conference.
     /// Requires cluster level 6. Default false.

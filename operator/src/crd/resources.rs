@@ -1,7 +1,7 @@
 //! The memory, CPU and disk space that a member gets, and how they follow `expectedUsers`.
 //!
-//! Without that field, a member reserves little, since most clusters are small. If it serves clients, its memory limit still fits
-//! the default size.
+//! Without that field, a member reserves little, since most clusters are small. If it serves
+//! clients, its memory limit still fits the default size.
 
 use xmpp_core::modules::sizing::Size;
 
@@ -41,7 +41,8 @@ impl XmppClusterSpec {
         self.expected_users.map(i32::unsigned_abs)
     }
 
-    /// The memory limit of a member. The default rises to the request, which Kubernetes would refuse otherwise.
+    /// The memory limit of a member. The default rises to the request, which Kubernetes would
+    /// refuse otherwise.
     #[must_use]
     pub fn memory_limit(&self, defaults: MemoryDefaults) -> String {
         let resources = self.resources.as_ref();
@@ -53,7 +54,8 @@ impl XmppClusterSpec {
         limit.unwrap_or_else(|| at_least(&at_least(DEFAULT_LIMIT, needed), request))
     }
 
-    /// The memory limit that releases before 0.4.0 gave a member, if nothing in the spec asks for another one.
+    /// The memory limit that releases before 0.4.0 gave a member, if nothing in the spec asks for
+    /// another one.
     #[must_use]
     pub fn former_memory_limit(&self) -> Option<&'static str> {
         let resources = self.resources.clone().unwrap_or_default();

@@ -1,5 +1,6 @@
-//! The status of an `XmppCluster`. Each reconciliation determines it anew, and no decision depends on the last one, except that
-//! `bridges[].rotatingSince` tells when an old secret of a bridge ends.
+//! The status of an `XmppCluster`. Each reconciliation determines it anew, and no decision depends
+//! on the last one, except that `bridges[].rotatingSince` tells when an old secret of a bridge
+//! ends.
 //!
 //! It contains no counters, which are metrics instead, so a cluster at rest causes no writes.
 
@@ -18,8 +19,8 @@ pub struct XmppClusterStatus {
     /// The generation of the spec that this status describes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Number of pods that the operator currently wants to run. It differs from `spec.replicas` while members join or
-    /// leave.
+    /// Number of pods that the operator currently wants to run. It differs from `spec.replicas`
+    /// while members join or leave.
     pub replicas: i32,
     /// Label selector of the members' pods.
     pub selector: String,
@@ -33,9 +34,9 @@ pub struct XmppClusterStatus {
     /// ID of the cluster. It never changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<String>,
-    /// The cluster level, which determines the features and data formats in use. The cluster level is raised when all
-    /// members support the next level. Members cannot be downgraded to a release that does not support the current
-    /// cluster level.
+    /// The cluster level, which determines the features and data formats in use. The cluster level
+    /// is raised when all members support the next level. Members cannot be downgraded to a
+    /// release that does not support the current cluster level.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub level: Option<i32>,
     /// The conditions of the cluster.
@@ -69,7 +70,8 @@ pub struct XmppClusterStatus {
 }
 
 impl XmppClusterStatus {
-    /// Whether no operator wrote it: the API server shows [`not_served`] for a resource without a status.
+    /// Whether no operator wrote it: the API server shows [`not_served`] for a resource without a
+    /// status.
     #[must_use]
     pub fn is_made_up(&self) -> bool {
         self.conditions.iter().any(|one| one.reason == NOT_SERVED)
@@ -83,7 +85,8 @@ fn not_served() -> serde_json::Value {
     )
 }
 
-/// The status of a resource that no operator has observed yet, so that `kubectl get` tells why nothing happens.
+/// The status of a resource that no operator has observed yet, so that `kubectl get` tells why
+/// nothing happens.
 pub(super) fn unobserved(message: &str) -> serde_json::Value {
     serde_json::json!({ "conditions": [{
         "type": "Ready",
@@ -171,8 +174,8 @@ pub struct MemberStatus {
     /// Serial number of the member's internal certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub peer_certificate_serial: Option<String>,
-    /// The `host:port` address at which bridges outside the Kubernetes network reach this member. Present only if the
-    /// member's own Service exposes the port for bridges.
+    /// The `host:port` address at which bridges outside the Kubernetes network reach this member.
+    /// Present only if the member's own Service exposes the port for bridges.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
     /// The reason the member is not ready.
@@ -191,11 +194,11 @@ pub struct BridgeStatus {
     pub namespace: Option<String>,
     /// Name of the Secret that contains the bridge's shared secret.
     pub secret_name: String,
-    /// `Registered` (connected), `Detached` (disconnected, with stanzas still being queued), `Absent`
-    /// (disconnected), or `Pending` (not yet added to the cluster).
+    /// `Registered` (connected), `Detached` (disconnected, with stanzas still being queued),
+    /// `Absent` (disconnected), or `Pending` (not yet added to the cluster).
     pub state: String,
-    /// The member to which the bridge is connected. For a shared bridge, this is the member that holds the bridge's
-    /// oldest connection.
+    /// The member to which the bridge is connected. For a shared bridge, this is the member that
+    /// holds the bridge's oldest connection.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub registered_on: Option<String>,
     /// Number of connections of a shared bridge.
@@ -207,8 +210,8 @@ pub struct BridgeStatus {
     /// Generation (version number) of the newest secret that the XMPP cluster has for this bridge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret_generation: Option<i64>,
-    /// Start time of the current secret rotation. The cluster accepts both the old and the new secret for ten
-    /// minutes.
+    /// Start time of the current secret rotation. The cluster accepts both the old and the new
+    /// secret for ten minutes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rotating_since: Option<String>,
     /// The reason the bridge cannot connect, and how to fix it.
@@ -222,9 +225,10 @@ pub struct BridgeStatus {
 pub struct DnsStatus {
     /// DNS name of the SRV records inside the Kubernetes cluster.
     pub srv: String,
-    /// Records to add to the DNS zone of the XMPP domain. Bridges need these records if they are configured with the
-    /// domain but no server address. If `spec.expose` is not set, the host names in the records resolve only inside the
-    /// Kubernetes cluster. With `spec.federation`, the list includes the records for other XMPP servers.
+    /// Records to add to the DNS zone of the XMPP domain. Bridges need these records if they are
+    /// configured with the domain but no server address. If `spec.expose` is not set, the host
+    /// names in the records resolve only inside the Kubernetes cluster. With
+    /// `spec.federation`, the list includes the records for other XMPP servers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub zone: Vec<String>,
 }

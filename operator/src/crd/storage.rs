@@ -10,9 +10,10 @@ use super::XmppClusterSpec;
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct StorageSpec {
-    /// Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows it, but cannot shrink.
-    /// The `VolumesReady` condition reports a pending or failed resize. Default `1Gi`, or `10Gi` if `chat` is set. If
-    /// `expectedUsers` is set, the default for a new cluster is large enough for one year of message history.
+    /// Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows
+    /// it, but cannot shrink. The `VolumesReady` condition reports a pending or failed resize.
+    /// Default `1Gi`, or `10Gi` if `chat` is set. If `expectedUsers` is set, the default for a
+    /// new cluster is large enough for one year of message history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
@@ -20,13 +21,13 @@ pub struct StorageSpec {
     )]
     #[x_kube(validation = Rule::new("quantity(self).compareTo(quantity('64Mi')) >= 0").message("storage.size must be at least 64Mi"))]
     pub size: Option<String>,
-    /// Storage class for new volumes. Existing volumes keep their class until you replace them. Default: the
-    /// default class of the Kubernetes cluster.
+    /// Storage class for new volumes. Existing volumes keep their class until you replace them.
+    /// Default: the default class of the Kubernetes cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub storage_class_name: Option<String>,
-    /// Whether to keep (`Retain`) or delete (`Delete`) the volumes, CAs and cluster ID when this XmppCluster is
-    /// deleted. Default `Retain`.
+    /// Whether to keep (`Retain`) or delete (`Delete`) the volumes, CAs and cluster ID when this
+    /// XmppCluster is deleted. Default `Retain`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when_deleted: Option<Retention>,
 }

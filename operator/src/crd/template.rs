@@ -1,4 +1,5 @@
-//! The parts of the spec by which an owner adds to the cluster's objects. `crate::build` merges and checks them.
+//! The parts of the spec by which an owner adds to the cluster's objects. `crate::build` merges and
+//! checks them.
 
 use std::collections::BTreeMap;
 
@@ -6,15 +7,17 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// Pod customizations, applied to the generated pods as a strategic merge patch. Lists such as `containers`, `env`
-/// and `volumes` are merged by name. Settings that would break a member are rejected with an explanation.
+/// Pod customizations, applied to the generated pods as a strategic merge patch. Lists such as
+/// `containers`, `env` and `volumes` are merged by name. Settings that would break a member are
+/// rejected with an explanation.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PodTemplate {
     /// Labels and annotations of the pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<TemplateMetadata>,
-    /// Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or `containers`.
+    /// Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or
+    /// `containers`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "pod_spec")]
     pub spec: Option<Value>,
@@ -61,7 +64,8 @@ fn pod_spec(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     })
 }
 
-/// The operator checks a node's configuration with the code of the node, whose rules no schema can express.
+/// The operator checks a node's configuration with the code of the node, whose rules no schema can
+/// express.
 pub(super) fn node_config(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({
         "type": "object",

@@ -1,6 +1,7 @@
 //! Each rule of the CRD, with a manifest that it accepts and one that it refuses; and the examples.
 //!
-//! Patterns and bounds are part of the same schema; here a small reader of OpenAPI checks them. The API server has the last word.
+//! Patterns and bounds are part of the same schema; here a small reader of OpenAPI checks them. The
+//! API server has the last word.
 //!
 //! Length: its tables have each rule of the resource.
 
@@ -59,7 +60,8 @@ fn faults(resource: &Value, old: Option<&Value>) -> Vec<String> {
     found.iter().map(ToString::to_string).collect()
 }
 
-/// The part of OpenAPI that our schema uses; an unknown keyword fails, so that none is silently left out.
+/// The part of OpenAPI that our schema uses; an unknown keyword fails, so that none is silently
+/// left out.
 fn check(schema: &Value, value: &Value, at: &str, faults: &mut Vec<String>) {
     if value.is_null() && schema["nullable"] == true {
         return;
@@ -610,7 +612,8 @@ fn the_domain_is_immutable_and_storage_can_be_corrected() {
     assert!(faults(&moved, Some(&old))[0].contains("immutable"));
 }
 
-/// The API server estimates the cost of rules by the bounds, and refuses a CRD where one is missing.
+/// The API server estimates the cost of rules by the bounds, and refuses a CRD where one is
+/// missing.
 #[test]
 fn everything_in_the_spec_is_bounded() {
     fn unbounded(schema: &Value, at: &str, found: &mut Vec<String>) {

@@ -6,15 +6,16 @@ use serde::{Deserialize, Serialize};
 /// Controls when the pods are updated after an operator upgrade.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UpdatePolicy {
-    /// Update when you set the annotation `xmppcluster.dev/update` to the ID shown in the `UpdateAvailable`
-    /// condition.
+    /// Update when you set the annotation `xmppcluster.dev/update` to the ID shown in the
+    /// `UpdateAvailable` condition.
     OnRequest,
-    /// Update automatically during `updateWindow`, one cluster at a time. Each update starts after all members of
-    /// the previous cluster are healthy.
+    /// Update automatically during `updateWindow`, one cluster at a time. Each update starts after
+    /// all members of the previous cluster are healthy.
     Automatic,
 }
 
-/// The maintenance window in which updates may start. A running update continues after the window ends.
+/// The maintenance window in which updates may start. A running update continues after the window
+/// ends.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct UpdateWindow {
@@ -27,7 +28,8 @@ pub struct UpdateWindow {
         )
     )]
     pub days: Option<String>,
-    /// Hours of the day in cron format. For example, `2-4` means 02:00 to 04:59. Default: all hours.
+    /// Hours of the day in cron format. For example, `2-4` means 02:00 to 04:59. Default: all
+    /// hours.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 100),

@@ -12,7 +12,8 @@ use super::{SecretRef, XmppClusterSpec};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("has(self.adminsFrom) || has(self.readOnlyFrom)").message("web requires accounts: set adminsFrom, readOnlyFrom or both"))]
 pub struct WebSpec {
-    /// Administrator accounts. They can view all pages, download backups, and change users, rooms and domains.
+    /// Administrator accounts. They can view all pages, download backups, and change users, rooms
+    /// and domains.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admins_from: Option<WebAccountsFrom>,
 
@@ -25,8 +26,9 @@ pub struct WebSpec {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WebAccountsFrom {
-    /// A Secret in which each key is an account name and each value is a password of 8 to 1024 bytes. Deleting a key removes the
-    /// account. A cluster can have a maximum of 100 web accounts.
+    /// A Secret in which each key is an account name and each value is a password of 8 to 1024
+    /// bytes. Deleting a key removes the account. A cluster can have a maximum of 100 web
+    /// accounts.
     pub secret_ref: SecretRef,
 }
 
@@ -48,7 +50,8 @@ impl XmppClusterSpec {
         })
     }
 
-    /// The port of the web pages in the members' pods, or `None` if the pages are disabled. `spec.config` has priority.
+    /// The port of the web pages in the members' pods, or `None` if the pages are disabled.
+    /// `spec.config` has priority.
     #[must_use]
     pub fn web_port(&self) -> Option<u16> {
         match self

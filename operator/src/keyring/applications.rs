@@ -1,6 +1,7 @@
 //! The Secret of an application, in the form of servicebinding.io.
 //!
-//! Its credentials are written once, and the owner may replace them. All other keys follow the spec.
+//! Its credentials are written once, and the owner may replace them. All other keys follow the
+//! spec.
 
 use std::collections::BTreeMap;
 
@@ -68,7 +69,8 @@ pub(super) fn generated(
         data.extend(value.map(|it| (key.to_owned(), it.into_bytes())));
     }
 
-    // A sender outside Kubernetes has a copy, which must stay valid if the resource is created anew.
+    // A sender outside Kubernetes has a copy, which must stay valid if the resource is created
+    // anew.
     let mut meta = cluster.retained_meta(&cluster.names.application(&application.name));
     meta["labels"][APPLICATION] = application.name.as_str().into();
     Ok(secret(meta, "servicebinding.io/xmpp-application", &data))

@@ -1,4 +1,5 @@
-//! The certificate by which Jobs ask members for backups. Its role allows backups, restores, and requests that only read.
+//! The certificate by which Jobs ask members for backups. Its role allows backups, restores, and
+//! requests that only read.
 
 use jiff::Timestamp;
 use serde_json::Value;

@@ -1,7 +1,9 @@
-//! The Secret of what members need for clients without passwords and for calls: the key of tokens, and what is shared with TURN servers.
+//! The Secret of what members need for clients without passwords and for calls: the key of tokens,
+//! and what is shared with TURN servers.
 //!
-//! Members read this copy. If the resource names a Secret that is faulty or gone, they go on with the last good content. As long as
-//! there has never been any, they stay as they are: without the key of tokens, everybody could enter.
+//! Members read this copy. If the resource names a Secret that is faulty or gone, they go on with
+//! the last good content. As long as there has never been any, they stay as they are: without the
+//! key of tokens, everybody could enter.
 
 use serde_json::Value;
 
@@ -18,7 +20,8 @@ pub struct ClientKeys {
     data: Data,
     /// A file is missing that was never known.
     pub lacking: bool,
-    /// What is wrong with a Secret that the resource names: a reason in one word, and a message with field, Secret and remedy.
+    /// What is wrong with a Secret that the resource names: a reason in one word, and a message
+    /// with field, Secret and remedy.
     pub fault: Option<(&'static str, String)>,
 }
 
@@ -31,7 +34,8 @@ pub const fn token_file(is_set: bool) -> &'static str {
     }
 }
 
-/// Name of the file with the secret of a relay. A file is named after its Secret, so that its content never belongs to another relay.
+/// Name of the file with the secret of a relay. A file is named after its Secret, so that its
+/// content never belongs to another relay.
 #[must_use]
 pub fn relay_file(secret: &str) -> String {
     format!("relay-{secret}")

@@ -1,11 +1,14 @@
-//! The CAs by which members check the certificates of bridges (`tls.bridgeCA`) and of clients (`clients.clientCA`).
+//! The CAs by which members check the certificates of bridges (`tls.bridgeCA`) and of clients
+//! (`clients.clientCA`).
 //!
-//! **Members get a copy of each CA**, in the ConfigMap of their configuration. The copy is replaced only by another good CA, so a
-//! faulty or deleted original disturbs no member. Members read a changed CA again by themselves. For this reason the copy is not part
-//! of the hash of the configuration, by which pods are restarted.
+//! **Members get a copy of each CA**, in the ConfigMap of their configuration. The copy is replaced
+//! only by another good CA, so a faulty or deleted original disturbs no member. Members read a
+//! changed CA again by themselves. For this reason the copy is not part of the hash of the
+//! configuration, by which pods are restarted.
 //!
-//! **A CA that was never good holds back both the ConfigMap and the StatefulSet.** Without the file a member would not start, and
-//! without the setting it would accept peers that the resource excludes. Members that run stay as they are meanwhile.
+//! **A CA that was never good holds back both the ConfigMap and the StatefulSet.** Without the file
+//! a member would not start, and without the setting it would accept peers that the resource
+//! excludes. Members that run stay as they are meanwhile.
 //!
 //! Bound: a bundle of CAs has at most [`LONGEST`] bytes.
 
@@ -77,7 +80,8 @@ pub fn cas(cluster: &Cluster, secrets: &Secrets, kept: [Option<&str>; 2]) -> Cas
     }
 }
 
-/// The fault of a CA that the resource names: a reason in one word, and a message with field, object, fault and remedy.
+/// The fault of a CA that the resource names: a reason in one word, and a message with field,
+/// object, fault and remedy.
 #[must_use]
 pub fn ca_fault(cluster: &Cluster, secrets: &Secrets, cas: &Cas) -> Option<(&'static str, String)> {
     let asked = [

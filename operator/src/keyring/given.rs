@@ -1,4 +1,5 @@
-//! Checks the Secrets that the resource names for the certificate (`tls.secretRef`) and for bridges (`secretRef`).
+//! Checks the Secrets that the resource names for the certificate (`tls.secretRef`) and for bridges
+//! (`secretRef`).
 //!
 //! Messages name the Secret, its fault and the remedy, and never the content.
 
@@ -22,7 +23,8 @@ use crate::model::cluster::Cluster;
 /// Reason of a certificate that cert-manager has not issued yet.
 pub const NOT_ISSUED: &str = "NotIssued";
 
-/// The fault of the certificate that the resource names: a reason in one word, and a message with field, Secret, fault and remedy.
+/// The fault of the certificate that the resource names: a reason in one word, and a message with
+/// field, Secret, fault and remedy.
 #[must_use]
 pub fn certificate_fault(
     cluster: &Cluster,
@@ -184,7 +186,8 @@ fn pair(reading: Reading, data: &Data) -> Result<(), PairFault> {
     }
 }
 
-/// Whether it is certain that none of the CAs in `ca` (PEM) has issued the certificate that the members have.
+/// Whether it is certain that none of the CAs in `ca` (PEM) has issued the certificate that the
+/// members have.
 #[must_use]
 pub fn is_other_ca(cluster: &Cluster, secrets: &Secrets, ca: &[u8], now: Timestamp) -> bool {
     let copy = secrets.own.get(&cluster.names.certificate());
@@ -207,7 +210,8 @@ pub fn is_other_ca(cluster: &Cluster, secrets: &Secrets, ca: &[u8], now: Timesta
     )
 }
 
-/// Warns of the end of the certificate that the resource names, if less than a tenth of its validity is left.
+/// Warns of the end of the certificate that the resource names, if less than a tenth of its
+/// validity is left.
 #[must_use]
 pub fn certificate_ends(cluster: &Cluster, secrets: &Secrets, now: Timestamp) -> Option<String> {
     let name = cluster.spec.tls_secret()?;
@@ -224,8 +228,8 @@ pub fn certificate_ends(cluster: &Cluster, secrets: &Secrets, now: Timestamp) ->
     })
 }
 
-/// The secret that a bridge should have, followed by what release 0.1.0 may have made of the same value. Its operator took
-/// the value as it is, with a line end.
+/// The secret that a bridge should have, followed by what release 0.1.0 may have made of the same
+/// value. Its operator took the value as it is, with a line end.
 ///
 /// # Errors
 /// The fault, as a message with Secret, key and remedy.

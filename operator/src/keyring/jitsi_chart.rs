@@ -1,7 +1,9 @@
-//! Assembles the variables that Jitsi's Helm chart gives to its Prosody container, as the kubelet would. Pure.
+//! Assembles the variables that Jitsi's Helm chart gives to its Prosody container, as the kubelet
+//! would. Pure.
 //!
-//! Prosody's StatefulSet lists the sources and their order, including those from `extraEnvFrom` and `extraSecrets`. Without a StatefulSet,
-//! the chart's usual objects count. Messages name objects and variables, and never a value.
+//! Prosody's StatefulSet lists the sources and their order, including those from `extraEnvFrom` and
+//! `extraSecrets`. Without a StatefulSet, the chart's usual objects count. Messages name objects
+//! and variables, and never a value.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +29,8 @@ const CONFIGURATION_PATHS: [&str; 6] = [
     "/run/prosody/config/conf.d",
 ];
 
-/// What a release of the chart says. It is empty if the spec names no release. It has no `Debug`, since values may be secrets.
+/// What a release of the chart says. It is empty if the spec names no release. It has no `Debug`,
+/// since values may be secrets.
 #[derive(Clone, Default)]
 pub struct Chart {
     /// The variables of the Prosody container.
@@ -64,8 +67,9 @@ struct Reference {
 }
 
 impl Sources {
-    /// Reads the sources from Prosody's StatefulSet, if the spec names a release. `own` is the operator's ConfigMap with the address of the
-    /// proxy, which has no rules and may not exist yet.
+    /// Reads the sources from Prosody's StatefulSet, if the spec names a release. `own` is the
+    /// operator's ConfigMap with the address of the proxy, which has no rules and may not exist
+    /// yet.
     #[must_use]
     pub fn new(asked: &JitsiSpec, set: Option<&Value>, own: &str) -> Option<Self> {
         let name = ("StatefulSet", asked.prosody()?);

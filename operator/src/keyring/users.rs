@@ -1,11 +1,14 @@
-//! Reads users and their passwords from the Secrets that the fields `usersFrom` name, and the operator's record of users.
+//! Reads users and their passwords from the Secrets that the fields `usersFrom` name, and the
+//! operator's record of users.
 //!
-//! **Each user is a key of the Secret**, and its value is the password; users are not lines of a single key. `kubectl create secret
-//! generic` and every store of secrets write Secrets in this form, and a new password is one changed key.
+//! **Each user is a key of the Secret**, and its value is the password; users are not lines of a
+//! single key. `kubectl create secret generic` and every store of secrets write Secrets in this
+//! form, and a new password is one changed key.
 //!
-//! **The record** is a Secret of the operator's own. It contains a keyed hash of each password that was set. With it the operator
-//! notices a changed password without storing any, and a cluster at rest causes no writes. The record also tells which users the
-//! operator created. That is noted before a user is created, so the operator never removes a user that existed before.
+//! **The record** is a Secret of the operator's own. It contains a keyed hash of each password that
+//! was set. With it the operator notices a changed password without storing any, and a cluster at
+//! rest causes no writes. The record also tells which users the operator created. That is noted
+//! before a user is created, so the operator never removes a user that existed before.
 //!
 //! Bound: at most [`MOST_USERS`] users in each Secret.
 
@@ -23,17 +26,21 @@ use crate::crd::UserSource;
 use crate::model::cluster::Cluster;
 use crate::model::users::{Entry, Record, Removal};
 
-/// Most users in one Secret. A Secret may have one mebibyte, and each new password costs a member some milliseconds.
+/// Most users in one Secret. A Secret may have one mebibyte, and each new password costs a member
+/// some milliseconds.
 const MOST_USERS: usize = 1000;
 
-/// The users that the cluster should have. Outside the first domain, a user's name is the whole address.
+/// The users that the cluster should have. Outside the first domain, a user's name is the whole
+/// address.
 #[derive(Clone, Default)]
 pub struct WantedUsers {
     /// Passwords by name. A user whose entry is faulty has no password here, and is left as it is.
     pub users: BTreeMap<String, Option<Secret>>,
-    /// Faulty entries by the user's name, with the capitals of the key, each with the rule that it breaks.
+    /// Faulty entries by the user's name, with the capitals of the key, each with the rule that it
+    /// breaks.
     pub faults: BTreeMap<String, String>,
-    /// The domains of Secrets that cannot be used at all (`None` is the first one), each with a reason in one word and a message.
+    /// The domains of Secrets that cannot be used at all (`None` is the first one), each with a
+    /// reason in one word and a message.
     pub unusable: Vec<(Option<String>, (&'static str, String))>,
 }
 
@@ -91,8 +98,8 @@ impl WantedUsers {
     }
 }
 
-/// A user's password, or the rule that the entry breaks. All characters that Kubernetes allows in a key are allowed in
-/// addresses too.
+/// A user's password, or the rule that the entry breaks. All characters that Kubernetes allows in a
+/// key are allowed in addresses too.
 fn password_of(value: &[u8]) -> Result<Secret, String> {
     // The members judge invisible characters: RFC 4013 removes some, and forbids the others.
     let read = Readings::of(value).and_then(|read| match read.doubt {
@@ -117,8 +124,8 @@ pub(super) fn new_record(cluster: &Cluster) -> Result<Value, KeyError> {
     Ok(secret(meta, "Opaque", &data))
 }
 
-/// The Secret of a record, for an update. The key of the hashes is left out: it was written at creation, under another field manager,
-/// and stays.
+/// The Secret of a record, for an update. The key of the hashes is left out: it was written at
+/// creation, under another field manager, and stays.
 #[must_use]
 pub fn record_secret(cluster: &Cluster, record: &Record) -> Value {
     let users = serde_json::to_vec(&record.users).unwrap_or_default();

@@ -1,8 +1,9 @@
-//! Explains from a pod's status why the pod does not run or is not ready: a reason in one word, and a message that names the
-//! object to correct. Pure.
+//! Explains from a pod's status why the pod does not run or is not ready: a reason in one word, and
+//! a message that names the object to correct. Pure.
 //!
-//! The text stays the same as long as the cause lasts. The kubelet's own messages alternate or contain counters; they are brought
-//! into one form here, since every difference would be another write of the status.
+//! The text stays the same as long as the cause lasts. The kubelet's own messages alternate or
+//! contain counters; they are brought into one form here, since every difference would be another
+//! write of the status.
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
@@ -19,11 +20,12 @@ const LONGEST: usize = 500;
 const STARTUP_TIMEOUT: SignedDuration = SignedDuration::from_secs(30);
 /// A pod that still exists so long after the end of its grace period does not terminate by itself.
 const OVERDUE: SignedDuration = SignedDuration::from_secs(60);
-/// A crash counts for this long. The kubelet waits at most five minutes between restarts; this is twice that.
+/// A crash counts for this long. The kubelet waits at most five minutes between restarts; this is
+/// twice that.
 const CRASH_LASTS: SignedDuration = SignedDuration::from_secs(600);
 
-/// The diagnosis of a pod, if it has a problem. `claim` is its PVC, `events` are the events about that PVC, and `answers` tells
-/// whether its node answers.
+/// The diagnosis of a pod, if it has a problem. `claim` is its PVC, `events` are the events about
+/// that PVC, and `answers` tells whether its node answers.
 #[must_use]
 pub fn of_pod(
     pod: &KubePod,
@@ -68,8 +70,8 @@ fn machine(pod: &KubePod) -> &str {
         .unwrap_or("its machine")
 }
 
-/// Kubernetes takes `Ready` from the pods of a Node that does not report, and leaves the rest of their status. A kubelet would
-/// give a reason.
+/// Kubernetes takes `Ready` from the pods of a Node that does not report, and leaves the rest of
+/// their status. A kubelet would give a reason.
 fn machine_is_silent(status: &PodStatus) -> bool {
     let mut conditions = status.conditions.iter().flatten();
     conditions.any(|one| one.type_ == "Ready" && one.status == "False" && one.reason.is_none())
@@ -221,7 +223,8 @@ fn crash(ended: &ContainerStateTerminated) -> Diagnosis {
             ended.exit_code
         )
     } else {
-        // The last line names the cause. Times in the lines before it would make each crash look like a new one.
+        // The last line names the cause. Times in the lines before it would make each crash look
+        // like a new one.
         let last = output.trim().lines().next_back().unwrap_or_default();
         format!(
             "the container terminated with exit code {}: {}",

@@ -1,6 +1,8 @@
-//! What a reconciliation knows about a cluster's members: their pods as the API server has them, and the status that each node reports.
+//! What a reconciliation knows about a cluster's members: their pods as the API server has them,
+//! and the status that each node reports.
 //!
-//! These are plain values. Everything here was read in the same reconciliation; if a node did not answer, its status is absent.
+//! These are plain values. Everything here was read in the same reconciliation; if a node did not
+//! answer, its status is absent.
 
 use xmpp_node_api::status::{Health, MemberRole, NodeId, NodeRole, NodeStatus};
 
@@ -18,7 +20,8 @@ pub struct View {
     pub wanted: i32,
     /// `spec.replicas` of the StatefulSet; 0 before it exists.
     pub replicas: i32,
-    /// The StatefulSet's controller has not observed the latest template yet, so it is not known which pods are outdated.
+    /// The StatefulSet's controller has not observed the latest template yet, so it is not known
+    /// which pods are outdated.
     pub unobserved: bool,
     /// `spec.paused`: the operator must not change anything.
     pub paused: bool,
@@ -28,7 +31,8 @@ pub struct View {
     pub record: Record,
     /// The id that the resource itself has noted when the cluster was started.
     pub noted_id: Option<String>,
-    /// An administrator confirmed, by typing this cluster's id, that it may start anew with empty volumes.
+    /// An administrator confirmed, by typing this cluster's id, that it may start anew with empty
+    /// volumes.
     pub start_empty: bool,
     /// The pods, by ordinal.
     pub pods: Vec<Pod>,
@@ -46,7 +50,8 @@ pub struct View {
     pub failures: Failures,
 }
 
-/// A member's volume, by its claim. It stays when its pod is deleted, and when the StatefulSet gets fewer replicas.
+/// A member's volume, by its claim. It stays when its pod is deleted, and when the StatefulSet gets
+/// fewer replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Volume {
     /// The ordinal of the pods that use it.
@@ -78,11 +83,14 @@ pub struct Pod {
     pub drained: bool,
     /// Its container runs.
     pub running: bool,
-    /// Kubernetes counts it as ready, so that the Services include it. Its node knows that earlier, as it answers the probe.
+    /// Kubernetes counts it as ready, so that the Services include it. Its node knows that
+    /// earlier, as it answers the probe.
     pub ready: bool,
-    /// An administrator asked for its member to be replaced and its volume to be deleted: by annotation, or by deleting its claim.
+    /// An administrator asked for its member to be replaced and its volume to be deleted: by
+    /// annotation, or by deleting its claim.
     pub replace: bool,
-    /// An administrator confirmed that the stanzas of its member are saved, which a member whose state differs needs.
+    /// An administrator confirmed that the stanzas of its member are saved, which a member whose
+    /// state differs needs.
     pub rescued: bool,
     /// Its claim was deleted, so its volume lasts only as long as this pod.
     pub claim_deleted: bool,
@@ -107,7 +115,8 @@ pub struct Member {
     pub reachable: bool,
     /// Its log is complete but for the latest entries.
     pub caught_up: bool,
-    /// Why it counts as missing although it is reachable, as words that follow its name: its disk hangs, or it is not ready.
+    /// Why it counts as missing although it is reachable, as words that follow its name: its disk
+    /// hangs, or it is not ready.
     pub unwell: Option<&'static str>,
 }
 
@@ -126,7 +135,8 @@ impl Member {
     }
 }
 
-/// The Raft group as its leader reports it. A node reports itself as leader only while a quorum confirms it.
+/// The Raft group as its leader reports it. A node reports itself as leader only while a quorum
+/// confirms it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Group {
     /// Name of the leader.
@@ -192,8 +202,8 @@ impl View {
         self.pods.iter().find(|pod| pod.name == name)
     }
 
-    /// The group as its leader reports it. If several nodes claim to lead, the highest term counts. `None` without a leader, or if
-    /// the leader belongs to another cluster.
+    /// The group as its leader reports it. If several nodes claim to lead, the highest term counts.
+    /// `None` without a leader, or if the leader belongs to another cluster.
     #[must_use]
     pub fn group(&self) -> Option<Group> {
         let leads = |pod: &&Pod| {
@@ -257,7 +267,8 @@ impl View {
     }
 }
 
-/// The words stay the same while the fault lasts, since every difference would be another write of the status.
+/// The words stay the same while the fault lasts, since every difference would be another write of
+/// the status.
 fn unwell(health: &Health) -> Option<&'static str> {
     match health.hanging() {
         Some(_) => Some("has a stalled disk"),

@@ -19,9 +19,11 @@ pub struct Settings {
     pub image: String,
     /// Domain of the Kubernetes cluster, such as `cluster.local`.
     pub zone: String,
-    /// Namespace of the operator itself. Network policies open the members' admin ports to this namespace alone.
+    /// Namespace of the operator itself. Network policies open the members' admin ports to this
+    /// namespace alone.
     pub namespace: String,
-    /// The platform gives the pods of each namespace user ids of its own, and refuses fixed ones, as OpenShift does.
+    /// The platform gives the pods of each namespace user ids of its own, and refuses fixed ones,
+    /// as OpenShift does.
     pub assigns_users: bool,
     /// This operator among others: its namespace and its Lease, as `<namespace>/<lease>`.
     pub operator: String,
@@ -78,7 +80,8 @@ impl Cluster {
         }
     }
 
-    /// The ports that bridges and clients look up by SRV records, each with its name: the component port first.
+    /// The ports that bridges and clients look up by SRV records, each with its name: the component
+    /// port first.
     #[must_use]
     pub fn srv_ports(&self) -> Vec<(&'static str, u16)> {
         let mut ports = vec![(COMPONENT_PORT_NAME, COMPONENT_PORT)];
@@ -88,7 +91,8 @@ impl Cluster {
         ports
     }
 
-    /// The ports to which bridges, clients and browsers connect, each with its name: the component port first.
+    /// The ports to which bridges, clients and browsers connect, each with its name: the component
+    /// port first.
     #[must_use]
     pub fn public_ports(&self) -> Vec<(&'static str, u16)> {
         let mut ports = self.srv_ports();
@@ -97,8 +101,9 @@ impl Cluster {
         ports
     }
 
-    /// The ports to which other servers connect, if any name federates. Members open them without a restart. The container does not
-    /// declare them, because that would replace the pods, and Services refer to them by number.
+    /// The ports to which other servers connect, if any name federates. Members open them without a
+    /// restart. The container does not declare them, because that would replace the pods, and
+    /// Services refer to them by number.
     #[must_use]
     pub fn server_ports(&self) -> &'static [(&'static str, u16)] {
         match self.spec.federated_names().is_empty() {
@@ -113,7 +118,8 @@ impl Cluster {
         [&self.public_ports()[..], self.server_ports()].concat()
     }
 
-    /// The port at which members speak plain HTTP to the proxy for Jitsi, if they serve Jitsi. A member has only one such port.
+    /// The port at which members speak plain HTTP to the proxy for Jitsi, if they serve Jitsi. A
+    /// member has only one such port.
     #[must_use]
     pub fn jitsi_port(&self) -> Option<u16> {
         self.spec.jitsi.as_ref()?;
@@ -141,7 +147,8 @@ impl Cluster {
         })
     }
 
-    /// Metadata of an object that stays when the `XmppCluster` is deleted, unless `storage.whenDeleted` is `Delete`.
+    /// Metadata of an object that stays when the `XmppCluster` is deleted, unless
+    /// `storage.whenDeleted` is `Delete`.
     #[must_use]
     pub fn retained_meta(&self, name: &str) -> Value {
         let (key, value) = NOT_PRUNED;

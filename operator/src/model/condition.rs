@@ -15,7 +15,8 @@ pub struct Verdict {
     pub message: String,
 }
 
-/// Whether a condition reports a problem. A new type does so by being false, and needs no entry here.
+/// Whether a condition reports a problem. A new type does so by being false, and needs no entry
+/// here.
 #[must_use]
 pub fn is_problem(condition: &Condition) -> bool {
     let bad = match condition.type_.as_str() {

@@ -1,4 +1,5 @@
-//! Names, labels, annotations and ports of everything that belongs to one cluster. No other module builds a name.
+//! Names, labels, annotations and ports of everything that belongs to one cluster. No other module
+//! builds a name.
 //!
 //! Length: it lists all names in one place, so that a collision is easy to see.
 
@@ -21,17 +22,19 @@ pub const SERVES_WEB: &str = "xmppcluster.dev/web";
 
 /// Name of the component port, which becomes the SRV record `_xmpp-component._tcp`.
 pub const COMPONENT_PORT_NAME: &str = "xmpp-component";
-/// The ports to which clients connect, if the cluster serves them: STARTTLS (RFC 6120, 3.2.1) and direct TLS (XEP-0368). Their
-/// names become SRV records too.
+/// The ports to which clients connect, if the cluster serves them: STARTTLS (RFC 6120, 3.2.1) and
+/// direct TLS (XEP-0368). Their names become SRV records too.
 pub const CLIENT_PORTS: [(&str, u16); 2] = [("xmpp-client", 5222), ("xmpps-client", 5221)];
 
-/// The ports to which other servers connect, if the cluster federates: STARTTLS and direct TLS. Their names become SRV records too.
+/// The ports to which other servers connect, if the cluster federates: STARTTLS and direct TLS.
+/// Their names become SRV records too.
 pub const SERVER_PORTS: [(&str, u16); 2] = [("xmpp-server", 5269), ("xmpps-server", 5270)];
 
 /// Name of the port for browsers.
 pub const WEB_SOCKET_PORT_NAME: &str = "xmpp-websocket";
 
-/// Port of the proxy at which Jitsi's web server forwards BOSH and WebSocket by plain HTTP, and usually of the members behind it.
+/// Port of the proxy at which Jitsi's web server forwards BOSH and WebSocket by plain HTTP, and
+/// usually of the members behind it.
 pub const JITSI_HTTP_PORT: u16 = 5280;
 
 /// Name of the member's own container. Its pod may have others.
@@ -39,7 +42,8 @@ pub const CONTAINER: &str = "xmpp-node";
 
 /// Name of the operator as field manager, in the label `managed-by`, and as the source of events.
 pub const MANAGER: &str = "xmpp-operator";
-/// Label of a pod that the Services for bridges select. The operator removes it from a pod that is about to be deleted.
+/// Label of a pod that the Services for bridges select. The operator removes it from a pod that is
+/// about to be deleted.
 pub const SERVING: &str = "xmppcluster.dev/serving";
 /// Label of a pod that says whether it may be evicted, see [`crate::plan::disruption`].
 pub const DISRUPTION: &str = "xmppcluster.dev/disruption";
@@ -49,33 +53,42 @@ pub const BUDGETED: &str = "budgeted";
 pub const EVICTABLE: &str = "allowed";
 /// Annotation of a pod: the time at which the operator removed [`SERVING`].
 pub const DRAINING_SINCE: &str = "xmppcluster.dev/draining-since";
-/// Annotation of a pod: the value `volume` asks the operator to delete the pod with its volume and to add a new member.
+/// Annotation of a pod: the value `volume` asks the operator to delete the pod with its volume and
+/// to add a new member.
 pub const REPLACE: &str = "xmppcluster.dev/replace";
-/// Annotation of an `XmppCluster`: the value `true` lets the settings of Jitsi's chart change an installation that release 0.3.0 has set up.
+/// Annotation of an `XmppCluster`: the value `true` lets the settings of Jitsi's chart change an
+/// installation that release 0.3.0 has set up.
 pub const APPLY_JITSI_CHART: &str = "xmppcluster.dev/apply-jitsi-chart";
-/// Annotation of an `XmppCluster`: an administrator who accepts that all data is lost writes the cluster's id here.
+/// Annotation of an `XmppCluster`: an administrator who accepts that all data is lost writes the
+/// cluster's id here.
 pub const START_EMPTY: &str = "xmppcluster.dev/start-empty";
-/// Annotation of an `XmppCluster`: an administrator who accepts that a majority is lost for good writes here with which member the
-/// cluster goes on, see [`crate::backup::recovery`].
+/// Annotation of an `XmppCluster`: an administrator who accepts that a majority is lost for good
+/// writes here with which member the cluster goes on, see [`crate::backup::recovery`].
 pub const RECOVER: &str = "xmppcluster.dev/recover";
-/// Annotation of an `XmppCluster`: the owner writes the id of an [`Update`](crate::plan::update::Update) here to let the operator make it.
+/// Annotation of an `XmppCluster`: the owner writes the id of an
+/// [`Update`](crate::plan::update::Update) here to let the operator make it.
 pub const UPDATE: &str = "xmppcluster.dev/update";
-/// Annotation of an `XmppCluster`: the operator notes here the id of the cluster that it has started. A resource that comes back without
-/// its data, as from a backup of manifests alone, thus does not start empty in silence.
+/// Annotation of an `XmppCluster`: the operator notes here the id of the cluster that it has
+/// started. A resource that comes back without its data, as from a backup of manifests alone, thus
+/// does not start empty in silence.
 pub const CLUSTER_ID: &str = "xmppcluster.dev/cluster-id";
 /// Annotation of an `XmppCluster`: declares its volumes a copy. The value is `<original>:<copy>`,
 /// each as `<namespace>/<name>`.
 pub const COPY_OF: &str = "xmppcluster.dev/copy-of";
-/// Annotation of an `XmppCluster`: confirms that its original is gone. The value is as in [`COPY_OF`].
+/// Annotation of an `XmppCluster`: confirms that its original is gone. The value is as in
+/// [`COPY_OF`].
 pub const TAKE_OVER: &str = "xmppcluster.dev/take-over";
 /// Annotation of a StatefulSet: the operator that serves the cluster, as `<namespace>/<lease>`.
 pub const OPERATOR: &str = "xmppcluster.dev/operator";
-/// Annotation of a StatefulSet: changes once a minute while pods cannot be created, which makes Kubernetes try again.
+/// Annotation of a StatefulSet: changes once a minute while pods cannot be created, which makes
+/// Kubernetes try again.
 pub const RETRIED: &str = "xmppcluster.dev/retried";
-/// Annotation of a StatefulSet: `true` if the members keep the default memory limit of release 0.3.0, otherwise `false`.
+/// Annotation of a StatefulSet: `true` if the members keep the default memory limit of release
+/// 0.3.0, otherwise `false`.
 pub const KEEPS_MEMORY_LIMIT: &str = "xmppcluster.dev/keeps-memory-limit";
-/// Annotation by which Argo CD leaves an object alone. It takes every object with the label `app.kubernetes.io/instance` and without an
-/// owner for one of its own, and deletes those that Git does not have.
+/// Annotation by which Argo CD leaves an object alone. It takes every object with the label
+/// `app.kubernetes.io/instance` and without an owner for one of its own, and deletes those that Git
+/// does not have.
 pub const NOT_PRUNED: (&str, &str) = (
     "argocd.argoproj.io/sync-options",
     "Prune=false,Delete=false",
@@ -90,13 +103,15 @@ pub const BRIDGE: &str = "xmppcluster.dev/bridge";
 pub const APPLICATION: &str = "xmppcluster.dev/application";
 /// Label of a Secret: the name of the `XmppBridge` in the same namespace that may use it.
 pub const XMPP_BRIDGE: &str = "xmppcluster.dev/xmpp-bridge";
-/// Annotation of the Secret of a bridge or an application: `true` asks the operator to discard the secret at once.
+/// Annotation of the Secret of a bridge or an application: `true` asks the operator to discard the
+/// secret at once.
 pub const REVOKE: &str = "xmppcluster.dev/revoke";
 /// Largest number of members in a cluster.
 ///
-/// The operator writes certificates and configuration files for all seven from the beginning, whatever `spec.replicas` is.
-/// The kubelet takes up to a minute to refresh a mounted Secret or ConfigMap, so a file that were written only when a member is
-/// added would be missing when its pod starts.
+/// The operator writes certificates and configuration files for all seven from the beginning,
+/// whatever `spec.replicas` is. The kubelet takes up to a minute to refresh a mounted Secret or
+/// ConfigMap, so a file that were written only when a member is added would be missing when its pod
+/// starts.
 pub const MOST_MEMBERS: i32 = 7;
 
 /// The Secret of an `XmppBridge`.
@@ -317,7 +332,8 @@ impl Names {
         )
     }
 
-    /// Host and port of a member. `None` if the host is too long for DNS, which the CRD's bounds rule out.
+    /// Host and port of a member. `None` if the host is too long for DNS, which the CRD's bounds
+    /// rule out.
     #[must_use]
     pub fn address(&self, pod: &str, port: u16) -> Option<HostPort> {
         HostPort::new(&self.host(pod), port).ok()
@@ -341,7 +357,8 @@ impl Names {
         format!("_{port}._tcp.{}", self.service_host())
     }
 
-    /// Labels that select the members' pods. They never change, since a StatefulSet's selector is immutable.
+    /// Labels that select the members' pods. They never change, since a StatefulSet's selector is
+    /// immutable.
     #[must_use]
     pub fn selector(&self) -> BTreeMap<String, String> {
         self.selector_of("xmpp-node")
@@ -380,20 +397,22 @@ impl Names {
         terms.join(",")
     }
 
-    /// Labels of every object of the cluster, except for those of backups and of the proxy for Jitsi.
+    /// Labels of every object of the cluster, except for those of backups and of the proxy for
+    /// Jitsi.
     #[must_use]
     pub fn labels(&self) -> BTreeMap<String, String> {
         self.labels_of("xmpp-node", "member")
     }
 
-    /// Labels of the CronJob, the Jobs and the pods that make backups (component `backup`) or restore them (`restore`). The cluster's
-    /// selector must not match these pods.
+    /// Labels of the CronJob, the Jobs and the pods that make backups (component `backup`) or
+    /// restore them (`restore`). The cluster's selector must not match these pods.
     #[must_use]
     pub fn backup_labels(&self, component: &str) -> BTreeMap<String, String> {
         self.labels_of(BACKUP, component)
     }
 
-    /// Selects the Jobs and pods that make or restore backups, in the syntax of `kubectl --selector`.
+    /// Selects the Jobs and pods that make or restore backups, in the syntax of `kubectl
+    /// --selector`.
     #[must_use]
     pub fn backup_selector_text(&self) -> String {
         format!(

@@ -1,8 +1,9 @@
 //! Releases of members, as far as the operator has to tell them apart. Pure.
 //!
-//! A node does not start with a configuration that has keys which its release does not know, nor with the data of a cluster whose level
-//! its release does not support. So the operator looks at the release before it writes either. The members themselves say which one they
-//! run; of an image that no member runs yet, only the tag can tell it.
+//! A node does not start with a configuration that has keys which its release does not know, nor
+//! with the data of a cluster whose level its release does not support. So the operator looks at
+//! the release before it writes either. The members themselves say which one they run; of an image
+//! that no member runs yet, only the tag can tell it.
 
 use std::fmt;
 
@@ -15,11 +16,14 @@ pub struct Release {
 }
 
 impl Release {
-    /// The first release that serves browsers and rooms, and that has timeouts of its own for clients.
+    /// The first release that serves browsers and rooms, and that has timeouts of its own for
+    /// clients.
     pub const BROWSERS: Self = Self::new(0, 2, 0);
-    /// The first release that lets the sessions of a failed node wait longer, unless its configuration sets a time.
+    /// The first release that lets the sessions of a failed node wait longer, unless its
+    /// configuration sets a time.
     pub const LONGER_WAIT: Self = Self::new(0, 3, 0);
-    /// The first release that knows trusted proxies, plain HTTP and Jitsi, and every key that this operator accepts in `spec.config`.
+    /// The first release that knows trusted proxies, plain HTTP and Jitsi, and every key that this
+    /// operator accepts in `spec.config`.
     pub const PROXIES: Self = Self::new(0, 3, 0);
     /// The first release whose `[clients.token]` has all settings of the tokens of a domain.
     pub const TOKEN_RULES: Self = Self::new(0, 4, 0);
@@ -49,7 +53,8 @@ impl Release {
         Some(Self::new(next()?, next()?, next()?))
     }
 
-    /// Reads the tag of an image, such as `registry.example.test:5000/xmpp-node:0.2.0`. Other tags say nothing.
+    /// Reads the tag of an image, such as `registry.example.test:5000/xmpp-node:0.2.0`. Other tags
+    /// say nothing.
     #[must_use]
     pub fn of_image(image: &str) -> Option<Self> {
         let name = image.split('@').next()?.rsplit('/').next()?;
@@ -71,7 +76,8 @@ impl Release {
         }
     }
 
-    /// Whether an update from `self` to `next` leaves out a release in between. Each release is tested with the data of the one before.
+    /// Whether an update from `self` to `next` leaves out a release in between. Each release is
+    /// tested with the data of the one before.
     #[must_use]
     pub const fn skips(self, next: Self) -> bool {
         next.major == self.major && next.minor > self.minor + 1 || next.major > self.major + 1

@@ -32,7 +32,8 @@ pub enum Step {
         /// Its pod.
         pod: String,
     },
-    /// Let this member go on without the others, whose volumes are lost. An administrator has accepted what is lost with them.
+    /// Let this member go on without the others, whose volumes are lost. An administrator has
+    /// accepted what is lost with them.
     Recover {
         /// Its pod.
         pod: String,
@@ -42,7 +43,8 @@ pub enum Step {
         /// The id.
         id: String,
     },
-    /// Record a new cluster id, since all data of the old cluster is lost and an administrator has accepted that.
+    /// Record a new cluster id, since all data of the old cluster is lost and an administrator has
+    /// accepted that.
     StartAnew,
     /// Let an empty or partly joined member become a voter.
     Join {
@@ -68,7 +70,8 @@ pub enum Step {
         /// The member that is to lead.
         to: String,
     },
-    /// Take a pod that is about to be deleted out of the Services, so that bridges no longer find it.
+    /// Take a pod that is about to be deleted out of the Services, so that bridges no longer find
+    /// it.
     Drain {
         /// The pod.
         pod: String,
@@ -82,7 +85,8 @@ pub enum Step {
         /// Its unique id.
         uid: String,
     },
-    /// Lower the StatefulSet's number of replicas. The members of the surplus pods have left the group.
+    /// Lower the StatefulSet's number of replicas. The members of the surplus pods have left the
+    /// group.
     Shrink,
     /// Delete the volume of a member that has left the group.
     DeleteVolume {
@@ -138,7 +142,8 @@ pub enum Waiting {
     Restore,
     /// Something is corrected that keeps a backup from being restored.
     RestoreFailed,
-    /// An administrator confirms that the cluster goes on with one member, since a majority has lost its volumes.
+    /// An administrator confirms that the cluster goes on with one member, since a majority has
+    /// lost its volumes.
     Recovery,
     /// The pods end that were restored from another `XmppCluster`.
     Separation,

@@ -59,7 +59,8 @@ impl Entry {
 }
 
 impl Record {
-    /// Notes that the state has gone back in time: no password is known, and removed users may be there again.
+    /// Notes that the state has gone back in time: no password is known, and removed users may be
+    /// there again.
     pub fn rewind(&mut self) {
         for entry in self.users.values_mut() {
             entry.keyed_hash = None;

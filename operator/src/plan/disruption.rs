@@ -1,7 +1,8 @@
 //! Decides which members Kubernetes may evict. Pure.
 //!
-//! A PodDisruptionBudget counts ready pods, and a member is ready long before it votes or has a complete store. So the label
-//! `xmppcluster.dev/disruption` assigns each pod to one of two budgets, and readiness only decides about Services:
+//! A PodDisruptionBudget counts ready pods, and a member is ready long before it votes or has a
+//! complete store. So the label `xmppcluster.dev/disruption` assigns each pod to one of two
+//! budgets, and readiness only decides about Services:
 //!
 //! | Label | Budget | Eviction |
 //! |---|---|---|
@@ -9,7 +10,8 @@
 //! | none | `<cluster>-protected` | never |
 //! | `allowed` | none | always |
 //!
-//! A new pod has no label. So after one eviction there is no second one until the operator has examined the new pod, however late that is.
+//! A new pod has no label. So after one eviction there is no second one until the operator has
+//! examined the new pod, however late that is.
 
 use xmpp_node_api::status::{StoreBackend, StoreState};
 
@@ -28,7 +30,8 @@ pub fn label(names: &Names, view: &View, pod: &Pod) -> Option<&'static str> {
     if is_reliable(pod) {
         return Some(BUDGETED);
     }
-    // A broken member must not block the drain of its Node, unless it may have the only copy of something.
+    // A broken member must not block the drain of its Node, unless it may have the only copy of
+    // something.
     let members = view.wanted.max(view.replicas);
     let mut others = (0..members).filter(|ordinal| *ordinal != pod.ordinal);
     let is_spare = others.all(|ordinal| view.pod(ordinal).is_some_and(is_reliable))

@@ -1,5 +1,5 @@
-//! A member whose state differs from that of the others may hold the only copy of accepted stanzas. It keeps its membership
-//! and its volume until an administrator confirms that they are saved.
+//! A member whose state differs from that of the others may hold the only copy of accepted stanzas.
+//! It keeps its membership and its volume until an administrator confirms that they are saved.
 
 use super::{Next, Step, Waiting, wait};
 use crate::members::view::View;

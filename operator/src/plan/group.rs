@@ -140,7 +140,8 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
     ))
 }
 
-/// Deletes the volume of a member that has left the group, once its pod is gone and all others are good.
+/// Deletes the volume of a member that has left the group, once its pod is gone and all others are
+/// good.
 pub(super) fn delete_volume(names: &Names, view: &View, group: &Group) -> Option<Next> {
     let last = view.wanted.max(view.replicas);
     let volume = view.volumes.iter().find(|volume| {
@@ -169,8 +170,8 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
             .iter()
             .filter(|pod| pod.replace && !pod.terminating)
     };
-    // A pod whose volume belongs to no member comes first, whatever state the others are in. The group does not need it, and no
-    // other pod may go before it is back as a voter.
+    // A pod whose volume belongs to no member comes first, whatever state the others are in. The
+    // group does not need it, and no other pod may go before it is back as a voter.
     let is_member = |id| group.members.iter().any(|member| member.id == id);
     let stranger = asked().find(|pod| pod.node.as_ref().is_some_and(|node| !is_member(node.id)));
     let pod = match stranger {
@@ -257,7 +258,8 @@ pub(super) fn serve(_: &Names, view: &View, _: &Group) -> Option<Next> {
     ))
 }
 
-/// Drains running pods before they are deleted. `None` if they are drained already, or if no other pod serves.
+/// Drains running pods before they are deleted. `None` if they are drained already, or if no other
+/// pod serves.
 pub(super) fn drain(view: &View, going: &[&Pod]) -> Option<Next> {
     let goes = |pod: &Pod| going.iter().any(|going| going.name == pod.name);
     let serves = |pod: &Pod| pod.serving && pod.node.as_ref().is_some_and(|node| node.ready.ok);

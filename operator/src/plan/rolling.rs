@@ -17,8 +17,9 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
     if !all_vote(names, view, group) && !is_stuck {
         return None;
     }
-    // A silent pod comes first, then one that is not ready or whose disk hangs, then one whose store is not complete, and the leader
-    // last; the others follow from the highest ordinal down.
+    // A silent pod comes first, then one that is not ready or whose disk hangs, then one whose
+    // store is not complete, and the leader last; the others follow from the highest ordinal
+    // down.
     outdated.sort_by_key(|pod| {
         let leads = pod.name == group.leader;
         let well = group.member(&pod.name).is_none_or(|it| it.unwell.is_none());
@@ -61,7 +62,8 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
     }
     let unready = view.pods.iter().find(|other| {
         let ready = other.node.as_ref().is_some_and(|node| node.ready.ok);
-        // A container beside the member can keep a pod out of the Services. A template that does so must not reach all pods.
+        // A container beside the member can keep a pod out of the Services. A template that does so
+        // must not reach all pods.
         let is_missing = !ready || (pod.ready && !other.ready);
         let counts = !is_stuck || group.member_in(other).is_some_and(|it| it.votes);
         other.name != pod.name && counts && is_missing

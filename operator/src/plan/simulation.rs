@@ -1,5 +1,6 @@
-//! A cluster whose members come and go, and the plan that has to keep it alive: a model of Raft membership, pods and
-//! volumes, small enough to be tried in all states and in long random histories.
+//! A cluster whose members come and go, and the plan that has to keep it alive: a model of Raft
+//! membership, pods and volumes, small enough to be tried in all states and in long random
+//! histories.
 //!
 //! Length: one model, and what must hold of it.
 
@@ -387,7 +388,8 @@ fn a_rolling_restart_stops_each_member_once_and_the_leader_last() {
     );
 }
 
-/// Every state that up to five members can be in together: what is planned next never takes the majority.
+/// Every state that up to five members can be in together: what is planned next never takes the
+/// majority.
 #[test]
 fn no_state_of_up_to_five_members_leads_to_a_step_that_loses_the_majority() {
     let mut tried = 0;
@@ -403,7 +405,8 @@ fn no_state_of_up_to_five_members_leads_to_a_step_that_loses_the_majority() {
                 model.record = Record::Started("c1".to_owned());
                 for (at, digit) in digits.iter().enumerate() {
                     let id = at as u64 + 1;
-                    // Down, up and behind, up and good, a learner, empty with its old self still a member.
+                    // Down, up and behind, up and good, a learner, empty with its old self still a
+                    // member.
                     model.group.insert(id, (at, *digit != 3));
                     model.places[at] = Place {
                         exists: true,
@@ -481,7 +484,8 @@ proptest! {
                     model.places[at].caught_up = false;
                     model.places[at].away = 3;
                 }
-                // A volume may be lost where the others can do without; else all would be lost, which is no plan's fault.
+                // A volume may be lost where the others can do without; else all would be lost,
+                // which is no plan's fault.
                 Event::Wipe(at) if model.places[at].up => {
                     let old = model.clone();
                     model.places[at].up = false;

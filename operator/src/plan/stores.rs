@@ -1,6 +1,7 @@
-//! With SQLite, each member has the store on its volume, and a new member needs time to copy it. Members could so be replaced until no
-//! store is left, while Raft is healthy all the time. The leader refuses that too; here the plan waits before it drains a pod, and guards
-//! the volumes of those that are no longer members.
+//! With SQLite, each member has the store on its volume, and a new member needs time to copy it.
+//! Members could so be replaced until no store is left, while Raft is healthy all the time. The
+//! leader refuses that too; here the plan waits before it drains a pod, and guards the volumes of
+//! those that are no longer members.
 
 use super::{Next, Step, Waiting, wait};
 use crate::members::view::{Group, Pod, View};
@@ -38,7 +39,8 @@ struct Stores<'a> {
 }
 
 impl Stores<'_> {
-    /// The journal needs a majority of complete stores. A store that is not complete takes nothing with it.
+    /// The journal needs a majority of complete stores. A store that is not complete takes nothing
+    /// with it.
     fn against_restart(&self, pod: &Pod) -> Option<String> {
         let lacks = self.lacks(|it| it.name == pod.name);
         let lack = lacks.first().filter(|_| pod.has_complete_store())?;

@@ -1,15 +1,18 @@
 //! Keeps running members as they are when only the operator has changed. Pure.
 //!
-//! The template of the pods and the configuration files come from the owner's spec, and from the operator: from its default image, and
-//! from how its release builds them. Each change of them replaces all pods, one after the other. What the owner changes takes effect at
-//! once. What only a new operator would change is an [`Update`], and waits until the owner lets it: otherwise a new operator would
-//! restart every cluster that it serves.
+//! The template of the pods and the configuration files come from the owner's spec, and from the
+//! operator: from its default image, and from how its release builds them. Each change of them
+//! replaces all pods, one after the other. What the owner changes takes effect at once. What only a
+//! new operator would change is an [`Update`], and waits until the owner lets it: otherwise a new
+//! operator would restart every cluster that it serves.
 //!
-//! An update that the cluster could not take back, or that nobody can have meant, needs the owner's consent in any case: to an older
-//! release, or past one. To a release that does not support the cluster's level there is no way at all, as its nodes would not start.
+//! An update that the cluster could not take back, or that nobody can have meant, needs the owner's
+//! consent in any case: to an older release, or past one. To a release that does not support the
+//! cluster's level there is no way at all, as its nodes would not start.
 //!
-//! Two annotations of the StatefulSet tell one from the other: [`ASKED`] is the hash of what the spec said about pods, and [`BUILT`] that
-//! of the template as the operator had built it. Operators before 0.2.0 wrote neither.
+//! Two annotations of the StatefulSet tell one from the other: [`ASKED`] is the hash of what the
+//! spec said about pods, and [`BUILT`] that of the template as the operator had built it. Operators
+//! before 0.2.0 wrote neither.
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -70,8 +73,8 @@ pub struct Running<'a> {
     pub level: Option<i32>,
 }
 
-/// *Pure.* Builds the cluster's objects, but with the pods of `running` members as they are if only the operator would change them.
-/// Also returns the update that waits for the owner.
+/// *Pure.* Builds the cluster's objects, but with the pods of `running` members as they are if only
+/// the operator would change them. Also returns the update that waits for the owner.
 ///
 /// # Errors
 /// Those of `build`.
@@ -106,7 +109,8 @@ pub fn build(
         running.keep(&mut objects, &asked);
         return Ok((objects, Some(update)));
     }
-    // The owner has changed something else that replaces the pods. It takes effect without another image.
+    // The owner has changed something else that replaces the pods. It takes effect without another
+    // image.
     let mut as_asked = cluster.clone();
     as_asked.settings.image = running.image().to_owned();
     let mut objects = build(&as_asked)?;
@@ -114,7 +118,8 @@ pub fn build(
     Ok((objects, Some(update).filter(|_| now != Some(built))))
 }
 
-/// *Pure.* Stands for a StatefulSet that was deleted, and of which only the image is known. Its pods are built anew with that image.
+/// *Pure.* Stands for a StatefulSet that was deleted, and of which only the image is known. Its
+/// pods are built anew with that image.
 #[must_use]
 pub fn former_set(image: &str) -> Object {
     Object(json!({
@@ -231,7 +236,8 @@ impl Running<'_> {
     }
 }
 
-/// *Pure.* Whether a StatefulSet that [`build`] has returned asks for the same pods as the one that was found.
+/// *Pure.* Whether a StatefulSet that [`build`] has returned asks for the same pods as the one that
+/// was found.
 #[must_use]
 pub fn has_same_pods(built: &Value, found: &Object) -> bool {
     let pods = |set: &Value| {

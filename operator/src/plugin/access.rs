@@ -1,7 +1,8 @@
-//! The plugin's client of the API server, with the permissions of its user. [`RIGHTS`] lists every permission that it uses; a test
-//! compares the list with the chart's ClusterRole.
+//! The plugin's client of the API server, with the permissions of its user. [`RIGHTS`] lists every
+//! permission that it uses; a test compares the list with the chart's ClusterRole.
 //!
-//! Bounds: a member's answer may take 20 s and have 16 MiB; a log has at most [`LOG_BYTES`] and [`LOG_LINES`], a list 500 objects.
+//! Bounds: a member's answer may take 20 s and have 16 MiB; a log has at most [`LOG_BYTES`] and
+//! [`LOG_LINES`], a list 500 objects.
 
 use std::time::Duration;
 
@@ -22,8 +23,8 @@ use crate::crd::XmppCluster;
 use crate::model::cluster::Cluster;
 use crate::observe::{is_ready, is_running};
 
-/// The permissions that the plugin needs, as the chart's ClusterRole grants them. `bridge secret --reveal` also needs the permission
-/// to read that one Secret.
+/// The permissions that the plugin needs, as the chart's ClusterRole grants them. `bridge secret
+/// --reveal` also needs the permission to read that one Secret.
 pub const RIGHTS: &[Right] = &[
     ("xmppcluster.dev", "xmppclusters", &["get", "list"]),
     ("", "pods", &["get", "list"]),
@@ -72,7 +73,8 @@ pub(super) struct CommandOutput {
 }
 
 impl Access {
-    /// Reads the same configuration as kubectl. Inside a pod, the pod's service account takes its place.
+    /// Reads the same configuration as kubectl. Inside a pod, the pod's service account takes its
+    /// place.
     pub(super) async fn open(target: &Target) -> Result<Self, Failure> {
         let options = KubeConfigOptions {
             context: target.context.clone(),
@@ -262,8 +264,8 @@ impl Access {
         }
     }
 
-    /// Runs the `xmpp` command line, and parses its answer. The exit code does not matter, since a command that reports a fault exits with
-    /// an error too.
+    /// Runs the `xmpp` command line, and parses its answer. The exit code does not matter, since a
+    /// command that reports a fault exits with an error too.
     pub(super) async fn ask<T: DeserializeOwned>(
         &self,
         pod: &str,
@@ -325,7 +327,8 @@ impl Access {
 async fn read(stream: Option<impl tokio::io::AsyncRead + Unpin>) -> String {
     let mut bytes = Vec::new();
     if let Some(stream) = stream {
-        // If the connection breaks, the output so far is still shown. The exit code tells whether the command succeeded.
+        // If the connection breaks, the output so far is still shown. The exit code tells whether
+        // the command succeeded.
         let _ = stream.take(ANSWER).read_to_end(&mut bytes).await;
     }
     String::from_utf8_lossy(&bytes).into_owned()

@@ -123,7 +123,8 @@ fn show(remote: &Remote<'_>) -> Result<Answer, Failure> {
     }))
 }
 
-/// Writes the output of a command to a new private file, which gets its name only if the command succeeds.
+/// Writes the output of a command to a new private file, which gets its name only if the command
+/// succeeds.
 async fn download(
     remote: &Remote<'_>,
     arguments: &[String],

@@ -1,5 +1,6 @@
-//! `kubectl xmpp bridge secret`: names a bridge's Secret and its key, and shows how a pod mounts it. The secret itself is read and shown
-//! only with `--reveal`. Also the doctor's findings about `XmppBridge`s.
+//! `kubectl xmpp bridge secret`: names a bridge's Secret and its key, and shows how a pod mounts
+//! it. The secret itself is read and shown only with `--reveal`. Also the doctor's findings about
+//! `XmppBridge`s.
 
 use clap::Subcommand;
 use serde::Serialize;

@@ -1,4 +1,5 @@
-//! `kubectl xmpp doctor`: lists the faults of a cluster, found in conditions, pods and members. Each is listed once, the worst first.
+//! `kubectl xmpp doctor`: lists the faults of a cluster, found in conditions, pods and members.
+//! Each is listed once, the worst first.
 //!
 //! [`xmpp_doctor`] finds the faults that members report, and words their fixes for Kubernetes.
 
@@ -30,8 +31,8 @@ pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
     }
 }
 
-/// Failed requests as findings, for JSON and YAML: without them an empty list would look like a healthy cluster. The text output has a
-/// line for each instead.
+/// Failed requests as findings, for JSON and YAML: without them an empty list would look like a
+/// healthy cluster. The text output has a line for each instead.
 fn not_seen(picture: &Picture) -> impl Iterator<Item = Finding> {
     picture.unseen.iter().map(|failure| Finding {
         code: "not_seen".to_owned(),
@@ -80,7 +81,8 @@ pub(super) fn findings(picture: &Picture, view: &View) -> Vec<Finding> {
     merged(found)
 }
 
-/// The finding is about a certificate that the operator renews by itself, and for which there is time enough left.
+/// The finding is about a certificate that the operator renews by itself, and for which there is
+/// time enough left.
 fn is_renewed(finding: &Finding, node: &NodeStatus, generated: bool, now: Timestamp) -> bool {
     let own = [
         generated.then_some(&node.certificate),
@@ -93,7 +95,8 @@ fn is_renewed(finding: &Finding, node: &NodeStatus, generated: bool, now: Timest
             .any(|one| one.not_after.unix_ms().saturating_sub(now.unix_ms()) > LATE_MS)
 }
 
-/// The operator renews a certificate ten days before its end. If one has less than nine days left, the renewal has failed.
+/// The operator renews a certificate ten days before its end. If one has less than nine days left,
+/// the renewal has failed.
 const LATE_MS: u64 = 9 * 86_400_000;
 
 fn pods(view: &View) -> impl Iterator<Item = Finding> {

@@ -1,4 +1,5 @@
-//! Errors of the plugin's commands. Each names the request, its object and the cause, and says what to do next.
+//! Errors of the plugin's commands. Each names the request, its object and the cause, and says what
+//! to do next.
 
 use std::fmt;
 
@@ -53,7 +54,8 @@ impl Failure {
         }
     }
 
-    /// The API server's answer to the request `what`, such as `get XmppCluster xmpp in namespace calls`.
+    /// The API server's answer to the request `what`, such as `get XmppCluster xmpp in namespace
+    /// calls`.
     pub(super) fn of(what: &str, error: &kube::Error) -> Self {
         use kube::Error;
         const ROLE: &str = "ask an administrator for this permission; the Helm value `plugin.role` creates a ClusterRole for the plugin";

@@ -33,7 +33,8 @@ pub(super) async fn transfer(
         ));
     }
     let before = resource.status.as_ref().and_then(|one| one.leader.clone());
-    // Every member forwards the request to the leader. The pod that led last is the most likely one to run.
+    // Every member forwards the request to the leader. The pod that led last is the most likely one
+    // to run.
     let pod = before.clone().unwrap_or_else(|| names.pod(0));
     let mut arguments = vec!["cluster", "transfer-leader"];
     arguments.extend(to.map(|to| ["--to", to]).into_iter().flatten());
@@ -50,7 +51,8 @@ pub(super) async fn transfer(
     }))
 }
 
-/// The error that the command line printed in the pod: JSON of the admin API, or plain text of the shell.
+/// The error that the command line printed in the pod: JSON of the admin API, or plain text of the
+/// shell.
 fn refusal(pod: &str, err: &str) -> Failure {
     match serde_json::from_str::<AdminError>(err) {
         Ok(error) => Failure::refused(

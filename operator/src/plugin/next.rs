@@ -1,7 +1,9 @@
-//! `kubectl xmpp plan`: shows the next step as the operator reported it last, and the one that [`plan`] decides now.
+//! `kubectl xmpp plan`: shows the next step as the operator reported it last, and the one that
+//! [`plan`] decides now.
 //!
-//! The plugin uses the operator's own function [`plan`], and only if it could read everything: an object that it may not read would look
-//! like one that does not exist. The two steps may differ for a moment. If they differ for longer, the operator does not run, or does not
+//! The plugin uses the operator's own function [`plan`], and only if it could read everything: an
+//! object that it may not read would look like one that does not exist. The two steps may differ
+//! for a moment. If they differ for longer, the operator does not run, or does not
 //! serve the namespace.
 
 use serde::Serialize;

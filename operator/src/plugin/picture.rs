@@ -1,7 +1,8 @@
-//! Reads one cluster for all commands: the resource, its objects, and the status that each member reports.
+//! Reads one cluster for all commands: the resource, its objects, and the status that each member
+//! reports.
 //!
-//! The result has the operator's own types [`Observed`] and [`View`], but contains no Secrets. `unseen` lists everything that could not
-//! be read.
+//! The result has the operator's own types [`Observed`] and [`View`], but contains no Secrets.
+//! `unseen` lists everything that could not be read.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +35,8 @@ pub(super) struct Picture {
 }
 
 impl Picture {
-    /// Reads the cluster of that name. The name may be left out if the namespace has only one cluster.
+    /// Reads the cluster of that name. The name may be left out if the namespace has only one
+    /// cluster.
     pub(super) async fn look(access: &Access, name: Option<&str>) -> Result<Self, Failure> {
         let mut resource = access.cluster(name).await?;
         resource.status = resource.status.filter(|status| !status.is_made_up());
@@ -99,7 +101,8 @@ impl Picture {
         })
     }
 
-    /// The operator's view of the cluster. A member that could not be asked for lack of permission does not count as silent.
+    /// The operator's view of the cluster. A member that could not be asked for lack of permission
+    /// does not count as silent.
     pub(super) fn view(&self) -> View {
         let answers = self.members.iter().map(|(pod, answer)| {
             let answer = answer.clone().map_err(|failure| failure.message);
@@ -142,7 +145,8 @@ impl Picture {
     }
 }
 
-/// Takes the result of a request. A failure is noted in `unseen`, unless the API server does not answer at all.
+/// Takes the result of a request. A failure is noted in `unseen`, unless the API server does not
+/// answer at all.
 fn seen<T: Default>(found: Result<T, Failure>, unseen: &mut Vec<Failure>) -> Result<T, Failure> {
     match found {
         Err(failure) if failure.is_unreachable() => Err(failure),

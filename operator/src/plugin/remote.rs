@@ -1,4 +1,5 @@
-//! The commands that `xmpp` executes in a ready member. Local files travel through its standard input and output.
+//! The commands that `xmpp` executes in a ready member. Local files travel through its standard
+//! input and output.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -29,7 +30,8 @@ pub(super) struct Passed {
 
 #[derive(Args, Debug)]
 pub(super) struct Import {
-    /// A local Prosody data directory, ejabberd dump, or XEP-0227 file or directory; `-` for standard input.
+    /// A local Prosody data directory, ejabberd dump, or XEP-0227 file or directory; `-` for
+    /// standard input.
     source: PathBuf,
     /// Report what would be imported, without changing anything.
     #[arg(long)]
@@ -43,13 +45,13 @@ pub(super) struct Import {
     /// Import a user or room under a new name. Can be repeated.
     #[arg(long, value_name = "OLD@DOMAIN=NEW")]
     rename: Vec<String>,
-    /// Import as much as possible. Data is skipped if its domain is missing, its service is disabled, or there is not
-    /// enough space.
+    /// Import as much as possible. Data is skipped if its domain is missing, its service is
+    /// disabled, or there is not enough space.
     #[arg(long)]
     force: bool,
-    /// Confirm that the source is complete, even if it lacks many of the users, rooms or contacts that it had in an
-    /// earlier import. Also confirm changes that give access back, such as lifting a ban, enabling a user or restoring
-    /// a replaced password.
+    /// Confirm that the source is complete, even if it lacks many of the users, rooms or contacts
+    /// that it had in an earlier import. Also confirm changes that give access back, such as
+    /// lifting a ban, enabling a user or restoring a replaced password.
     #[arg(long)]
     yes: bool,
     /// Keep what the source had in an earlier import and now lacks. Use this for a partial export.
@@ -159,7 +161,8 @@ fn pack(directory: &Path) -> io::Result<File> {
         if path.symlink_metadata()?.file_type().is_socket() {
             continue;
         }
-        // A link that is broken, unreadable or part of a loop stays a link. The import reports it if it matters.
+        // A link that is broken, unreadable or part of a loop stays a link. The import reports it
+        // if it matters.
         let is_directory =
             path.is_dir() && (!path.is_symlink() || followed.insert(path.canonicalize()?));
         archive.follow_symlinks(is_directory || path.is_file() && File::open(&path).is_ok());
@@ -200,7 +203,8 @@ fn take_file(arguments: &mut [String]) -> Option<PathBuf> {
     None
 }
 
-/// Refuses to rename a user that a Secret may list, unless `--force` is given. The plugin does not read these Secrets.
+/// Refuses to rename a user that a Secret may list, unless `--force` is given. The plugin does not
+/// read these Secrets.
 fn check_rename(spec: &XmppClusterSpec, arguments: &mut Vec<String>) -> Result<(), Failure> {
     if !arguments.starts_with(&words(&["user", "rename"])) {
         return Ok(());

@@ -1,8 +1,10 @@
-//! `kubectl xmpp report`: writes everything that a helper needs to examine a cluster from elsewhere.
+//! `kubectl xmpp report`: writes everything that a helper needs to examine a cluster from
+//! elsewhere.
 //!
-//! The report is free of secrets by construction. Secrets are never read. Of pods and events only named fields are taken, and never
-//! environment, annotations or volumes. Spec and status contain no secrets, and members write none into their logs. The report does
-//! contain the names of users and bridges, addresses and the domain.
+//! The report is free of secrets by construction. Secrets are never read. Of pods and events only
+//! named fields are taken, and never environment, annotations or volumes. Spec and status contain
+//! no secrets, and members write none into their logs. The report does contain the names of users
+//! and bridges, addresses and the domain.
 //!
 //! Bounds: those of [`super::access`], and two logs for each of at most seven members.
 
@@ -179,7 +181,8 @@ fn container(one: &ContainerStatus) -> Value {
     })
 }
 
-/// The ends of the members' logs, including those of containers that were restarted, and the requests that failed.
+/// The ends of the members' logs, including those of containers that were restarted, and the
+/// requests that failed.
 async fn logs(access: &Access, pods: &[Pod]) -> (Vec<File>, Vec<Failure>) {
     let mut wanted = Vec::new();
     for pod in pods {

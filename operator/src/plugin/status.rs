@@ -1,4 +1,5 @@
-//! `kubectl xmpp status`: shows the status of the resource, and beside it the status that each member reports at this moment.
+//! `kubectl xmpp status`: shows the status of the resource, and beside it the status that each
+//! member reports at this moment.
 
 use std::fmt::Write as _;
 

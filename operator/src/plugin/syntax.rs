@@ -53,7 +53,8 @@ pub(super) fn command() -> clap::Command {
     command.help_template(help + "\nOptions:\n{options}\n")
 }
 
-/// Moves the plugin's own options before the subcommand, which may pass everything after it to `xmpp`.
+/// Moves the plugin's own options before the subcommand, which may pass everything after it to
+/// `xmpp`.
 pub(super) fn options_first(arguments: &[OsString]) -> Vec<OsString> {
     let command = Cli::command();
     let longs: Vec<_> = command

@@ -1,4 +1,5 @@
-//! What the commands print of a cluster that is well and of one that is not; and what the chart's ClusterRole grants.
+//! What the commands print of a cluster that is well and of one that is not; and what the chart's
+//! ClusterRole grants.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -182,7 +183,8 @@ fn the_plan_is_made_of_what_is_there_now() {
     };
     assert_eq!(json(&picture)["now"]["step"], "Rest");
     assert_eq!(json(&picture)["up_to_date"], true);
-    // Somebody asks for a member's volume to be thrown away, and the operator has not said anything about it yet.
+    // Somebody asks for a member's volume to be thrown away, and the operator has not said anything
+    // about it yet.
     let asked = BTreeMap::from([("xmppcluster.dev/replace".to_owned(), "volume".to_owned())]);
     picture.observed.pods[2].metadata.annotations = Some(asked);
     picture.resource.metadata.generation = Some(2);

@@ -1,7 +1,7 @@
 //! `kubectl xmpp web`: forwards a loopback port to the web pages of a ready member.
 //!
-//! Each connection has its own forward, so a reset connection does not affect the others. Login sessions belong to one member, so the
-//! member changes only when it is no longer ready.
+//! Each connection has its own forward, so a reset connection does not affect the others. Login
+//! sessions belong to one member, so the member changes only when it is no longer ready.
 
 use std::cell::RefCell;
 use std::io::IsTerminal as _;
@@ -127,7 +127,8 @@ fn open_browser(url: &str) {
     } else {
         "xdg-open"
     });
-    // Without a desktop, the printed URL is enough. In its own process group, the browser survives Ctrl-C.
+    // Without a desktop, the printed URL is enough. In its own process group, the browser survives
+    // Ctrl-C.
     let _ = command
         .arg(url)
         .process_group(0)

@@ -1,7 +1,8 @@
-//! The step *apply*: brings the cluster's objects into the state that was built, the StatefulSet included. No other step writes a
-//! StatefulSet, except that *retain* corrects its owners.
+//! The step *apply*: brings the cluster's objects into the state that was built, the StatefulSet
+//! included. No other step writes a StatefulSet, except that *retain* corrects its owners.
 //!
-//! An object that the API server refuses, or that another program keeps changing, holds back only what depends on it.
+//! An object that the API server refuses, or that another program keeps changing, holds back only
+//! what depends on it.
 
 use serde_json::Value;
 use tokio::time::Instant;
@@ -70,8 +71,8 @@ impl Reconciler {
         Ok(applied)
     }
 
-    /// *Writes.* Applies an object that is not as wanted, unless another program keeps undoing that.
-    /// Returns whether the object has changed.
+    /// *Writes.* Applies an object that is not as wanted, unless another program keeps undoing
+    /// that. Returns whether the object has changed.
     pub(super) async fn write_object(
         &self,
         cluster: &Cluster,
@@ -99,7 +100,8 @@ impl Reconciler {
             .of(cluster, |memory| memory.writes.forget(object));
     }
 
-    /// *Writes.* Renews the certificates of a paused cluster. Members whose certificates have expired could not connect to each other.
+    /// *Writes.* Renews the certificates of a paused cluster. Members whose certificates have
+    /// expired could not connect to each other.
     pub(super) async fn renew_certificates(
         &self,
         ctx: &ReconcileContext<'_>,

@@ -1,6 +1,8 @@
-//! The step *reconcile*, for backups: their CronJobs, the claim for them, and Jobs that are no longer needed or are stuck.
+//! The step *reconcile*, for backups: their CronJobs, the claim for them, and Jobs that are no
+//! longer needed or are stuck.
 //!
-//! A schedule or storage class that the API server refuses concerns backups alone, so it does not end the reconciliation.
+//! A schedule or storage class that the API server refuses concerns backups alone, so it does not
+//! end the reconciliation.
 
 use serde_json::Value;
 

@@ -32,8 +32,8 @@ pub(super) struct Built {
 }
 
 impl Reconciler {
-    /// Builds the objects in the order in which they are applied: after `secrets`, which are to be renewed, and with the StatefulSet at the
-    /// end, since its pods mount the others.
+    /// Builds the objects in the order in which they are applied: after `secrets`, which are to be
+    /// renewed, and with the StatefulSet at the end, since its pods mount the others.
     pub(super) fn build(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -134,7 +134,8 @@ fn recorded<'a>(ctx: &'a ReconcileContext<'_>, key: &str) -> Option<&'a str> {
     ctx.observed.object("ConfigMap", &name)?.0["data"][key].as_str()
 }
 
-/// The StatefulSet of a cluster that has been started, or what the record knows of it if it was deleted.
+/// The StatefulSet of a cluster that has been started, or what the record knows of it if it was
+/// deleted.
 fn stateful_set<'a>(ctx: &'a ReconcileContext<'_>) -> Option<Cow<'a, Object>> {
     match (&ctx.view.record, ctx.observed.stateful_set(ctx.cluster)) {
         (Record::New(_), _) => None,
@@ -163,8 +164,8 @@ fn too_old(ctx: &ReconcileContext<'_>) -> Option<(String, String)> {
     Some(("ImageTooOld".to_owned(), message))
 }
 
-/// The releases of the images that members run, as they say themselves. A tag may have got another image meanwhile, and then the newest
-/// release counts.
+/// The releases of the images that members run, as they say themselves. A tag may have got another
+/// image meanwhile, and then the newest release counts.
 fn releases(ctx: &ReconcileContext<'_>) -> BTreeMap<String, Release> {
     let mut releases = BTreeMap::new();
     for pod in &ctx.observed.pods {
@@ -247,7 +248,8 @@ fn build(
         annotations[KEEPS_MEMORY_LIMIT] =
             (inputs.memory == MemoryDefaults::V0_3).to_string().into();
         if ctx.view.creation_trouble.is_some() {
-            // Kubernetes tries again after ever longer pauses, up to a quarter of an hour, but at once if the StatefulSet changes.
+            // Kubernetes tries again after ever longer pauses, up to a quarter of an hour, but at
+            // once if the StatefulSet changes.
             annotations[RETRIED] = (ctx.now.as_second() / 60).to_string().into();
         }
     }

@@ -1,4 +1,5 @@
-//! The step *conclude*: concludes what is wrong with the cluster, from everything that the steps before have found.
+//! The step *conclude*: concludes what is wrong with the cluster, from everything that the steps
+//! before have found.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,8 @@ use crate::report::refusals::{self, Refused};
 use crate::report::{Findings, UsersState};
 use crate::settings::chat::store_condition;
 
-/// Rest of the validity of a member's internal certificate that shows that it gets no new one: seven days. The operator renews them a month before.
+/// Rest of the validity of a member's internal certificate that shows that it gets no new one:
+/// seven days. The operator renews them a month before.
 const LATE_MS: i64 = 7 * 86_400_000;
 
 /// *Pure.* Collects the findings that status and events report.
@@ -78,7 +80,8 @@ fn with_reason(fault: (&'static str, String), said: Option<&str>) -> (&'static s
     }
 }
 
-/// Warns of a member whose internal certificate ends although it was renewed long ago: its machine does not bring it new files.
+/// Warns of a member whose internal certificate ends although it was renewed long ago: its machine
+/// does not bring it new files.
 fn member_certificate_ends(view: &View, now: Timestamp) -> Option<String> {
     let ends = |pod: &Pod| {
         let node = pod.node.as_ref()?;

@@ -1,8 +1,10 @@
-//! Notices that another program keeps changing what the operator applies: an admission webhook, a person's script, or a second operator.
+//! Notices that another program keeps changing what the operator applies: an admission webhook, a
+//! person's script, or a second operator.
 //!
-//! A change by others is undone at once. If it comes back, the operator tries again after ever longer pauses, goes on with all other
-//! steps meanwhile, and reports the field and who changes it. If two operators serve a cluster, one of them stands back: it applies only
-//! the StatefulSet, by whose annotation they notice each other, and takes no step.
+//! A change by others is undone at once. If it comes back, the operator tries again after ever
+//! longer pauses, goes on with all other steps meanwhile, and reports the field and who changes it.
+//! If two operators serve a cluster, one of them stands back: it applies only the StatefulSet, by
+//! whose annotation they notice each other, and takes no step.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,13 +25,15 @@ const LONGEST: Duration = Duration::from_secs(300);
 /// Time without a need to write after which a dispute is over. It is longer than the longest pause.
 const OVER: Duration = Duration::from_secs(600);
 
-/// Whether this operator leaves the cluster to another one that serves it too: to the one whose name comes first.
+/// Whether this operator leaves the cluster to another one that serves it too: to the one whose
+/// name comes first.
 pub(super) fn stands_back(cluster: &Cluster, conflicts: &[Conflict]) -> bool {
     let mut others = conflicts.iter().filter_map(|one| one.operator.as_ref());
     others.any(|other| *other < cluster.settings.operator)
 }
 
-/// The last writes of a cluster's objects, by kind and name. Their number is bounded by that of the objects.
+/// The last writes of a cluster's objects, by kind and name. Their number is bounded by that of the
+/// objects.
 #[derive(Debug, Default)]
 pub(super) struct Writes(BTreeMap<(String, String), Write>);
 
@@ -45,7 +49,8 @@ struct Write {
 }
 
 impl Writes {
-    /// Notes that an object is to be written, as it is not as wanted. Returns `false` if that must wait, since it was written in vain.
+    /// Notes that an object is to be written, as it is not as wanted. Returns `false` if that must
+    /// wait, since it was written in vain.
     pub(super) fn may_write(
         &mut self,
         wanted: &Value,

@@ -13,8 +13,9 @@ use crate::observe::Observed;
 use crate::plan::origin::HOME;
 
 impl Reconciler {
-    /// *Writes.* Creates what is missing of the cluster's record, its CAs and the bridges' secrets. Returns whether something was
-    /// created; the reconciliation then ends, so that the next one reads the new objects. The cluster can do without the secret of a bridge
+    /// *Writes.* Creates what is missing of the cluster's record, its CAs and the bridges' secrets.
+    /// Returns whether something was created; the reconciliation then ends, so that the next
+    /// one reads the new objects. The cluster can do without the secret of a bridge
     /// or an application, so a refusal of that is only noted.
     pub(super) async fn create_missing(
         &self,
@@ -28,7 +29,8 @@ impl Reconciler {
         }
         let mut missing = keyring::missing(cluster, &observed.secrets, now)?;
         if observed.record(cluster).is_none() {
-            // A resource that was restored without its data knows the cluster that it had, which must not start empty in silence.
+            // A resource that was restored without its data knows the cluster that it had, which
+            // must not start empty in silence.
             let former = cluster.annotations.get(CLUSTER_ID);
             let record = match former.filter(|id| is_id(id)) {
                 Some(id) => record(cluster, id, true, false),
@@ -42,7 +44,8 @@ impl Reconciler {
         for object in &missing {
             let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
             let result = match self.access.create(object).await {
-                // The object belongs to somebody else, so the next reconciliation would fail in the same way.
+                // The object belongs to somebody else, so the next reconciliation would fail in the
+                // same way.
                 Err(error) if error.reason() == "Conflict" => Err(ApiError::Taken {
                     kind: text(&object["kind"]),
                     name: text(&object["metadata"]["name"]),
@@ -65,7 +68,8 @@ fn is_id(text: &str) -> bool {
     text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-/// The ConfigMap that records the cluster's id and domain, whether the cluster was started, and whether it began with a backup.
+/// The ConfigMap that records the cluster's id and domain, whether the cluster was started, and
+/// whether it began with a backup.
 pub(super) fn record(cluster: &Cluster, id: &str, started: bool, restored: bool) -> Value {
     let mut record = json!({
         "apiVersion": "v1",

@@ -1,11 +1,13 @@
-//! The step *label*: assigns each pod to the PodDisruptionBudget that [`crate::plan::disruption`] has chosen.
+//! The step *label*: assigns each pod to the PodDisruptionBudget that [`crate::plan::disruption`]
+//! has chosen.
 
 use super::{ReconcileContext, Reconciler, Result};
 use crate::model::names::DISRUPTION;
 use crate::plan::disruption::label;
 
 impl Reconciler {
-    /// *Writes.* Corrects the labels. Removals come first, so that the budget never counts too many pods.
+    /// *Writes.* Corrects the labels. Removals come first, so that the budget never counts too many
+    /// pods.
     pub(super) async fn label_pods(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
         let names = &ctx.cluster.names;
         let mut changes = Vec::new();

@@ -3,7 +3,8 @@
 use super::{Done, ReconcileError, Result};
 
 impl Done {
-    /// Notes it if the API server has refused a request, and then returns `None`. Any other error ends the reconciliation.
+    /// Notes it if the API server has refused a request, and then returns `None`. Any other error
+    /// ends the reconciliation.
     #[expect(
         clippy::result_large_err,
         reason = "it passes on what the steps return"

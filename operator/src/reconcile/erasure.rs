@@ -18,7 +18,8 @@ impl ReconcileContext<'_> {
         Policy::new(&self.cluster.spec, level(leader))
     }
 
-    /// *Reads.* The pending erasures. The leader is asked only if its status does not name all of them.
+    /// *Reads.* The pending erasures. The leader is asked only if its status does not name all of
+    /// them.
     pub(super) async fn pending_erasures(&self, leader: &NodeStatus) -> Result<Pending> {
         let targets = |all: &[PendingErasure]| all.iter().map(|it| it.target.clone()).collect();
         Ok(match &leader.erasures {
@@ -29,7 +30,8 @@ impl ReconcileContext<'_> {
     }
 }
 
-/// *Pure.* The condition `ErasurePending`. Without a leader it stays as it is, since the deadlines do.
+/// *Pure.* The condition `ErasurePending`. Without a leader it stays as it is, since the deadlines
+/// do.
 pub(super) fn condition(ctx: &ReconcileContext<'_>, done: &Done) -> Option<Verdict> {
     let Some(leader) = ctx.started_leader() else {
         let mut all = ctx.resource.status.iter().flat_map(|it| &it.conditions);

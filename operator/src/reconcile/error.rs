@@ -56,7 +56,8 @@ impl ReconcileError {
         }
     }
 
-    /// The state of the cluster changed during the reconciliation. The next reconciliation will see the new state, so nobody needs to be told.
+    /// The state of the cluster changed during the reconciliation. The next reconciliation will see
+    /// the new state, so nobody needs to be told.
     #[must_use]
     pub fn is_race(&self) -> bool {
         match self {

@@ -1,4 +1,5 @@
-//! A fingerprint of the members' answers, by which the controller notices between reconciliations that something has changed.
+//! A fingerprint of the members' answers, by which the controller notices between reconciliations
+//! that something has changed.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
@@ -6,8 +7,9 @@ use xmpp_node_api::status::{ClientRefusalCause, NodeRole};
 
 use crate::members::Answers;
 
-/// *Pure.* A hash of everything in the answers that calls for a new reconciliation: roles, readiness, versions and certificates of the members,
-/// where bridges are connected, which ones are refused, the domains, the stores, pending erasures, and which of Jitsi's programs are there.
+/// *Pure.* A hash of everything in the answers that calls for a new reconciliation: roles,
+/// readiness, versions and certificates of the members, where bridges are connected, which ones are
+/// refused, the domains, the stores, pending erasures, and which of Jitsi's programs are there.
 #[must_use]
 pub fn fingerprint(answers: &Answers) -> u64 {
     let mut hasher = DefaultHasher::new();

@@ -1,7 +1,8 @@
-//! The step *reconcile*, for third-party controllers: an Ingress or HTTPRoute for browsers, a Certificate of cert-manager, and the
-//! records of ExternalDNS.
+//! The step *reconcile*, for third-party controllers: an Ingress or HTTPRoute for browsers, a
+//! Certificate of cert-manager, and the records of ExternalDNS.
 //!
-//! Their CRDs may be missing, and a rejected object affects nothing else, so neither ends the reconciliation.
+//! Their CRDs may be missing, and a rejected object affects nothing else, so neither ends the
+//! reconciliation.
 
 use serde_json::Value;
 
@@ -81,7 +82,8 @@ impl Reconciler {
         Ok(result)
     }
 
-    /// Only an Ingress with its own certificate is judged: trial clusters get one by default, and often have no controller.
+    /// Only an Ingress with its own certificate is judged: trial clusters get one by default, and
+    /// often have no controller.
     async fn judge_ingress(
         &self,
         cluster: &Cluster,
@@ -122,7 +124,8 @@ impl Reconciler {
         Ok(found)
     }
 
-    /// Deletes an object that the spec no longer asks for. If its kind or the right to it is missing, there is none.
+    /// Deletes an object that the spec no longer asks for. If its kind or the right to it is
+    /// missing, there is none.
     pub(super) async fn remove(
         &self,
         cluster: &Cluster,

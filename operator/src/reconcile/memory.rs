@@ -1,6 +1,7 @@
 //! What the operator remembers of each cluster from one reconciliation to the next.
 //!
-//! All of it only saves requests and repeated events. A new process begins without it, and nothing depends on it.
+//! All of it only saves requests and repeated events. A new process begins without it, and nothing
+//! depends on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};

@@ -2,8 +2,8 @@
 //!
 //! Release 0.4.0 raised the default for members that serve clients. A higher limit may exceed the
 //! quota of a namespace, so an older cluster keeps its limit until the spec asks for another one.
-//! An annotation of the StatefulSet records that decision: in the template alone, the former default
-//! looks like a limit that the owner has just removed from the spec.
+//! An annotation of the StatefulSet records that decision: in the template alone, the former
+//! default looks like a limit that the owner has just removed from the spec.
 //!
 //! Release 0.5.0 lowered the defaults. Members keep those of 0.4.0 until the spec asks for another
 //! size. These values are odd enough to be recognised in the template.

@@ -1,9 +1,9 @@
-//! Gives Services their former NodePorts back after a revert, because DNS records and firewall rules
-//! outside Kubernetes depend on them.
+//! Gives Services their former NodePorts back after a revert, because DNS records and firewall
+//! rules outside Kubernetes depend on them.
 //!
-//! The cluster's record notes each port that Kubernetes has chosen, until it has been unused for the
-//! grace period. The operator requests a noted port only until the Service has it: Kubernetes keeps
-//! it from then on, and an administrator can still change it in the Service.
+//! The cluster's record notes each port that Kubernetes has chosen, until it has been unused for
+//! the grace period. The operator requests a noted port only until the Service has it: Kubernetes
+//! keeps it from then on, and an administrator can still change it in the Service.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,8 @@ use crate::model::names::MOST_MEMBERS;
 /// Key of the note in the cluster's record.
 const NOTE: &str = "nodePorts";
 
-/// The noted ports by `<namespace>/<Service>/<port>`, so a copy never requests its original's ports.
+/// The noted ports by `<namespace>/<Service>/<port>`, so a copy never requests its original's
+/// ports.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct NodePorts(BTreeMap<String, Noted>);
 

@@ -1,4 +1,5 @@
-//! Reads and writes the notes that steps keep as JSON in the cluster's record. They have no secrets, and outlast the resource.
+//! Reads and writes the notes that steps keep as JSON in the cluster's record. They have no
+//! secrets, and outlast the resource.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -1,5 +1,5 @@
-//! The step *reconcile*, for the proxy between Jitsi's pods and the members. The members need none of its objects, so what is refused
-//! here holds back nothing else.
+//! The step *reconcile*, for the proxy between Jitsi's pods and the members. The members need none
+//! of its objects, so what is refused here holds back nothing else.
 
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::Object;
@@ -11,7 +11,8 @@ use crate::model::cluster::Cluster;
 const KIND: &str = "JitsiProxyReady";
 
 impl Reconciler {
-    /// *Writes.* Brings the proxy's objects in line with the spec. Returns the condition, if the spec asks for a proxy.
+    /// *Writes.* Brings the proxy's objects in line with the spec. Returns the condition, if the
+    /// spec asks for a proxy.
     pub(super) async fn reconcile_proxy(
         &self,
         ctx: &ReconcileContext<'_>,

@@ -1,4 +1,5 @@
-//! The steps *look up* and *report*: looks up the SRV records, and reports the findings as status and events.
+//! The steps *look up* and *report*: looks up the SRV records, and reports the findings as status
+//! and events.
 
 use std::time::Duration;
 
@@ -15,22 +16,24 @@ use crate::report::dns::{self, DnsFinding};
 use crate::report::refusals;
 use crate::report::{self, Findings};
 
-/// Least time between two writes of the status if only bridges have changed: bridges come and go as they like.
+/// Least time between two writes of the status if only bridges have changed: bridges come and go as
+/// they like.
 const BRIDGES_EVERY: Duration = Duration::from_secs(10);
-/// Most unknown bridges of one cluster for which events are written, in the life of this process: anybody who can connect can
-/// invent names.
+/// Most unknown bridges of one cluster for which events are written, in the life of this process:
+/// anybody who can connect can invent names.
 const MOST_UNKNOWN_BRIDGES: usize = 16;
 
 impl Reconciler {
-    /// *Reads.* Looks up the SRV records for bridges, and compares them with the members' addresses.
+    /// *Reads.* Looks up the SRV records for bridges, and compares them with the members'
+    /// addresses.
     pub(super) async fn look_up(&self, ctx: &ReconcileContext<'_>) -> DnsFinding {
         let cluster = ctx.cluster;
         let found = self.dns.look(&dns::owner(cluster)).await;
         dns::compare(cluster, &ctx.observed.outside(cluster), &found)
     }
 
-    /// *Writes.* Updates the status if it has changed, and writes an event for everything that got worse. Returns `false` if a change
-    /// of bridges has to wait for a later reconciliation.
+    /// *Writes.* Updates the status if it has changed, and writes an event for everything that got
+    /// worse. Returns `false` if a change of bridges has to wait for a later reconciliation.
     pub(super) async fn report(
         &self,
         ctx: &ReconcileContext<'_>,

@@ -6,13 +6,15 @@ use crate::model::Verdict;
 use crate::model::{Step, Waiting};
 use crate::report::{Findings, SERVED};
 
-/// *Pure.* Decides when the next reconciliation is due. `complete` tells whether everything was reported.
+/// *Pure.* Decides when the next reconciliation is due. `complete` tells whether everything was
+/// reported.
 pub(super) fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Requeue {
     let pods = || found.view.pods.iter();
     let starting = pods().any(|pod| pod.running && pod.node.is_none());
     let ending = pods().any(|pod| pod.terminating);
     let dns = found.dns.as_ref();
-    // The operator watches neither routes, whose kind may be missing, nor DaemonSets, nor the users of a domain.
+    // The operator watches neither routes, whose kind may be missing, nor DaemonSets, nor the users
+    // of a domain.
     let is_unwatched = |it: &Verdict| {
         it.kind == route::KIND
             || applications_wait(it)

@@ -1,9 +1,11 @@
-//! The step *retain*: keeps the garbage collector and other tools from deleting what the cluster cannot do without.
+//! The step *retain*: keeps the garbage collector and other tools from deleting what the cluster
+//! cannot do without.
 //!
-//! These objects are the cluster's PVCs, its record, its CAs, the secrets of its bridges and the record of its users. Their owner is the
-//! `XmppCluster` if `storage.whenDeleted` is `Delete`, and otherwise nobody; never a StatefulSet or a pod, which anybody may delete.
-//! Each reconciliation corrects the owner references: the field may have changed, and objects that come from a backup name owners that no
-//! longer exist, for which Kubernetes deletes them.
+//! These objects are the cluster's PVCs, its record, its CAs, the secrets of its bridges and the
+//! record of its users. Their owner is the `XmppCluster` if `storage.whenDeleted` is `Delete`, and
+//! otherwise nobody; never a StatefulSet or a pod, which anybody may delete. Each reconciliation
+//! corrects the owner references: the field may have changed, and objects that come from a backup
+//! name owners that no longer exist, for which Kubernetes deletes them.
 
 use serde_json::{Map, Value, json};
 
@@ -22,8 +24,8 @@ pub(super) const IMAGE: &str = "image";
 pub(super) const LEVEL: &str = "level";
 
 impl Reconciler {
-    /// *Writes.* Corrects owners and annotations of the cluster's objects, and notes in the resource and in the record what a later
-    /// resource of the same name has to know.
+    /// *Writes.* Corrects owners and annotations of the cluster's objects, and notes in the
+    /// resource and in the record what a later resource of the same name has to know.
     pub(super) async fn reconcile_retention(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -78,8 +80,9 @@ impl Reconciler {
     }
 }
 
-/// The image and the level of the members, as far as they are known now. The record has them for times without a StatefulSet or without
-/// pods, in which the members must not get another release by accident either.
+/// The image and the level of the members, as far as they are known now. The record has them for
+/// times without a StatefulSet or without pods, in which the members must not get another release
+/// by accident either.
 fn release(ctx: &ReconcileContext<'_>) -> Map<String, Value> {
     let set = ctx.observed.stateful_set(ctx.cluster);
     let image = set.map(|set| update::image(&set.0["spec"]["template"]).to_owned());
@@ -91,7 +94,8 @@ fn release(ctx: &ReconcileContext<'_>) -> Map<String, Value> {
         .collect()
 }
 
-/// Whether the cluster cannot do without the object, even if its resource is deleted and created anew.
+/// Whether the cluster cannot do without the object, even if its resource is deleted and created
+/// anew.
 fn is_kept(cluster: &Cluster, object: &Object) -> bool {
     let (names, name) = (&cluster.names, object.name());
     match object.0["kind"].as_str() {
@@ -107,7 +111,8 @@ fn is_kept(cluster: &Cluster, object: &Object) -> bool {
     }
 }
 
-/// The bridge for which the operator made a Secret. A copy by hand has the label too, but another name.
+/// The bridge for which the operator made a Secret. A copy by hand has the label too, but another
+/// name.
 pub(super) fn bridge_of<'a>(cluster: &Cluster, secret: &'a Object) -> Option<&'a str> {
     let bridge = secret.0["metadata"]["labels"][BRIDGE].as_str()?;
     (cluster.names.bridge(bridge) == secret.name()).then_some(bridge)
@@ -225,7 +230,8 @@ mod tests {
         ] {
             assert_eq!(is_kept(&cluster, &object(kind, name, &[])), kept, "{name}");
         }
-        // What dies with the resource only loses a former owner. The step *apply* adds the present one.
+        // What dies with the resource only loses a former owner. The step *apply* adds the present
+        // one.
         let service = object("Service", "xmpp", &[owner("XmppCluster", "former")]);
         assert_eq!(corrected(&cluster, &service), Some(vec![]));
         let foreign = object("Service", "debug", &[owner("Pod", "p")]);

@@ -1,4 +1,5 @@
-//! Reads what controllers say of the Ingress for browsers, or of the route and its TLS policy, for the condition `RouteReady`. Pure.
+//! Reads what controllers say of the Ingress for browsers, or of the route and its TLS policy, for
+//! the condition `RouteReady`. Pure.
 
 use serde_json::Value;
 
@@ -83,7 +84,8 @@ pub(super) fn of_ingress(ingress: Option<&Value>, secret: &str, has_secret: bool
     }
 }
 
-/// Reason and message of the first Gateway that refuses an object. Its status lists `answers`, each with a `reference` to a Gateway.
+/// Reason and message of the first Gateway that refuses an object. Its status lists `answers`, each
+/// with a `reference` to a Gateway.
 fn refusal<'a>(object: &'a Value, answers: &str, reference: &str) -> Option<(&'a str, String)> {
     list(&object["status"][answers]).find_map(|answer| {
         let decides = |it: &&Value| it["type"] == "Accepted" || it["type"] == "ResolvedRefs";
@@ -111,7 +113,8 @@ fn current<'a>(answer: &'a Value, object: &Value) -> impl Iterator<Item = &'a Va
     })
 }
 
-/// Whether two references name the same Gateway and listener. Some controllers fill in the namespace.
+/// Whether two references name the same Gateway and listener. Some controllers fill in the
+/// namespace.
 fn is_same(one: &Value, other: &Value, route: &Value) -> bool {
     let own = &route["metadata"]["namespace"];
     let key = |it: &Value| {

@@ -1,4 +1,5 @@
-//! The step *settings*: brings the replicated state in line with the spec, by requests to the leader.
+//! The step *settings*: brings the replicated state in line with the spec, by requests to the
+//! leader.
 //!
 //! Each topic implements [`Setting`], and one driver does what they have in common:
 //!

@@ -23,7 +23,8 @@ enum Taken {
 }
 
 impl Reconciler {
-    /// *Writes.* Takes the plan's step. Returns the plan with what has become of it, and whether the next reconciliation should follow soon.
+    /// *Writes.* Takes the plan's step. Returns the plan with what has become of it, and whether
+    /// the next reconciliation should follow soon.
     pub(super) async fn take_step(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -197,7 +198,8 @@ impl Reconciler {
     }
 }
 
-/// Whether the member has fulfilled the request before. The operator stopped then before it got the answer.
+/// Whether the member has fulfilled the request before. The operator stopped then before it got the
+/// answer.
 fn is_repeated(done: &Result<Response>) -> bool {
     matches!(
         done,

@@ -1,6 +1,8 @@
-//! Follows one manifest through its reconciliations, from the first one to a cluster at rest, with everything that each reconciliation writes.
+//! Follows one manifest through its reconciliations, from the first one to a cluster at rest, with
+//! everything that each reconciliation writes.
 //!
-//! The API server is [`server`], a map in memory. The one member is [`member`], a TLS server on loopback.
+//! The API server is [`server`], a map in memory. The one member is [`member`], a TLS server on
+//! loopback.
 
 #[cfg(target_os = "linux")]
 mod applications;
@@ -99,7 +101,8 @@ impl World {
         }
     }
 
-    /// Runs one reconciliation. Returns everything that it wrote, in order, and when the next one is due.
+    /// Runs one reconciliation. Returns everything that it wrote, in order, and when the next one
+    /// is due.
     async fn reconcile(&mut self) -> (Vec<String>, Requeue) {
         let outcome = self.try_reconcile().await.expect("the pass succeeds");
         (self.server.written(), outcome.requeue)

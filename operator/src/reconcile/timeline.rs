@@ -1,6 +1,8 @@
-//! The step *rewind*: corrects the operator's records when the [state has gone back in time](crate::settings::timeline).
+//! The step *rewind*: corrects the operator's records when the [state has gone back in
+//! time](crate::settings::timeline).
 //!
-//! The steps that follow then set each password again, and remove again what the operator had removed.
+//! The steps that follow then set each password again, and remove again what the operator had
+//! removed.
 
 use xmpp_node_api::admin::call;
 use xmpp_node_api::status::NodeStatus;
@@ -16,7 +18,8 @@ use crate::settings::timeline::Mark;
 const NOTE: &str = "timeline";
 
 impl Reconciler {
-    /// *Writes.* Rewinds the records if they are ahead of the state, and returns whether it has. The mark is written last.
+    /// *Writes.* Rewinds the records if they are ahead of the state, and returns whether it has.
+    /// The mark is written last.
     pub(super) async fn rewind(&self, ctx: &ReconcileContext<'_>, plan: &Plan) -> Result<bool> {
         let noted: Option<Mark> = ctx.noted(NOTE);
         let users = keyring::user_record(ctx.cluster, &ctx.observed.secrets).ok();

@@ -1,7 +1,9 @@
-//! Keeps `ca.crt` in the Secrets of bridges and in `<cluster>-trust` in step with the members' certificate. The step *apply* cannot do
-//! this in two cases: it cannot remove a key with which an object was created, and it does not run while the cluster is paused.
+//! Keeps `ca.crt` in the Secrets of bridges and in `<cluster>-trust` in step with the members'
+//! certificate. The step *apply* cannot do this in two cases: it cannot remove a key with which an
+//! object was created, and it does not run while the cluster is paused.
 //!
-//! The Secrets of applications are never applied, so their CA and their URLs are always corrected here.
+//! The Secrets of applications are never applied, so their CA and their URLs are always corrected
+//! here.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -13,7 +15,8 @@ use crate::keyring;
 use crate::observe::content;
 
 impl Reconciler {
-    /// *Writes.* Brings the URLs in the Secrets of applications in line with the spec and the tokens.
+    /// *Writes.* Brings the URLs in the Secrets of applications in line with the spec and the
+    /// tokens.
     pub(super) async fn correct_application_urls(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
         let names = &ctx.cluster.names;
         for asked in &ctx.cluster.spec.applications {
@@ -64,7 +67,8 @@ impl Reconciler {
             };
             let wrong = match known {
                 Some(ca) => held != Some(ca.as_bytes()),
-                // A certificate of the same CA may come without `ca.crt`, and bridges then still need theirs.
+                // A certificate of the same CA may come without `ca.crt`, and bridges then still
+                // need theirs.
                 None => held.is_some_and(|ca| keyring::is_other_ca(cluster, secrets, ca, ctx.now)),
             };
             if wrong {

@@ -1,5 +1,5 @@
-//! Decides which cluster is updated automatically next. One is updated after another, in all namespaces, so that an update that
-//! fails harms only one of them.
+//! Decides which cluster is updated automatically next. One is updated after another, in all
+//! namespaces, so that an update that fails harms only one of them.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -9,8 +9,8 @@ use tokio::time::Instant;
 
 use crate::model::cluster::Cluster;
 
-/// Time after the start of the operator in which no update begins. A cluster whose pods were being replaced when the last operator
-/// stopped takes its turn back meanwhile.
+/// Time after the start of the operator in which no update begins. A cluster whose pods were being
+/// replaced when the last operator stopped takes its turn back meanwhile.
 const SETTLING: Duration = Duration::from_secs(30);
 
 /// The turn. Clones share it.

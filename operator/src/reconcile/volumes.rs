@@ -1,4 +1,5 @@
-//! The step *grow*: brings claims and their template in line with the spec, and finds volumes that are missing or differ from it.
+//! The step *grow*: brings claims and their template in line with the spec, and finds volumes that
+//! are missing or differ from it.
 
 use serde_json::{Value, json};
 
@@ -15,14 +16,15 @@ use crate::model::cluster::Cluster;
 use crate::model::names::REPLACE;
 use crate::observe::Observed;
 
-/// Annotation of the StatefulSet: the template of claims with which it was created. A webhook that changes it would otherwise
-/// have it created again and again.
+/// Annotation of the StatefulSet: the template of claims with which it was created. A webhook that
+/// changes it would otherwise have it created again and again.
 const CLAIMS: &str = "xmppcluster.dev/claims";
 /// Reasons of a pod's trouble that concern its volume.
 const WITHOUT_VOLUME: [&str; 2] = ["VolumePending", "VolumeLost"];
 
 impl Reconciler {
-    /// *Writes.* Requests the size of the spec for volumes that are smaller. Returns a claim that the API server does not let grow.
+    /// *Writes.* Requests the size of the spec for volumes that are smaller. Returns a claim that
+    /// the API server does not let grow.
     pub(super) async fn grow_volumes(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -46,8 +48,9 @@ impl Reconciler {
         Ok(fault)
     }
 
-    /// *Writes.* Deletes what Kubernetes cannot change, so that it is created from the present spec: the StatefulSet, without its pods,
-    /// for its template of claims, and claims that never got a volume. Returns whether the members' objects have changed.
+    /// *Writes.* Deletes what Kubernetes cannot change, so that it is created from the present
+    /// spec: the StatefulSet, without its pods, for its template of claims, and claims that
+    /// never got a volume. Returns whether the members' objects have changed.
     pub(super) async fn renew_claims(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -68,7 +71,8 @@ impl Reconciler {
             return Ok(true);
         }
         if is_template_outdated(cluster, &ctx.observed) {
-            // The new StatefulSet has the replicas of the spec, and starts pods as this operator does.
+            // The new StatefulSet has the replicas of the spec, and starts pods as this operator
+            // does.
             let may = view.replicas == view.wanted && !update_waits && can_create_stateful_set(ctx);
             if may {
                 self.forget_writes(cluster, &set.0);
@@ -93,7 +97,8 @@ impl Reconciler {
     }
 }
 
-/// Whether the next reconciliation can create the StatefulSet. Without one, nothing would replace a pod that ends.
+/// Whether the next reconciliation can create the StatefulSet. Without one, nothing would replace a
+/// pod that ends.
 fn can_create_stateful_set(ctx: &ReconcileContext<'_>) -> bool {
     let (cluster, observed) = (ctx.cluster, &ctx.observed);
     let mut conditions = ctx.resource.status.iter().flat_map(|it| &it.conditions);
@@ -144,7 +149,8 @@ fn describe(template: &ClaimTemplate) -> String {
     }
 }
 
-/// *Pure.* Gives a StatefulSet that is about to be created the template for new claims, and notes it in the annotation [`CLAIMS`].
+/// *Pure.* Gives a StatefulSet that is about to be created the template for new claims, and notes
+/// it in the annotation [`CLAIMS`].
 pub(super) fn complete_stateful_set(ctx: &ReconcileContext<'_>, objects: &mut [Value]) {
     let (cluster, observed) = (ctx.cluster, &ctx.observed);
     let Some(set) = objects.iter_mut().find(|it| it["kind"] == "StatefulSet") else {
@@ -160,7 +166,8 @@ pub(super) fn complete_stateful_set(ctx: &ReconcileContext<'_>, objects: &mut [V
     }
 }
 
-/// *Pure.* Finds a claim of a member that was deleted or has no volume, or whose class or size differs from the spec.
+/// *Pure.* Finds a claim of a member that was deleted or has no volume, or whose class or size
+/// differs from the spec.
 pub(super) fn fault(cluster: &Cluster, observed: &Observed, view: &View) -> Option<VolumeFault> {
     let without = view.pods.iter().find_map(|pod| {
         let trouble = pod.trouble.as_ref()?;
@@ -241,7 +248,8 @@ fn deleted(cluster: &Cluster, view: &View) -> Option<VolumeFault> {
     Some(("VolumeDeleted", message))
 }
 
-/// Whether the API server refuses to let a volume grow. It answers 403 if the storage class does not allow that.
+/// Whether the API server refuses to let a volume grow. It answers 403 if the storage class does
+/// not allow that.
 fn refuses(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if matches!(status.code, 403 | 422))
 }

@@ -1,4 +1,5 @@
-//! The conditions of a cluster. Each has a reason in one word, and a message that names the object to correct.
+//! The conditions of a cluster. Each has a reason in one word, and a message that names the object
+//! to correct.
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -95,7 +96,8 @@ pub(super) fn all(
     conditions.made
 }
 
-/// The conditions after a failed reconciliation. The cluster is not as its resource says, whatever state its members are in.
+/// The conditions after a failed reconciliation. The cluster is not as its resource says, whatever
+/// state its members are in.
 pub(super) fn of_failure(
     generation: i64,
     now: Timestamp,
@@ -206,7 +208,8 @@ fn volumes(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     }
 }
 
-/// The SRV records are looked up only while the cluster is at rest. Until then the last condition stays.
+/// The SRV records are looked up only while the cluster is at rest. Until then the last condition
+/// stays.
 fn dns(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     let kind = "DnsPublished";
     if found.cluster.spec.hibernated {
@@ -230,7 +233,8 @@ fn dns(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     }
 }
 
-/// A state that differs, or the trouble of a pod, of pods that cannot be created, or of the whole cluster: the first one found.
+/// A state that differs, or the trouble of a pod, of pods that cannot be created, or of the whole
+/// cluster: the first one found.
 fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
     if let Some(advice) = state_differs(&found.cluster.names, found.view) {
         return Some(("StateDiffers".to_owned(), advice));
@@ -346,7 +350,8 @@ impl Conditions<'_> {
         known.find(|old| old.type_ == kind)
     }
 
-    /// Adds a condition, whose status is unknown if `holds` is `None`. The transition time changes only together with the status.
+    /// Adds a condition, whose status is unknown if `holds` is `None`. The transition time changes
+    /// only together with the status.
     fn set(&mut self, kind: &str, holds: Option<bool>, reason: &str, message: &str) {
         let status = match holds {
             Some(true) => "True",

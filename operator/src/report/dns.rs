@@ -1,9 +1,11 @@
 //! Checks whether the SRV records for bridges lead to the cluster's members.
 //!
-//! [`Dns::look`] reads the records, [`compare`] compares them with the members and is pure. The name servers are those of the operator's
-//! own pod. A bridge outside the Kubernetes cluster may use other name servers, whose answers the operator cannot see.
+//! [`Dns::look`] reads the records, [`compare`] compares them with the members and is pure. The
+//! name servers are those of the operator's own pod. A bridge outside the Kubernetes cluster may
+//! use other name servers, whose answers the operator cannot see.
 //!
-//! Bounds: at most [`MOST_TARGETS`] targets of an answer are looked up, and all queries together may take [`LOOKUP_TIMEOUT`].
+//! Bounds: at most [`MOST_TARGETS`] targets of an answer are looked up, and all queries together
+//! may take [`LOOKUP_TIMEOUT`].
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -50,8 +52,8 @@ pub struct Dns {
     resolver: Option<Resolver>,
 }
 
-/// Owner name of the SRV records that are checked: those of the Service, or those of the XMPP domain for the first port that is
-/// exposed.
+/// Owner name of the SRV records that are checked: those of the Service, or those of the XMPP
+/// domain for the first port that is exposed.
 #[must_use]
 pub fn owner(cluster: &Cluster) -> String {
     match cluster.first_exposed_srv_port() {
@@ -172,7 +174,8 @@ impl Dns {
         })
     }
 
-    /// *Reads.* The targets of the SRV records of a name; an empty list if there are no such records.
+    /// *Reads.* The targets of the SRV records of a name; an empty list if there are no such
+    /// records.
     ///
     /// # Errors
     /// Why the name servers did not answer.

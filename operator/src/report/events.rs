@@ -27,7 +27,8 @@ pub fn events(
         let young = old.is_none()
             && (kind == "Available" || kind == "DnsPublished" || new.reason == "NoProxy");
         let same = old.is_some_and(|old| {
-            // The message of a lost majority lists the silent members, and changes with each of them.
+            // The message of a lost majority lists the silent members, and changes with each of
+            // them.
             let loss = kind == "Available" && old.status == new.status;
             loss || (old.status, old.reason, old.message)
                 == (new.status.clone(), new.reason.clone(), new.message.clone())
@@ -35,7 +36,8 @@ pub fn events(
         if !same && !young {
             let pod = new.message.split(':').next().unwrap_or_default();
             let pod = found.view.named(pod).map(|pod| pod.name.clone());
-            // Events with one subject are merged, and keep the first note. Each list of erasures needs its own.
+            // Events with one subject are merged, and keep the first note. Each list of erasures
+            // needs its own.
             let list = (kind == "ErasurePending").then(|| hash(&new.message.as_str().into()));
             events.push(NewEvent {
                 warning: true,

@@ -1,8 +1,10 @@
-//! Combines what members report about bridges that they refuse into one message a bridge, for status and events. Pure.
+//! Combines what members report about bridges that they refuse into one message a bridge, for
+//! status and events. Pure.
 //!
-//! Each member reports only the attempts that reached it, until the bridge registers at any member. A refusal counts for
-//! [`RECENT`] after the last attempt, so a bridge that keeps trying is shown all the time. The message contains no counter, and only
-//! the time of the first attempt: it does not change while the cause is the same.
+//! Each member reports only the attempts that reached it, until the bridge registers at any member.
+//! A refusal counts for [`RECENT`] after the last attempt, so a bridge that keeps trying is shown
+//! all the time. The message contains no counter, and only the time of the first attempt: it does
+//! not change while the cause is the same.
 
 use std::time::Duration;
 
@@ -28,8 +30,8 @@ pub struct Refused {
     pub keeps_out: bool,
 }
 
-/// Why members refuse a bridge of the spec, if they do. `leader` is the leader's status, which names the member where the bridge is
-/// registered.
+/// Why members refuse a bridge of the spec, if they do. `leader` is the leader's status, which
+/// names the member where the bridge is registered.
 #[must_use]
 pub fn of_bridge(
     cluster: &Cluster,

@@ -53,7 +53,8 @@ pub(crate) fn field(name: &str) -> String {
     format!("spec.applications[{name}]")
 }
 
-/// The settings of an application. None is left to keep its value, so that deleting a field resets it.
+/// The settings of an application. None is left to keep its value, so that deleting a field resets
+/// it.
 pub(crate) fn settings(asked: &ApplicationSpec, secrets: &Secrets) -> Result<Application, Fault> {
     let at = format!("{}.webhook", field(&asked.name));
     let receiver = asked.webhook.as_ref().map(|it| webhook(&at, it, secrets));

@@ -1,8 +1,9 @@
-//! Compares the bridges in the cluster with those of the spec, and lists the requests that bring them in line. Pure.
+//! Compares the bridges in the cluster with those of the spec, and lists the requests that bring
+//! them in line. Pure.
 //!
-//! A changed secret is added beside the old one, so that no bridge is cut off. The old one is retired after [`OVERLAP`].
-//! A bridge whose secret may be somebody else's is removed and added again instead, which ends its
-//! streams and returns its queue to the senders.
+//! A changed secret is added beside the old one, so that no bridge is cut off. The old one is
+//! retired after [`OVERLAP`]. A bridge whose secret may be somebody else's is removed and added
+//! again instead, which ends its streams and returns its queue to the senders.
 
 pub mod holders;
 mod reserved;
@@ -13,7 +14,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use xmpp_node_api::admin::{Bridge, BridgeLimits, Request, Secret};
 
-/// Time for which the old secret is accepted beside the new one: longer than the kubelet takes to refresh a mounted Secret.
+/// Time for which the old secret is accepted beside the new one: longer than the kubelet takes to
+/// refresh a mounted Secret.
 pub const OVERLAP: Duration = Duration::from_secs(600);
 
 /// A bridge as the cluster should have it.
@@ -21,7 +23,8 @@ pub const OVERLAP: Duration = Duration::from_secs(600);
 pub struct Wanted {
     /// Its secret. If that is not known, the bridge keeps the secret that it has.
     pub secret: Option<String>,
-    /// Other readings of the same value. A bridge that has one of them keeps it, since its program may read the value so.
+    /// Other readings of the same value. A bridge that has one of them keeps it, since its program
+    /// may read the value so.
     pub other_readings: Vec<String>,
     /// Its own bounds.
     pub limits: BridgeLimits,
@@ -49,7 +52,8 @@ pub struct Changes {
     pub replaces: bool,
 }
 
-/// *Pure.* Compares the bridges in the cluster (`held`) with those that it should have (`wanted`). `rotating` comes from the last status.
+/// *Pure.* Compares the bridges in the cluster (`held`) with those that it should have (`wanted`).
+/// `rotating` comes from the last status.
 #[must_use]
 pub fn changes(
     wanted: &BTreeMap<String, Wanted>,
@@ -143,7 +147,8 @@ impl Changes {
     }
 }
 
-/// The requests for a bridge whose bounds are `limits`, and which may have several connections if it is `shared`.
+/// The requests for a bridge whose bounds are `limits`, and which may have several connections if
+/// it is `shared`.
 fn settings(
     name: &str,
     wanted: &Wanted,

@@ -1,6 +1,7 @@
 //! Turns `spec.chat`, with the Secrets that it names, into requests to the leader. Pure.
 //!
-//! All of it is checked before anything is sent. Messages name field, Secret and key, and never the content of a Secret.
+//! All of it is checked before anything is sent. Messages name field, Secret and key, and never the
+//! content of a Secret.
 
 mod store;
 #[cfg(test)]
@@ -48,7 +49,8 @@ pub struct Record {
     /// The same for the web client and the name of the organisation.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_web_client: bool,
-    /// The ports that members may still need, whatever the spec says now: they read and then empty a database that the store leaves.
+    /// The ports that members may still need, whatever the spec says now: they read and then empty
+    /// a database that the store leaves.
     pub ports: BTreeSet<u16>,
 }
 

@@ -1,7 +1,9 @@
-//! Turns `spec.domains`, `spec.roomServices` and `spec.jitsi`, with the Secrets that they name, into requests to the leader. Pure.
+//! Turns `spec.domains`, `spec.roomServices` and `spec.jitsi`, with the Secrets that they name,
+//! into requests to the leader. Pure.
 //!
-//! Each entry stands alone: one with a fault is left as it is, and holds back no other. Messages name field, Secret and key, and never
-//! the content of a Secret. The [`Record`] tells what the operator has made, and so may remove.
+//! Each entry stands alone: one with a fault is left as it is, and holds back no other. Messages
+//! name field, Secret and key, and never the content of a Secret. The [`Record`] tells what the
+//! operator has made, and so may remove.
 
 mod directory;
 mod jitsi;
@@ -148,7 +150,8 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<
     jitsi.chain(domains).chain(services).collect()
 }
 
-/// *Pure.* The domains that `spec.jitsi` and `spec.rooms` ask for. Two fields for one domain would undo each other's requests.
+/// *Pure.* The domains that `spec.jitsi` and `spec.rooms` ask for. Two fields for one domain would
+/// undo each other's requests.
 #[must_use]
 pub fn taken(spec: &XmppClusterSpec) -> BTreeSet<String> {
     let rooms = spec.rooms.iter().filter(|it| it.enabled);
@@ -158,7 +161,8 @@ pub fn taken(spec: &XmppClusterSpec) -> BTreeSet<String> {
         .collect()
 }
 
-/// The request for a domain, and the fault of its certificate. That fault holds back no other setting: who may log in matters more.
+/// The request for a domain, and the fault of its certificate. That fault holds back no other
+/// setting: who may log in matters more.
 fn domain(
     at: &str,
     asked: &DomainSpec,

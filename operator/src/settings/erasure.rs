@@ -1,7 +1,9 @@
-//! Decides how the operator removes what the spec no longer has, and reports what is going to be erased. Pure.
+//! Decides how the operator removes what the spec no longer has, and reports what is going to be
+//! erased. Pure.
 //!
-//! An edit alone destroys nothing. The members take a removed user, room service or domain, and what lies beyond a shorter retention, out
-//! of service, and keep its data for the grace period. While their level has no grace period, the operator holds the erasure back.
+//! An edit alone destroys nothing. The members take a removed user, room service or domain, and
+//! what lies beyond a shorter retention, out of service, and keep its data for the grace period.
+//! While their level has no grace period, the operator holds the erasure back.
 
 use xmpp_node_api::admin::{ErasureStatus, ErasureTarget, Request};
 
@@ -33,7 +35,8 @@ pub struct Policy {
 pub enum Method {
     /// By this request, which schedules its erasure.
     Schedule(Request),
-    /// By the request that erases it at once: the spec asks for no grace period, and the level cannot schedule.
+    /// By the request that erases it at once: the spec asks for no grace period, and the level
+    /// cannot schedule.
     Immediate,
     /// Not before the level has risen.
     HoldBack,
@@ -49,7 +52,8 @@ impl Policy {
         }
     }
 
-    /// The same with at least the default grace period. It applies to what a restore has brought back, which may be why it was made.
+    /// The same with at least the default grace period. It applies to what a restore has brought
+    /// back, which may be why it was made.
     #[must_use]
     pub fn cautious(self) -> Self {
         Self {
@@ -79,7 +83,8 @@ pub fn cancel(target: ErasureTarget) -> Request {
     Request::CancelErasure { targets }
 }
 
-/// *Pure.* The condition of a cluster at this level, with the erasures that are `pending` there and those that the operator holds back.
+/// *Pure.* The condition of a cluster at this level, with the erasures that are `pending` there and
+/// those that the operator holds back.
 #[must_use]
 pub fn condition(
     names: &Names,

@@ -1,4 +1,5 @@
-//! Turns `spec.federation` into the settings of the cluster, and judges what the members report. Pure.
+//! Turns `spec.federation` into the settings of the cluster, and judges what the members report.
+//! Pure.
 
 use xmpp_core::jid::Jid;
 use xmpp_core::router::Level;
@@ -14,7 +15,8 @@ use crate::model::cluster::Cluster;
 use crate::model::network;
 use crate::settings::domains::Fault;
 
-/// The settings that the spec asks for. An entry with a fault is left out, and a faulty CA leaves the one in `held`.
+/// The settings that the spec asks for. An entry with a fault is left out, and a faulty CA leaves
+/// the one in `held`.
 pub(crate) fn wanted(
     cluster: &Cluster,
     secrets: &Secrets,
@@ -106,12 +108,14 @@ fn policy(domain: FederatedDomain) -> FederationPolicy {
     }
 }
 
-/// A remote domain as members store it, which is with Unicode labels. Otherwise the settings would never equal the spec.
+/// A remote domain as members store it, which is with Unicode labels. Otherwise the settings would
+/// never equal the spec.
 pub(crate) fn remote(name: &str) -> String {
     Jid::parse(name).map_or_else(|_| name.to_owned(), |it| it.domain().to_owned())
 }
 
-/// Splits a change that was refused as a whole, so that one wrong name does not keep the rest, such as a stricter mode, from taking effect.
+/// Splits a change that was refused as a whole, so that one wrong name does not keep the rest, such
+/// as a stricter mode, from taking effect.
 pub(crate) fn parts(change: FederationChange) -> Vec<FederationChange> {
     let none = FederationChange::default;
     let mut all = vec![

@@ -1,6 +1,8 @@
-//! Compares the cluster's limits and budgets with those that the spec names, and checks them against the memory of a member. Pure.
+//! Compares the cluster's limits and budgets with those that the spec names, and checks them
+//! against the memory of a member. Pure.
 //!
-//! What the spec does not name keeps its value. What it stops naming gets back the value that it had before.
+//! What the spec does not name keeps its value. What it stops naming gets back the value that it
+//! had before.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +26,8 @@ pub type Values = BTreeMap<String, u64>;
 /// The values that limits had before the spec named them; `None` is the default.
 pub type Former = BTreeMap<String, Option<u64>>;
 
-/// *Pure.* The values that the spec names. As in the members' files, `spec.config` overrides `spec.limits`.
+/// *Pure.* The values that the spec names. As in the members' files, `spec.config` overrides
+/// `spec.limits`.
 #[must_use]
 pub fn wanted(spec: &XmppClusterSpec) -> Values {
     let asked = spec.limits.clone().unwrap_or_default();
@@ -43,7 +46,8 @@ pub fn wanted(spec: &XmppClusterSpec) -> Values {
     limits.chain(budgets).collect()
 }
 
-/// *Pure.* The change that gives the cluster the `wanted` values, and the `former` ones of all others; `None` if it has them.
+/// *Pure.* The change that gives the cluster the `wanted` values, and the `former` ones of all
+/// others; `None` if it has them.
 #[must_use]
 pub fn change(
     wanted: &Values,
@@ -75,8 +79,8 @@ pub fn change(
     (change != LimitChange::default()).then_some(change)
 }
 
-/// *Pure.* Adds the present values of the limits that the spec names for the first time. A cluster that has the wanted value already may
-/// have got it from the spec when it was initialised.
+/// *Pure.* Adds the present values of the limits that the spec names for the first time. A cluster
+/// that has the wanted value already may have got it from the spec when it was initialised.
 #[must_use]
 pub fn with_new(former: &Former, wanted: &Values, held: &ClusterLimits, size: Size) -> Former {
     let mut all = former.clone();
@@ -94,7 +98,8 @@ pub fn takes_more_memory(wanted: &Values, held: &ClusterLimits) -> bool {
     in_memory(wanted).any(|(key, value)| value_of(key, held).is_some_and(|it| it < value))
 }
 
-/// *Pure.* Why the values do not fit into the memory `limit` of a member, if they do not. A snapshot needs as much again as the state.
+/// *Pure.* Why the values do not fit into the memory `limit` of a member, if they do not. A
+/// snapshot needs as much again as the state.
 #[must_use]
 pub fn memory_fault(limit: &str, wanted: &Values) -> Option<String> {
     let sum = in_memory(wanted).fold(0, |sum: u64, (_, value)| sum.saturating_add(value));
@@ -109,8 +114,8 @@ pub fn memory_fault(limit: &str, wanted: &Values) -> Option<String> {
     })
 }
 
-/// *Pure.* Why `spec.expectedUsers` cannot take effect in a cluster whose size is `held`: the memory limit or the value is too low.
-/// `was_named` tells whether the spec has set that size.
+/// *Pure.* Why `spec.expectedUsers` cannot take effect in a cluster whose size is `held`: the
+/// memory limit or the value is too low. `was_named` tells whether the spec has set that size.
 #[must_use]
 pub fn size_fault(
     spec: &XmppClusterSpec,

@@ -1,6 +1,8 @@
-//! Notices that the state of a cluster has gone back in time: by a restore, a recovery, or volumes from snapshots. Pure.
+//! Notices that the state of a cluster has gone back in time: by a restore, a recovery, or volumes
+//! from snapshots. Pure.
 //!
-//! The operator's records say what it has done to the state. Once that state is an older one, they are wrong, and must be rewound.
+//! The operator's records say what it has done to the state. Once that state is an older one, they
+//! are wrong, and must be rewound.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +23,9 @@ pub struct Mark {
 impl Mark {
     /// Whether a cluster that is at `now` may lack changes that it had at this mark.
     ///
-    /// A log from a snapshot soon grows beyond the index. But its volumes are new ones, on which the members have their former ids. A
-    /// minority of such members catches up with the others.
+    /// A log from a snapshot soon grows beyond the index. But its volumes are new ones, on which
+    /// the members have their former ids. A minority of such members catches up with the
+    /// others.
     #[must_use]
     pub fn is_lost_at(&self, now: &Self) -> bool {
         let has_moved = |(member, claim): &(&String, &String)| {

@@ -1,11 +1,13 @@
-//! Compares the users in the cluster with those of the Secret that `clients.usersFrom` names, and lists the changes. Pure.
+//! Compares the users in the cluster with those of the Secret that `clients.usersFrom` names, and
+//! lists the changes. Pure.
 //!
-//! Deleting a key from the Secret removes that user, if the operator created it. A user that already existed takes its password from
-//! the Secret but is never removed. The operator therefore notes that it creates a user before it does so. It compares passwords by
-//! keyed hashes, so an unchanged password causes no request.
+//! Deleting a key from the Secret removes that user, if the operator created it. A user that
+//! already existed takes its password from the Secret but is never removed. The operator therefore
+//! notes that it creates a user before it does so. It compares passwords by keyed hashes, so an
+//! unchanged password causes no request.
 //!
-//! A removed user keeps its data for the [grace period](crate::settings::erasure), and is put back if its key returns. Its entry stays in the record,
-//! since a restore may bring the user back.
+//! A removed user keeps its data for the [grace period](crate::settings::erasure), and is put back
+//! if its key returns. Its entry stays in the record, since a restore may bring the user back.
 //!
 //! Bound: at most [`AT_ONCE`] users are changed in a reconciliation.
 
@@ -19,7 +21,8 @@ pub use self::ownership::{age, domain_of, spared};
 use crate::model::users::{Entry, Record, Removal};
 use crate::settings::erasure::{self, DISABLING_LEVEL, Method, Policy};
 
-/// Most users that one reconciliation changes. Each costs a member some milliseconds, and other clusters wait for the end of the reconciliation.
+/// Most users that one reconciliation changes. Each costs a member some milliseconds, and other
+/// clusters wait for the end of the reconciliation.
 pub const AT_ONCE: usize = 50;
 /// The maximum number of erased users that the record remembers.
 const REMOVALS: usize = 2000;
@@ -31,7 +34,8 @@ pub struct Held {
     pub users: BTreeSet<String>,
     /// Those whose erasure is pending.
     pub pending: BTreeSet<String>,
-    /// Those that are disabled. It is needed only at the level at which the operator disables users.
+    /// Those that are disabled. It is needed only at the level at which the operator disables
+    /// users.
     pub disabled: BTreeSet<String>,
     /// Those that the directory of their domain has disabled.
     pub departed: BTreeSet<String>,
@@ -44,7 +48,8 @@ pub struct Change {
     pub name: String,
     /// The requests to the leader, in order.
     pub requests: Vec<Request>,
-    /// The record of the user before the requests. With it, the next reconciliation can continue if this one ends early.
+    /// The record of the user before the requests. With it, the next reconciliation can continue
+    /// if this one ends early.
     pub before: Entry,
     /// The record of the user after them.
     pub after: Entry,
@@ -57,7 +62,8 @@ pub struct Change {
 pub struct Changes {
     /// Entries that are recorded before the first request.
     pub before: BTreeMap<String, Entry>,
-    /// Users whose entries are deleted from the record: they left the Secret, and are not the operator's.
+    /// Users whose entries are deleted from the record: they left the Secret, and are not the
+    /// operator's.
     pub stale: Vec<String>,
     /// The changes of this reconciliation, in order. Each request may be repeated safely.
     pub now: Vec<Change>,
@@ -65,8 +71,8 @@ pub struct Changes {
     pub left: usize,
 }
 
-/// *Pure.* Compares the users in the cluster with those that it should have (`wanted`). A wanted user without a password is left as it
-/// is. So is one whose entry [`age`] has marked as unused.
+/// *Pure.* Compares the users in the cluster with those that it should have (`wanted`). A wanted
+/// user without a password is left as it is. So is one whose entry [`age`] has marked as unused.
 #[must_use]
 pub fn changes(
     wanted: &BTreeMap<String, Option<Secret>>,
@@ -162,7 +168,8 @@ fn removal(
     })
 }
 
-/// The change that gives a wanted user its password and puts it into service, unless nothing is missing.
+/// The change that gives a wanted user its password and puts it into service, unless nothing is
+/// missing.
 fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Change> {
     let entry = record.users.get(name).cloned().unwrap_or_default();
     let (exists, is_pending) = (held.users.contains(name), held.pending.contains(name));

@@ -1,7 +1,9 @@
-//! Compares the web accounts of the cluster with the Secrets of `spec.web`, and lists the changes. Pure.
+//! Compares the web accounts of the cluster with the Secrets of `spec.web`, and lists the changes.
+//! Pure.
 //!
-//! The operator manages an account from the moment that a Secret names it, and leaves all others alone. It compares passwords by keyed
-//! hashes, because setting a password ends the account's sessions. Removals stay in the record, since a restore may undo them.
+//! The operator manages an account from the moment that a Secret names it, and leaves all others
+//! alone. It compares passwords by keyed hashes, because setting a password ends the account's
+//! sessions. Removals stay in the record, since a restore may undo them.
 //!
 //! Accounts are set through the admin API, so no password is mounted in a pod.
 
@@ -40,7 +42,8 @@ pub(crate) enum Entry {
 pub(crate) struct Wanted {
     /// The valid accounts, each with the keyed hash of its password.
     accounts: BTreeMap<String, (WebRole, Secret, String)>,
-    /// Accounts that stay unchanged if they have this role. Without a name, the whole Secret is unusable.
+    /// Accounts that stay unchanged if they have this role. Without a name, the whole Secret is
+    /// unusable.
     kept: Vec<(WebRole, Option<String>)>,
     pub(crate) faults: Vec<Fault>,
 }

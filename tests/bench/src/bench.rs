@@ -1,9 +1,9 @@
-//! Runs the measurements of `xmpp-bench`. For each size of cluster it measures the memory of new nodes, and then each
-//! mode of load.
+//! Runs the measurements of `xmpp-bench`. For each size of cluster it measures the memory of new
+//! nodes, and then each mode of load.
 //!
-//! The two bridges of a pair are on different nodes, so that stanzas cross nodes, as most do in a cluster. The first
-//! bridge of the first pair is on the leader. The CPU time is that of all nodes, user and system, divided by the
-//! received messages.
+//! The two bridges of a pair are on different nodes, so that stanzas cross nodes, as most do in a
+//! cluster. The first bridge of the first pair is on the leader. The CPU time is that of all nodes,
+//! user and system, divided by the received messages.
 
 use std::time::Duration;
 
@@ -37,7 +37,8 @@ pub struct Plan {
     pub clients: usize,
     /// Clients whose node is killed; 0 skips this.
     pub returning: usize,
-    /// Bits of an RSA key for the certificate that these clients are shown, in place of a key on P-256.
+    /// Bits of an RSA key for the certificate that these clients are shown, in place of a key on
+    /// P-256.
     pub rsa: Option<u32>,
     /// What is said in chat rooms.
     pub talks: Vec<Talk>,
@@ -323,7 +324,8 @@ fn talks(talks: &[rooms::Figures]) -> Vec<[String; 7]> {
 
 /// Number of messages to each client whose node is killed.
 const MESSAGES: usize = 50;
-/// The most messages to all of them, so that a large crowd measures its return and not the throughput of one bridge.
+/// The most messages to all of them, so that a large crowd measures its return and not the
+/// throughput of one bridge.
 const ALL_MESSAGES: usize = 40_000;
 
 async fn measure(server: &Server, plan: &Plan, mode: Mode) -> Result<Figures> {

@@ -49,7 +49,8 @@ pub struct Plan {
     pub modes: Vec<Mode>,
     /// Modes of load in [`Part::Archive`] and [`Part::Api`].
     pub archive_modes: Vec<Mode>,
-    /// Modes of load in the parts of [`Part::CROWDS`] that have one, and in those with federation; without any, each has its usual one.
+    /// Modes of load in the parts of [`Part::CROWDS`] that have one, and in those with federation;
+    /// without any, each has its usual one.
     pub crowd_modes: Vec<Mode>,
     /// Clients in each of these parts, at least 2; without it, each has its usual number.
     pub crowd: Option<usize>,
@@ -95,7 +96,8 @@ pub struct Plan {
     pub keep: Option<PathBuf>,
 }
 
-/// A part of the comparison. Those that measure memory come before loads that leave free memory behind.
+/// A part of the comparison. Those that measure memory come before loads that leave free memory
+/// behind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Part {
@@ -200,7 +202,8 @@ impl Part {
     }
 }
 
-/// Makes all measurements. Calls `say` with the progress. A measurement that fails is noted, and the others go on.
+/// Makes all measurements. Calls `say` with the progress. A measurement that fails is noted, and
+/// the others go on.
 ///
 /// # Errors
 /// If a server is not installed or does not start, or a record cannot be kept.

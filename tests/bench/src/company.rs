@@ -1,7 +1,9 @@
-//! A synthetic company that has chatted for three years. The same [`Size`] always gives the same data, apart from its timestamps.
+//! A synthetic company that has chatted for three years. The same [`Size`] always gives the same
+//! data, apart from its timestamps.
 //!
-//! This module decides who knows whom; `content` generates what each person and room has stored. All numbers are assumptions, not
-//! measurements of a real company. Nothing but room memberships is held in memory.
+//! This module decides who knows whom; `content` generates what each person and room has stored.
+//! All numbers are assumptions, not measurements of a real company. Nothing but room memberships is
+//! held in memory.
 
 pub(crate) mod content;
 pub(crate) mod import;
@@ -68,7 +70,8 @@ impl Company {
         0..self.people - self.people / 10
     }
 
-    /// The items of a person's own roster, which are the nearest numbers on a ring. All subscriptions are mutual.
+    /// The items of a person's own roster, which are the nearest numbers on a ring. All
+    /// subscriptions are mutual.
     pub(crate) fn contacts(&self, person: usize) -> BTreeSet<usize> {
         let distances = 1..=(CONTACTS / 2).min(self.people - 1);
         let both = |distance| [person + distance, person + self.people - distance];
@@ -115,7 +118,8 @@ pub(crate) enum Topic {
     Script,
 }
 
-/// An independent generator for each topic of each person or room, so that they can be generated in any order.
+/// An independent generator for each topic of each person or room, so that they can be generated in
+/// any order.
 pub(crate) fn seeded(topic: Topic, number: usize) -> Rng {
     Rng::with_seed((topic as u64) << 32 | number as u64).fork()
 }

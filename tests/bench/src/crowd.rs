@@ -1,5 +1,5 @@
-//! Measures many clients, for `xmpp-bench`: the memory of an idle client, the CPU time of a login, and how
-//! soon clients resume their sessions at another node after theirs was killed.
+//! Measures many clients, for `xmpp-bench`: the memory of an idle client, the CPU time of a login,
+//! and how soon clients resume their sessions at another node after theirs was killed.
 
 pub mod processes;
 mod returning;
@@ -36,7 +36,8 @@ pub struct Idle {
     pub kib_each: f64,
     /// CPU time of a connection with TLS and a header, in milliseconds.
     pub tls_ms: f64,
-    /// Additional CPU time of a login with SCRAM-SHA-256, a resource and XEP-0198, in milliseconds.
+    /// Additional CPU time of a login with SCRAM-SHA-256, a resource and XEP-0198, in
+    /// milliseconds.
     pub login_ms: f64,
 }
 
@@ -49,7 +50,8 @@ pub fn room(config: &mut Config, clients: usize) {
     }
 }
 
-/// Connects clients to all nodes and measures their cost, the memory after a `rest`. They stay until they are dropped.
+/// Connects clients to all nodes and measures their cost, the memory after a `rest`. They stay
+/// until they are dropped.
 ///
 /// # Errors
 /// If a client is refused.
@@ -85,7 +87,8 @@ pub async fn idle(
     ))
 }
 
-/// The CPU time of the server for the TLS handshakes of so many clients with one node, without a stream.
+/// The CPU time of the server for the TLS handshakes of so many clients with one node, without a
+/// stream.
 pub(crate) async fn handshakes(server: &Server, clients: usize) -> Result<Duration> {
     let (all, to) = (server.clients().await?, server.nodes[0].client);
     let before = Threads::of(server.pids());

@@ -1,17 +1,19 @@
-//! Runs the measurements of `xmpp-bench-failover`. It kills and freezes nodes of a cluster of three under load, and
-//! records for each fault the longest time without a delivery for each pair of bridges.
+//! Runs the measurements of `xmpp-bench-failover`. It kills and freezes nodes of a cluster of three
+//! under load, and records for each fault the longest time without a delivery for each pair of
+//! bridges.
 //!
-//! Six pairs of bridges cover all combinations of nodes. So each fault hits the node of three pairs and spares the
-//! nodes of the three others:
+//! Six pairs of bridges cover all combinations of nodes. So each fault hits the node of three pairs
+//! and spares the nodes of the three others:
 //!
 //! ```text
 //! xmpp1–xmpp1   xmpp2–xmpp2   xmpp3–xmpp3   xmpp1–xmpp2   xmpp2–xmpp3   xmpp3–xmpp1
 //! ```
-//! The gap of a pair is the longer of its two directions. It lies between two deliveries, so it includes the pace of
-//! the traffic: 12 ms per direction at 1000/s. A fault lasts until the node is back, votes, has caught up, and every
-//! pair has deliveries. Then the bridges return to their home nodes ([`callbridge::Bridge::reconnect`]), which does not
-//! count for the fault. The next fault comes once each pair has deliveries there and each stream has lasted for
-//! [`STOOD`], since bridges back off if they lose streams faster. Each of these waits has a timeout of [`PATIENCE`].
+//! The gap of a pair is the longer of its two directions. It lies between two deliveries, so it
+//! includes the pace of the traffic: 12 ms per direction at 1000/s. A fault lasts until the node is
+//! back, votes, has caught up, and every pair has deliveries. Then the bridges return to their home
+//! nodes ([`callbridge::Bridge::reconnect`]), which does not count for the fault. The next fault
+//! comes once each pair has deliveries there and each stream has lasted for [`STOOD`], since
+//! bridges back off if they lose streams faster. Each of these waits has a timeout of [`PATIENCE`].
 //!
 //! With a round trip, the nodes reach each other through [`Links`] from the start.
 
@@ -185,7 +187,8 @@ impl Stage {
         Ok(stage)
     }
 
-    /// Lets the traffic flow, and returns median and 99th percentile of its latency so far, in milliseconds.
+    /// Lets the traffic flow, and returns median and 99th percentile of its latency so far, in
+    /// milliseconds.
     async fn latency(&self) -> [f64; 2] {
         sleep(UNDISTURBED).await;
         let totals = self.run.totals();
@@ -271,7 +274,8 @@ impl Stage {
         until("every pair is served", all).await
     }
 
-    /// Makes every bridge return to its home node, and waits until all are there and all pairs have deliveries.
+    /// Makes every bridge return to its home node, and waits until all are there and all pairs have
+    /// deliveries.
     async fn go_home(&self) -> Result<()> {
         let home = async || {
             let mut all = true;

@@ -1,8 +1,10 @@
 //! The benchmarks `xmpp-bench` and `xmpp-bench-failover`. `make test` does not build this crate.
 //!
 //! - [`measure`]: what processes spend, and the speed of the machine.
-//! - [`load`], [`mod@bench`]: pairs of bridges whose throughput and latency are measured; `xmpp-bench`.
-//! - [`peers`], [`beside`]: other XMPP servers, and how this one compares with them; `xmpp-bench --beside`.
+//! - [`load`], [`mod@bench`]: pairs of bridges whose throughput and latency are measured;
+//!   `xmpp-bench`.
+//! - [`peers`], [`beside`]: other XMPP servers, and how this one compares with them; `xmpp-bench
+//!   --beside`.
 //! - `population`: thousands of users with their rosters, made in seconds.
 //! - [`company`]: a synthetic company with three years of data; `xmpp-bench --part day,sizing`.
 //! - [`server`]: what a load needs of a server, be it ours or another one.

@@ -1,8 +1,10 @@
-//! The load of `xmpp-bench`: pairs of bridges or clients that exchange messages through a server, and the latency of these.
+//! The load of `xmpp-bench`: pairs of bridges or clients that exchange messages through a server,
+//! and the latency of these.
 //!
-//! In window mode each direction of a pair keeps a number of messages on their way, which measures the throughput. At a
-//! fixed rate messages are sent by the clock, and their latency counts from the planned time, so that a stall shows in
-//! all delayed messages. Both ends are in this process and share a clock.
+//! In window mode each direction of a pair keeps a number of messages on their way, which measures
+//! the throughput. At a fixed rate messages are sent by the clock, and their latency counts from
+//! the planned time, so that a stall shows in all delayed messages. Both ends are in this process
+//! and share a clock.
 
 mod direction;
 mod end;
@@ -89,7 +91,8 @@ pub struct Measured {
     pub lost: u64,
 }
 
-/// Connects all pairs, lets the load warm up, measures it while `during` runs, and waits for the open messages.
+/// Connects all pairs, lets the load warm up, measures it while `during` runs, and waits for the
+/// open messages.
 ///
 /// # Errors
 /// If a bridge is not registered in time.

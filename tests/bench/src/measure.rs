@@ -1,4 +1,5 @@
-//! Measures processes and the machine: CPU time and memory, instructions by `perf`, and a sync of the disk.
+//! Measures processes and the machine: CPU time and memory, instructions by `perf`, and a sync of
+//! the disk.
 
 mod usage;
 
@@ -20,7 +21,8 @@ pub fn load_average() -> Option<f64> {
     text.split(' ').next()?.parse().ok()
 }
 
-/// The time of all cores since the start, and the part of it that the host has withheld from this virtual machine.
+/// The time of all cores since the start, and the part of it that the host has withheld from this
+/// virtual machine.
 fn time_and_steal() -> Option<(f64, f64)> {
     let text = std::fs::read_to_string("/proc/stat").ok()?;
     let fields = text.split_whitespace().skip(1).take(8);
@@ -54,7 +56,8 @@ pub struct Spent {
     pub own_cpu_us: f64,
     /// Instructions of the processes, where `perf` counts them.
     pub instructions: Option<f64>,
-    /// The part of the time in which the host let this virtual machine wait. Each such pause shows in the latency.
+    /// The part of the time in which the host let this virtual machine wait. Each such pause shows
+    /// in the latency.
     pub steal_percent: Option<f64>,
 }
 
@@ -74,7 +77,8 @@ impl Meter {
         }
     }
 
-    /// Ends the measurement. The returned function waits for `perf`, so it is called once time no longer matters.
+    /// Ends the measurement. The returned function waits for `perf`, so it is called once time no
+    /// longer matters.
     pub fn stop(mut self) -> impl FnOnce() -> Spent {
         let micros = |time: Duration| time.as_secs_f64() * 1e6;
         let times = |one: &Threads| {
@@ -142,7 +146,8 @@ fn counted(perf: Child) -> Option<f64> {
     ))
 }
 
-/// The instructions in a microsecond of CPU time. Their number itself would be too low, since `perf` needs time to start.
+/// The instructions in a microsecond of CPU time. Their number itself would be too low, since
+/// `perf` needs time to start.
 fn per_microsecond(printed: &str) -> Option<f64> {
     let counters = printed.lines().filter_map(|line| {
         let number = |field| line.split(',').nth(field)?.parse::<f64>().ok();
@@ -165,8 +170,8 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// Describes the machine, and measures the least that an entry of the log can cost on the disk of the nodes: a small
-    /// write over zeros, and `fdatasync`.
+    /// Describes the machine, and measures the least that an entry of the log can cost on the disk
+    /// of the nodes: a small write over zeros, and `fdatasync`.
     ///
     /// # Errors
     /// If no temporary file can be written.

@@ -1,8 +1,9 @@
 //! Other servers for `xmpp-bench --beside`, on loopback: Prosody and ejabberd as Debian packages
 //! them, and two lower bounds, the relay of bytes and the bare log.
 //!
-//! Only the bare log replicates, and only it and the archives wait for a disk. The servers load only the modules that the measurements
-//! need, have no shapers, and show the same kind of certificate as our nodes.
+//! Only the bare log replicates, and only it and the archives wait for a disk. The servers load
+//! only the modules that the measurements need, have no shapers, and show the same kind of
+//! certificate as our nodes.
 
 mod bare_log;
 mod ejabberd;
@@ -72,7 +73,8 @@ impl Peer {
         }
     }
 
-    /// With `archives`, ejabberd keeps every message in PostgreSQL, and Prosody in SQLite. A `company` needs them.
+    /// With `archives`, ejabberd keeps every message in PostgreSQL, and Prosody in SQLite. A
+    /// `company` needs them.
     pub(crate) async fn start(
         self,
         bridges: &[String],
@@ -290,5 +292,6 @@ pub(crate) fn free_ports<const N: usize>() -> Result<[u16; N]> {
     Ok(ports)
 }
 
-/// The longest start of a node, which may load thousands of rooms, on a machine that is also compiling.
+/// The longest start of a node, which may load thousands of rooms, on a machine that is also
+/// compiling.
 const START: Duration = Duration::from_secs(300);

@@ -1,6 +1,7 @@
 //! The users of a server under measurement, and their contacts.
 //!
-//! All users have one password and one salt. So their keys are derived once, and no server computes PBKDF2 for them.
+//! All users have one password and one salt. So their keys are derived once, and no server computes
+//! PBKDF2 for them.
 
 pub(crate) mod backup;
 
@@ -31,8 +32,8 @@ impl Population {
         }
     }
 
-    /// The distances from a user to the contacts, in a ring of all users. They reach all around it, so that contacts do not
-    /// log in at the same moment.
+    /// The distances from a user to the contacts, in a ring of all users. They reach all around it,
+    /// so that contacts do not log in at the same moment.
     pub(crate) fn distances(self) -> impl Iterator<Item = usize> {
         let step = self.users / (self.contacts + 1);
         (1..=self.contacts / 2).flat_map(move |steps| [steps * step, self.users - steps * step])

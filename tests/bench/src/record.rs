@@ -1,7 +1,7 @@
 //! The results of a comparison: every single measurement, and the machine that made it.
 //!
-//! Tables, plots and the page are computed from records alone, so parts that ran at different times make one page.
-//! A ratio never mixes two records.
+//! Tables, plots and the page are computed from records alone, so parts that ran at different times
+//! make one page. A ratio never mixes two records.
 
 mod figure;
 
@@ -163,7 +163,8 @@ impl Records {
         Ok(())
     }
 
-    /// Reads the records that are kept in a folder, and writes their plots into it and their tables into `FOLDER.md`.
+    /// Reads the records that are kept in a folder, and writes their plots into it and their tables
+    /// into `FOLDER.md`.
     ///
     /// # Errors
     /// If a file cannot be read or written, or is no record.

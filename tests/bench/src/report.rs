@@ -126,8 +126,8 @@ pub fn time(text: &str) -> Result<Duration, String> {
     }
 }
 
-/// Runs a benchmark until it ends or a signal stops it, and prints the results. Fails if there are complaints or no
-/// results.
+/// Runs a benchmark until it ends or a signal stops it, and prints the results. Fails if there are
+/// complaints or no results.
 pub async fn conclude(
     bench: impl Future<Output = Result<impl Findings>>,
     output: Output,

@@ -1,5 +1,5 @@
-//! Measures chat rooms, for `xmpp-bench`: clients on all nodes enter at once, then each says something in turn, at a fixed
-//! rate in all, and everybody in its room reads it.
+//! Measures chat rooms, for `xmpp-bench`: clients on all nodes enter at once, then each says
+//! something in turn, at a fixed rate in all, and everybody in its room reads it.
 //!
 //! A room must send all of its occupants the same messages in the same order. So each client counts
 //! what it reads, and keeps a checksum of the order, which is compared within the room.
@@ -221,8 +221,8 @@ impl Audience {
         })
     }
 
-    /// Says messages, each in the next room. Returns what each occupant has read once all have read everything, or nothing
-    /// has come for `patience`.
+    /// Says messages, each in the next room. Returns what each occupant has read once all have read
+    /// everything, or nothing has come for `patience`.
     async fn say(&self, messages: usize, rate: f64, patience: Duration) -> Result<Vec<Heard>> {
         let (
             all,

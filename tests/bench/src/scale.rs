@@ -1,8 +1,8 @@
 //! Measures how the cost of a cluster grows with its size, for `xmpp-bench --scale`.
 //!
-//! Each size gets a new cluster, of three nodes unless their number is what grows. What is added stays idle while pairs
-//! of bridges exchange messages, so a stanza should cost the same at every size, and memory, snapshot and start should
-//! grow no faster than the size.
+//! Each size gets a new cluster, of three nodes unless their number is what grows. What is added
+//! stays idle while pairs of bridges exchange messages, so a stanza should cost the same at every
+//! size, and memory, snapshot and start should grow no faster than the size.
 
 use std::any::Any;
 use std::os::unix::fs::MetadataExt as _;
@@ -225,7 +225,8 @@ async fn snapshot_and_start(server: &Server, lab: &Lab) -> Result<Figures> {
     let pause = lab.metric(node, "xmpp_raft_snapshot_pause_seconds").await;
     let pause = pause.ok().map(|it| (Figure::SnapshotPauseMs, it * 1000.0));
     server.kill(node).await;
-    // The file was created, written, synced and renamed; the renaming is the last change of its inode.
+    // The file was created, written, synced and renamed; the renaming is the last change of its
+    // inode.
     let file = path.metadata()?;
     let renamed = SystemTime::UNIX_EPOCH
         + Duration::new(file.ctime().try_into()?, file.ctime_nsec().try_into()?);

@@ -1,6 +1,7 @@
 //! A server under measurement: a cluster of ours, or a peer. Loads see no difference between them.
 //!
-//! Each has the bridges `cb1`, `cb2` and so on, [`USERS`] users or a crowd of them, and chat rooms. No limit of a server slows a load down.
+//! Each has the bridges `cb1`, `cb2` and so on, [`USERS`] users or a crowd of them, and chat rooms.
+//! No limit of a server slows a load down.
 
 mod faults;
 mod federated;
@@ -37,7 +38,8 @@ pub struct Server {
     pub version: String,
     /// The ports of each node.
     pub nodes: Vec<Ports>,
-    /// The server with which this one federates. It counts as a part of this one in all measurements of cost.
+    /// The server with which this one federates. It counts as a part of this one in all
+    /// measurements of cost.
     pub(crate) partner: Option<Box<Self>>,
     kind: Kind,
     pairs: usize,
@@ -79,7 +81,8 @@ impl Server {
         Self::start(binary, nodes, pairs, false, |_| String::new()).await
     }
 
-    /// Starts three nodes with all services for chat. They have a port for browsers in place of that for bridges without TLS.
+    /// Starts three nodes with all services for chat. They have a port for browsers in place of
+    /// that for bridges without TLS.
     ///
     /// # Errors
     /// If they do not start.
@@ -206,7 +209,8 @@ impl Server {
         }
     }
 
-    /// All pairs of bridges. The two of a pair are on different nodes, so that stanzas cross nodes, as most do in a cluster.
+    /// All pairs of bridges. The two of a pair are on different nodes, so that stanzas cross nodes,
+    /// as most do in a cluster.
     ///
     /// # Errors
     /// As [`first`](Self::first).
@@ -231,7 +235,8 @@ impl Server {
         Ok(Ends::Clients(clients.await?))
     }
 
-    /// What all clients of this server share. The first call logs each user in once, which causes the costs that occur only once.
+    /// What all clients of this server share. The first call logs each user in once, which causes
+    /// the costs that occur only once.
     ///
     /// # Errors
     /// If a user is refused.
@@ -252,7 +257,8 @@ impl Server {
         self.clients.get_or_try_init(prepare).await
     }
 
-    /// A new client with a session, and its address. Numbers beyond the last node begin again with the first.
+    /// A new client with a session, and its address. Numbers beyond the last node begin again with
+    /// the first.
     ///
     /// # Errors
     /// If it is refused.
@@ -339,7 +345,8 @@ impl Server {
         100.0 * before.since().div_duration_f64(during) / self.nodes.len() as f64
     }
 
-    /// Waits until the server has worked off what a load left behind, so that it does not disturb the next measurement.
+    /// Waits until the server has worked off what a load left behind, so that it does not disturb
+    /// the next measurement.
     pub async fn calm(&self) {
         // A server that stays busy is measured as it is.
         let _ = until("calm", async || self.busy(GLANCE).await < CALM_PERCENT).await;

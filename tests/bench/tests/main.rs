@@ -1,5 +1,5 @@
-//! Short runs of both benchmarks. They must print all measurements, and no message may be lost, duplicated or out of
-//! order. Speed is not checked.
+//! Short runs of both benchmarks. They must print all measurements, and no message may be lost,
+//! duplicated or out of order. Speed is not checked.
 
 use std::process::Command;
 
@@ -9,7 +9,8 @@ use xmpp_tests::lab::PATIENCE;
 
 /// The JSON object of a successful benchmark.
 fn report(program: &str, arguments: &[&str]) -> Result<Value> {
-    // Nodes have threads for their streams here, also on a small machine. The tests of `cluster` leave the default.
+    // Nodes have threads for their streams here, also on a small machine. The tests of `cluster`
+    // leave the default.
     let ran = Command::new(program)
         .args(arguments)
         .env("XMPP_NODE_THREADS", "2")
@@ -103,7 +104,8 @@ fn parts_are_measured_by_turns_and_kept_and_make_one_page() -> Result<()> {
     Ok(())
 }
 
-/// The benchmark itself fails if an archive lacks a message, a page is wrong, or an upload is refused.
+/// The benchmark itself fails if an archive lacks a message, a page is wrong, or an upload is
+/// refused.
 #[test]
 fn archives_federation_uploads_and_a_filled_store_are_measured() -> Result<()> {
     let cases = [
@@ -126,7 +128,8 @@ fn archives_federation_uploads_and_a_filled_store_are_measured() -> Result<()> {
     cases.into_iter().try_for_each(measure)
 }
 
-/// The other parts with crowds differ from these only in their sizes. Most of the time is spent waiting, so all run at once.
+/// The other parts with crowds differ from these only in their sizes. Most of the time is spent
+/// waiting, so all run at once.
 #[test]
 fn crowds_are_measured_with_their_serial_share_and_nothing_is_lost() -> Result<()> {
     let measure = |part: &str, figure: &str| {
@@ -164,7 +167,8 @@ fn crowds_are_measured_with_their_serial_share_and_nothing_is_lost() -> Result<(
     })
 }
 
-/// The benchmark itself fails if a stanza is missing, doubled or an error, or if a roster, a PEP node or an archive has the wrong size.
+/// The benchmark itself fails if a stanza is missing, doubled or an error, or if a roster, a PEP
+/// node or an archive has the wrong size.
 #[test]
 fn a_company_has_its_working_day_and_its_sizing() -> Result<()> {
     let measure = |part: &str, cases: &[(&str, &str)]| {

@@ -1,12 +1,16 @@
-//! Generates structured input from bytes, so that the seeded tests here and `make fuzz` run the same code. A target panics if a check fails.
+//! Generates structured input from bytes, so that the seeded tests here and `make fuzz` run the
+//! same code. A target panics if a check fails.
 //!
-//! [`apply`] sends stanzas of clients, a bridge and other servers, and admin commands of all modules through the router. `grammar/modules.txt` has the inputs of each module, and
-//! `mutation` makes them unusual or grows them up to the limits of a stream. It checks that:
+//! [`apply`] sends stanzas of clients, a bridge and other servers, and admin commands of all
+//! modules through the router. `grammar/modules.txt` has the inputs of each module, and `mutation`
+//! makes them unusual or grows them up to the limits of a stream. It checks that:
 //!
 //! - nothing panics or overflows, and the ledger accounts for every stanza;
 //! - the output of an entry and the growth of the state are bounded;
-//! - every IQ request is answered, unless a link to another server is down or the federation policy changes;
-//! - each stanza on a route belongs to its pair of domains, and nothing leaves or enters against that policy;
+//! - every IQ request is answered, unless a link to another server is down or the federation policy
+//!   changes;
+//! - each stanza on a route belongs to its pair of domains, and nothing leaves or enters against
+//!   that policy;
 //! - a snapshot gives an equal state that goes on alike, also after a restore;
 //! - all output passes TCP, WebSocket and BOSH, and an independent parser;
 //! - all stored data passes an export and an import into an empty cluster.
@@ -76,7 +80,8 @@ fn run(data: &[u8]) -> BTreeSet<&'static str> {
         let line = GRAMMAR.generate("federate", first);
         assert!(world.input(&line, first), "refused: {line}");
     }
-    // A module with more inputs is chosen more often. Half of a run goes to a few modules, so that it builds up their state.
+    // A module with more inputs is chosen more often. Half of a run goes to a few modules, so that
+    // it builds up their state.
     let names = modules::descriptions().map(|it| it.name).chain(["kernel"]);
     let names: Vec<_> = names
         .flat_map(|name| GRAMMAR.all(name).iter().map(move |_| name))

@@ -127,7 +127,8 @@ fn largest(
     make(good)
 }
 
-/// The stanza with an end tag for each element, and its elements. No template has `>` in a value or `<` in a CDATA section.
+/// The stanza with an end tag for each element, and its elements. No template has `>` in a value or
+/// `<` in a CDATA section.
 fn outline(stanza: &str) -> (String, Vec<Place>) {
     let (mut text, mut places, mut open) = (String::new(), Vec::<Place>::new(), Vec::new());
     for piece in stanza.split('<').skip(1) {

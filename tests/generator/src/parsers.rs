@@ -1,4 +1,5 @@
-//! Targets for the parsers of BOSH and of imports. The bytes select a text of `grammar/formats.txt`, and how it is damaged.
+//! Targets for the parsers of BOSH and of imports. The bytes select a text of
+//! `grammar/formats.txt`, and how it is damaged.
 
 use std::sync::LazyLock;
 
@@ -59,7 +60,8 @@ pub fn sql(data: &[u8]) -> bool {
     import("sql", "", &mut Choices::new(data))
 }
 
-/// Imports a file, or a folder with the file at `path`. All that a cluster takes of it must be deliverable and exportable.
+/// Imports a file, or a folder with the file at `path`. All that a cluster takes of it must be
+/// deliverable and exportable.
 fn import(rule: &str, path: &str, choices: &mut Choices<'_>) -> bool {
     let folder = tempfile::tempdir().expect("a folder");
     let write = |path: &str, content: &[u8]| {

@@ -177,7 +177,8 @@ pub(crate) fn document(records: Vec<Record>) -> String {
     text
 }
 
-/// A sorted line for each thing in the records. XML is not compared, because an import may add declarations and ids.
+/// A sorted line for each thing in the records. XML is not compared, because an import may add
+/// declarations and ids.
 fn inventory(records: &[Record]) -> Vec<String> {
     let mut lines = Vec::new();
     for Record { owner, data } in records {

@@ -22,7 +22,8 @@ pub(crate) fn read(text: &str, limits: Limits) -> Result<Element, FrameError> {
     }
 }
 
-/// Checks a stanza that the server writes. WebSocket and `callbridge` frame it with [`Limits::NONE`].
+/// Checks a stanza that the server writes. WebSocket and `callbridge` frame it with
+/// [`Limits::NONE`].
 pub(crate) fn check(stanza: &str) {
     let element = read(stanza, Limits::NONE)
         .unwrap_or_else(|error| panic!("output cannot be framed: {error}: {stanza}"));

@@ -17,10 +17,11 @@ use xmpp_core::router::{
 use crate::GRAMMAR;
 use crate::choices::Choices;
 
-/// The bytes that an entry may add to the state and the journal: so many for each of its own, and a constant. One message may
-/// carry 20 invitations.
+/// The bytes that an entry may add to the state and the journal: so many for each of its own, and a
+/// constant. One message may carry 20 invitations.
 const GROWTH: (u64, u64) = (24, 64 << 10);
-/// The stanzas that an entry may add to one queue, besides the rows of a lookup and the stanzas that waited elsewhere.
+/// The stanzas that an entry may add to one queue, besides the rows of a lookup and the stanzas
+/// that waited elsewhere.
 const OUTPUT_STANZAS: u64 = 128;
 
 pub(crate) struct World {
@@ -87,7 +88,8 @@ impl World {
         world
     }
 
-    /// Applies an input in the format of `grammar/modules.txt`. Returns whether nothing was refused.
+    /// Applies an input in the format of `grammar/modules.txt`. Returns whether nothing was
+    /// refused.
     pub(crate) fn input(&mut self, line: &str, choices: &mut Choices<'_>) -> bool {
         let (refusals, mut actor) = (self.refusals, "");
         for step in line.split(" ; ") {

@@ -1,4 +1,5 @@
-//! What the benchmarks ask of the services for chat: the roster, pages and counts of the archive (XEP-0313), and uploads (XEP-0363).
+//! What the benchmarks ask of the services for chat: the roster, pages and counts of the archive
+//! (XEP-0313), and uploads (XEP-0363).
 
 use std::net::SocketAddr;
 

@@ -8,8 +8,8 @@ use xmpp_core::ns;
 use super::Client;
 
 impl Client {
-    /// Hands the client to a task, which calls `heard` with each stanza and writes what is sent to it. Dropping the sender
-    /// ends the session. If the stream fails, the sender is closed.
+    /// Hands the client to a task, which calls `heard` with each stanza and writes what is sent to
+    /// it. Dropping the sender ends the session. If the stream fails, the sender is closed.
     pub fn serve(self, mut heard: impl FnMut(&Element) + Send + 'static) -> mpsc::Sender<Bytes> {
         let is_managed = self.is_managed;
         self.answer(move |stanza, out| {
@@ -50,7 +50,8 @@ impl Client {
                 .then(|| format!("<a xmlns='{sm}' h='{h}'/>"));
             self.send(&(last.unwrap_or_default() + "</stream:stream>"))
                 .await?;
-            // A socket that is closed with unread bytes is reset, and the server would keep the session.
+            // A socket that is closed with unread bytes is reset, and the server would keep the
+            // session.
             while self.element().await.is_ok() {}
             anyhow::Ok(())
         });

@@ -86,7 +86,8 @@ fn key(dir: &Path) -> Result<(PathBuf, String)> {
     Ok((file, identity.recipient().to_string()))
 }
 
-/// Restores the file `backup` of cluster `former` at the first node, as cluster `another`, from a folder that has more.
+/// Restores the file `backup` of cluster `former` at the first node, as cluster `another`, from a
+/// folder that has more.
 async fn restore_from_a_shared_folder(lab: &Lab, folder: &Path, former: &str) -> Result<()> {
     let name = |day: &str, cluster: &str| format!("xmpp-{day}T000000Z-{cluster}.backup");
     let (right, empty) = (name("20200101", former), name("20200102", "empty"));
@@ -286,7 +287,8 @@ async fn members_that_come_back_after_a_recovery_join_as_new_ones() -> Result<()
     Ok(())
 }
 
-/// All directories were put back, and the copies of two nodes are older than that of the third. Those take no part.
+/// All directories were put back, and the copies of two nodes are older than that of the third.
+/// Those take no part.
 async fn of_different_times(lab: &Lab, copies: &Path) -> Result<()> {
     for node in 0..3 {
         lab.cluster.terminate(node, PATIENCE).await;

@@ -1,4 +1,5 @@
-//! The cluster from the view of bridges: moved streams, expired queues, removed names, changed secrets.
+//! The cluster from the view of bridges: moved streams, expired queues, removed names, changed
+//! secrets.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -39,7 +40,8 @@ async fn reconnects(cut: Cut) -> Result<()> {
         run.fault();
         let moved = run.counters().streams;
         proxies[round % 3].cut(cut);
-        // With and without traffic in between, so that streams are cut while others are being resumed.
+        // With and without traffic in between, so that streams are cut while others are being
+        // resumed.
         progress(&run, if round % 2 == 0 { 1 } else { 150 }).await?;
         let some = run.statuses();
         let any = some.iter().any(|status| status.state != State::Registered);
@@ -76,7 +78,8 @@ fn jid(name: &str) -> String {
     format!("{name}.example.test")
 }
 
-/// A message, a request, or an error or result, which must not be answered. The first value tells whether it may be.
+/// A message, a request, or an error or result, which must not be answered. The first value tells
+/// whether it may be.
 fn stanza(from: &str, to: &str, id: usize) -> (bool, String) {
     let (from, to) = (jid(from), jid(to));
     match id % 4 {
@@ -259,8 +262,8 @@ async fn both_secrets_of_a_bridge_work_until_the_older_is_retired() -> Result<()
     ensure!(new != old);
     ensure!(living.counters().streams == 1, "the open stream lives on");
     ensure!(living.stop().await == 0);
-    // A repeated request changes nothing. A third secret is refused, since it would end the one that the component
-    // still uses.
+    // A repeated request changes nothing. A third secret is refused, since it would end the one
+    // that the component still uses.
     let given = |secret: &str| Some(xmpp_node_api::admin::Secret::new(secret.to_owned()));
     for (request, expected) in [
         (

@@ -1,5 +1,5 @@
-//! Nodes are killed, frozen or stopped repeatedly, under 1000 messages per second between three bridges (six
-//! directions).
+//! Nodes are killed, frozen or stopped repeatedly, under 1000 messages per second between three
+//! bridges (six directions).
 
 use std::time::Duration;
 
@@ -90,7 +90,8 @@ async fn a_frozen_follower_does_no_harm_when_it_wakes() -> Result<()> {
     frozen_for_three_seconds(Who::Follower).await
 }
 
-/// Shorter than any timeout, and about as long as them: the pauses at which nodes disagree on who was declared down.
+/// Shorter than any timeout, and about as long as them: the pauses at which nodes disagree on who
+/// was declared down.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn short_pauses_of_every_node_do_no_harm() -> Result<()> {
     let lab = Lab::start().await?;

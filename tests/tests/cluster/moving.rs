@@ -10,7 +10,8 @@ use xmpp_tests::lab::{Lab, PATIENCE, until};
 
 use super::disasters::BRIDGES;
 
-/// A cluster whose nodes move to the addresses of `moved` when they start again, one bit for each node.
+/// A cluster whose nodes move to the addresses of `moved` when they start again, one bit for each
+/// node.
 async fn movable() -> Result<(Lab, Arc<AtomicU8>)> {
     let moved = Arc::new(AtomicU8::new(0));
     let now = Arc::clone(&moved);

@@ -1,4 +1,5 @@
-//! Faults of the network between real nodes, in which no socket closes. The simulation has many more of them.
+//! Faults of the network between real nodes, in which no socket closes. The simulation has many
+//! more of them.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ use xmpp_tests::links::Links;
 const BRIDGES: [&str; 3] = ["cb1", "cb2", "cb3"];
 const RATE: u32 = 120;
 
-/// Starts bridges that stay at their nodes until those close the streams, as most clients do. They send nothing yet.
+/// Starts bridges that stay at their nodes until those close the streams, as most clients do. They
+/// send nothing yet.
 async fn bridges(lab: &Lab) -> Result<Run> {
     let patient = |name| {
         let mut config = lab.cluster.bridge_config(name);
@@ -63,7 +65,8 @@ async fn a_leader_that_returns_from_a_cut_closes_no_stream_of_another_node() -> 
     .await?;
     links.heal();
     lab.leader().await?;
-    // A node's commands are applied in order. So whatever the old leader has kept takes effect before this does.
+    // A node's commands are applied in order. So whatever the old leader has kept takes effect
+    // before this does.
     let (name, secret) = ("last".to_owned(), None);
     lab.cluster
         .call(leader, &Request::PutBridge { name, secret })

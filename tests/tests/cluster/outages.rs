@@ -58,7 +58,8 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
         lab.page(survivor, "/readyz").await?
     };
     ensure!(code == 503, "{code} {reason}");
-    // Stanzas on their way at the end of the majority may still have been accepted. Later ones are not.
+    // Stanzas on their way at the end of the majority may still have been accepted. Later ones are
+    // not.
     let ledger = lab.status(survivor).await?.ledger;
     let failure = timeout(PATIENCE, async {
         loop {
@@ -150,7 +151,8 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
     Ok(())
 }
 
-/// `xmpp cluster status` of a node that has failed knows more than its own name, also when it starts without the others.
+/// `xmpp cluster status` of a node that has failed knows more than its own name, also when it
+/// starts without the others.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_left_alone_tells_who_is_missing_even_after_a_restart() -> Result<()> {
     let lab = Lab::start().await?;

@@ -32,7 +32,8 @@ async fn a_session_waits_as_long_as_its_client_asks() -> Result<()> {
         ensure!(seconds == granted, "{resource} got {seconds} s");
         sessions.push(id);
     }
-    // All three have lost their streams. The request waits for the first session and is answered when that ends.
+    // All three have lost their streams. The request waits for the first session and is answered
+    // when that ends.
     let (bridge, mut answers) = lab.bridge("spare1").await?;
     for (to, id) in [("desk", "ends"), ("phone", "waits")] {
         let stanza = format!(

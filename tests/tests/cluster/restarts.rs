@@ -135,7 +135,8 @@ async fn a_node_catches_up_by_snapshot_while_it_hosts_streams() -> Result<()> {
                 .await
                 .is_ok_and(|bytes| bytes < 3e6)
         };
-        // The bulk goes with a snapshot up to 512 entries later. On a busy machine entries are few and large.
+        // The bulk goes with a snapshot up to 512 entries later. On a busy machine entries are few
+        // and large.
         within(3 * PATIENCE, "the leader's log is short", dropped).await?;
         if round == 0 {
             lab.cluster.cont(node).await;
@@ -191,7 +192,8 @@ async fn bulk(lab: &Lab, bytes: usize) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_node_is_small() -> Result<()> {
-    // The pages of the program do not count: they are the system's cache, and some kernels map the whole file at once.
+    // The pages of the program do not count: they are the system's cache, and some kernels map the
+    // whole file at once.
     const MOST: u64 = 40 << 20;
     let lab = Lab::start().await?;
     let run = lab.traffic(&BRIDGES, 300).await?;

@@ -1,5 +1,5 @@
-//! A bridge with three connections, one at each node. Each conversation stays at one connection and in order, whichever
-//! node fails.
+//! A bridge with three connections, one at each node. Each conversation stays at one connection and
+//! in order, whichever node fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -192,7 +192,8 @@ async fn three_connections_share_a_bridge_through_the_death_of_the_leader() -> R
     rounds(&mut reads, 1, &mut got).await?;
     check(&got, 4)?;
 
-    // Shared no more, one is left. What it had read and not confirmed would come again, to the one that stays.
+    // Shared no more, one is left. What it had read and not confirmed would come again, to the one
+    // that stays.
     lab.agree(|status| status.ledger.queued == 0).await?;
     let mut events = connections[1].events();
     lab.cluster.call(0, &share(false)).await?;

@@ -1,10 +1,12 @@
-//! Every block of a document that begins with "```sh test" runs, in order, against one running demo.
+//! Every block of a document that begins with "```sh test" runs, in order, against one running
+//! demo.
 //!
 //! A block of "```sh test until WORDS" is stopped once its output contains these words.
 //!
-//! The blocks of one document share only a directory. They find the binaries on `PATH`, the demo's directory in `DIR`,
-//! the leader's directory in `XMPP_NODE` and its socket in `SOCKET`, as the documents say. Blocks of plain "```sh" are
-//! not run, but may only name targets of the Makefile and commands of `xmpp` and `xmpp-node`.
+//! The blocks of one document share only a directory. They find the binaries on `PATH`, the demo's
+//! directory in `DIR`, the leader's directory in `XMPP_NODE` and its socket in `SOCKET`, as the
+//! documents say. Blocks of plain "```sh" are not run, but may only name targets of the Makefile
+//! and commands of `xmpp` and `xmpp-node`.
 
 use std::fs::File;
 use std::io::{BufRead as _, BufReader};
@@ -51,7 +53,8 @@ impl Demo {
         Ok(demo)
     }
 
-    /// The socket of the leader, found by asking all nodes, since the manifest may be older than the last command.
+    /// The socket of the leader, found by asking all nodes, since the manifest may be older than
+    /// the last command.
     fn leader(&self) -> Option<PathBuf> {
         let nodes = Manifest::read(&self.dir).ok()?.nodes;
         let leads = |socket: &PathBuf| {
@@ -83,7 +86,8 @@ impl Demo {
 
 impl Drop for Demo {
     fn drop(&mut self) {
-        // The same signal as Ctrl-C ends the nodes too. A failure means that the process has ended already.
+        // The same signal as Ctrl-C ends the nodes too. A failure means that the process has ended
+        // already.
         let _ = kill_process(Pid::from_child(&self.process), Signal::INT);
         let _ = self.process.wait();
     }

@@ -1,5 +1,6 @@
-//! `docs/reference/configuration.md` is generated from the doc comments of the types in `xmpp-node-api`. The tests compare the
-//! defaults and ranges in these comments with the code. `XMPP_WRITE_DOCUMENTS=1` writes the page.
+//! `docs/reference/configuration.md` is generated from the doc comments of the types in
+//! `xmpp-node-api`. The tests compare the defaults and ranges in these comments with the code.
+//! `XMPP_WRITE_DOCUMENTS=1` writes the page.
 
 use std::fmt::Write as _;
 
@@ -151,7 +152,8 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
             }
         }
     }
-    // This section is no part of `Config`, and is only read. The error for an unknown key lists the others.
+    // This section is no part of `Config`, and is only read. The error for an unknown key lists the
+    // others.
     let error = toml::from_str::<Federation>("x = 1")
         .err()
         .context("x is no key")?;
@@ -221,7 +223,8 @@ struct Field {
 }
 
 impl Field {
-    /// Extracts a sentence `Default A; B.` or `Default A: B.` or `No default.` from the documentation.
+    /// Extracts a sentence `Default A; B.` or `Default A: B.` or `No default.` from the
+    /// documentation.
     fn new(key: &str, text: &str) -> Self {
         let (mut default, mut bounds, mut words) = (String::new(), String::new(), Vec::new());
         for sentence in sentences(text) {

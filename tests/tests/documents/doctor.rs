@@ -1,4 +1,5 @@
-//! The table of `docs/reference/doctor.md` is generated from the codes that `xmpp-doctor` has. `XMPP_WRITE_DOCUMENTS=1` writes it.
+//! The table of `docs/reference/doctor.md` is generated from the codes that `xmpp-doctor` has.
+//! `XMPP_WRITE_DOCUMENTS=1` writes it.
 
 use std::fmt::Write as _;
 

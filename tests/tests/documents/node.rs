@@ -1,6 +1,8 @@
-//! Follows the instructions of `docs/getting-started/one-node.md`: its certificates, its configuration, its commands.
+//! Follows the instructions of `docs/getting-started/one-node.md`: its certificates, its
+//! configuration, its commands.
 //!
-//! Blocks of "```sh node" run in order in one directory, those of "```sh node running" once the node runs.
+//! Blocks of "```sh node" run in order in one directory, those of "```sh node running" once the
+//! node runs.
 
 use std::path::Path;
 use std::process::{Child, Command};

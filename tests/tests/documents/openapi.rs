@@ -1,4 +1,5 @@
-//! `docs/openapi.json` is generated from the types of the admin API. `XMPP_WRITE_DOCUMENTS=1` writes it.
+//! `docs/openapi.json` is generated from the types of the admin API. `XMPP_WRITE_DOCUMENTS=1`
+//! writes it.
 
 mod applications;
 
@@ -139,7 +140,8 @@ fn operation(name: &str, description: &str, request: Option<Value>, answer: Valu
     operation
 }
 
-/// Turns the links of Rust in descriptions into plain names. It also sorts the keys, whatever features `serde_json` is built with.
+/// Turns the links of Rust in descriptions into plain names. It also sorts the keys, whatever
+/// features `serde_json` is built with.
 fn without_rust(value: &mut Value) {
     match value {
         Value::String(text) => {

@@ -1,4 +1,5 @@
-//! The table of XEPs and the DOAP file (XEP-0453) are generated from the list of modules. `XMPP_WRITE_DOCUMENTS=1` writes them.
+//! The table of XEPs and the DOAP file (XEP-0453) are generated from the list of modules.
+//! `XMPP_WRITE_DOCUMENTS=1` writes them.
 
 use anyhow::{Result, ensure};
 use xmpp_core::{modules, stream};

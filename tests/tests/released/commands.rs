@@ -29,7 +29,8 @@ fn no_command_or_flag_is_lost() -> Result<()> {
     Ok(())
 }
 
-/// Reads the manual pages of all commands. They do not name environment variables, so those are taken from `--help`.
+/// Reads the manual pages of all commands. They do not name environment variables, so those are
+/// taken from `--help`.
 fn commands() -> Result<Commands> {
     let pages = tempfile::tempdir()?;
     printed(Command::new(program("xmpp")?).arg("man").arg(pages.path()))?;
@@ -57,8 +58,8 @@ fn commands() -> Result<Commands> {
     Ok(commands)
 }
 
-/// The arguments and flags on a manual page, such as `<NAME>`, `--shared` and `--ca <FILE>`. If a flag accepts only certain
-/// values, there is one item for each: `--output json`, `--output yaml`.
+/// The arguments and flags on a manual page, such as `<NAME>`, `--shared` and `--ca <FILE>`. If a
+/// flag accepts only certain values, there is one item for each: `--output json`, `--output yaml`.
 fn taken(page: &str) -> Result<BTreeSet<String>> {
     let page = Regex::new(r"\\f[BIR]")?.replace_all(page, "");
     let page = page.replace(r"\-", "-");

@@ -1,4 +1,5 @@
-//! Certificates, keys and secret files with which release 0.1.0 works keep working after the upgrade, with a warning.
+//! Certificates, keys and secret files with which release 0.1.0 works keep working after the
+//! upgrade, with a warning.
 
 use std::fs;
 use std::path::Path;
@@ -14,7 +15,8 @@ use super::node::{PATIENCE, soon};
 use super::site::{Node, Site};
 use super::{program, programs_of, this_build};
 
-/// Puts blocks that release 0.1.0 skips into each file: of another format, misspelled, and disabled by indentation.
+/// Puts blocks that release 0.1.0 skips into each file: of another format, misspelled, and disabled
+/// by indentation.
 const DUBIOUS: &str = r#"
 other=xmpp2/own.crt
 { sed 's/^-----BEGIN/----BEGIN/' $other; cat ca.crt; openssl x509 -in $other -addtrust serverAuth -trustout; } >new

@@ -1,5 +1,5 @@
-//! A cluster whose members run a released build and this one: they apply alike, the level rises only when all are upgraded,
-//! and then no released node can join.
+//! A cluster whose members run a released build and this one: they apply alike, the level rises
+//! only when all are upgraded, and then no released node can join.
 
 use anyhow::{Result, ensure};
 use xmpp_core::router::Level;
@@ -25,7 +25,8 @@ fn members_of_two_releases_decide_alike_until_all_are_upgraded() -> Result<()> {
         false => "[timing]\nraise_level_after = \"1s\"\n",
     })?;
 
-    // A released node is the first member, so the cluster has level 0. It takes in a node of this build.
+    // A released node is the first member, so the cluster has level 0. It takes in a node of this
+    // build.
     let mut first = site.start(1, &old)?;
     soon(|| first.ask("cluster initialize --id mixed"))?;
     let mut second = site.start(2, new)?;

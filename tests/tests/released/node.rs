@@ -1,7 +1,8 @@
-//! A node that starts in the directory of a released one reaches the same state, gives the same answers, and writes the same
-//! snapshot, byte for byte.
+//! A node that starts in the directory of a released one reaches the same state, gives the same
+//! answers, and writes the same snapshot, byte for byte.
 //!
-//! The other members of its cluster do not run. So there is no leader, and the state stays what the released node had applied.
+//! The other members of its cluster do not run. So there is no leader, and the state stays what the
+//! released node had applied.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -22,7 +23,8 @@ use super::{printed, program, released};
 /// Ceiling of every wait.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Keys of values that differ from run to run (times, measurements, the test's own certificate), or from release to release.
+/// Keys of values that differ from run to run (times, measurements, the test's own certificate), or
+/// from release to release.
 const VARYING: [&str; 11] = [
     "free_bytes",
     "last_state_change",
@@ -37,7 +39,8 @@ const VARYING: [&str; 11] = [
     "version",
 ];
 
-/// Copies the directory $1, and adds what is not kept in it: the zeros at the end of the log, and certificates.
+/// Copies the directory $1, and adds what is not kept in it: the zeros at the end of the log, and
+/// certificates.
 const PREPARE: &str = r#"
 cp -R "$1/." .
 truncate --size 2M node/log/*.seg
@@ -63,7 +66,8 @@ fn compare(case: &str) -> Result<()> {
     let expected: Expected = serde_json::from_slice(&expected)?;
     let peers = expected.answers["status"]["peers"].as_array();
     let peers = peers.context("the other members")?.iter();
-    // The node tries to connect to the other members. As long as these sockets exist, no program can answer it there.
+    // The node tries to connect to the other members. As long as these sockets exist, no program
+    // can answer it there.
     let _held: Vec<TcpSocket> = peers
         .map(|peer| hold(&peer["address"]))
         .collect::<Result<_>>()?;
@@ -91,7 +95,8 @@ fn compare(case: &str) -> Result<()> {
     })
 }
 
-/// The module that stops a node has been renamed. It logs that the only member of a cluster has no successor.
+/// The module that stops a node has been renamed. It logs that the only member of a cluster has no
+/// successor.
 #[test]
 fn a_log_filter_may_name_modules_as_the_release_did() -> Result<()> {
     let place = prepare("log-only")?;
@@ -105,7 +110,8 @@ fn a_log_filter_may_name_modules_as_the_release_did() -> Result<()> {
     Ok(())
 }
 
-/// Checks that an answer has all keys of the released one, with the same values. It may have new keys too.
+/// Checks that an answer has all keys of the released one, with the same values. It may have new
+/// keys too.
 pub(crate) fn is_kept(released: &Value, now: &Value) -> Result<()> {
     match (released, now) {
         (Value::Object(released), Value::Object(now)) => {

@@ -1,4 +1,5 @@
-//! A client that talks in a room, checks all that it hears, and resumes its session on another node (XEP-0198).
+//! A client that talks in a room, checks all that it hears, and resumes its session on another node
+//! (XEP-0198).
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -21,7 +22,8 @@ pub(crate) const ROOM: &str = "hall@conference.example.test";
 pub(crate) struct Tally {
     /// Number of its messages.
     pub(crate) said: usize,
-    /// Number of messages from each nick. Each message is numbered, and has come once and in order.
+    /// Number of messages from each nick. Each message is numbered, and has come once and in
+    /// order.
     pub(crate) heard: BTreeMap<String, usize>,
     /// How often it has resumed its session.
     pub(crate) resumptions: usize,
@@ -87,7 +89,8 @@ impl Occupant {
         })
     }
 
-    /// Listens for ever, and talks while `talking` is true. Returns the first thing that goes wrong.
+    /// Listens for ever, and talks while `talking` is true. Returns the first thing that goes
+    /// wrong.
     pub(crate) async fn run(mut self, talking: watch::Receiver<bool>) -> Result<()> {
         let mut ticks = interval(PAUSE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

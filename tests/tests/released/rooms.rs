@@ -1,5 +1,5 @@
-//! A cluster of release 0.2.0 is upgraded node by node, goes back, and is upgraded for good, while clients talk in a room.
-//! No message is lost, doubled or out of order, and nobody leaves.
+//! A cluster of release 0.2.0 is upgraded node by node, goes back, and is upgraded for good, while
+//! clients talk in a room. No message is lost, doubled or out of order, and nobody leaves.
 
 use std::cell::RefCell;
 use std::fs;
@@ -52,8 +52,8 @@ fn story(site: &Site, nodes: &mut [Node; 3], old: &Path, new: &Path) -> Result<(
     nodes[2].join(&nodes[0])?;
     let room = Room::open(site, nodes)?;
 
-    // The node that is replaced leads, so each build leads the other. When the second one is killed, a node of each build
-    // is left, and they elect a leader together.
+    // The node that is replaced leads, so each build leads the other. When the second one is
+    // killed, a node of each build is left, and they elect a leader together.
     for programs in [new, old] {
         for (at, kill) in [(0, false), (1, true), (2, false)] {
             lead(nodes, at)?;
@@ -206,7 +206,8 @@ impl Room {
         self.hears(|at, _| before[at].said + 1)
     }
 
-    /// Pauses the talk, and checks that all of it has arrived, that everybody is in the room, and that the nodes agree.
+    /// Pauses the talk, and checks that all of it has arrived, that everybody is in the room, and
+    /// that the nodes agree.
     fn agrees(&self, site: &Site, nodes: &[Node], level: u64) -> Result<()> {
         self.talking.send_replace(false);
         self.hears(|at, now| now[at].said)?;

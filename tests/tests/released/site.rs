@@ -31,7 +31,8 @@ pub(crate) struct Site {
     network: String,
     /// The last byte of the address before that of the first node.
     hosts: u8,
-    /// Further sections of the configuration, for the programs of a folder. `ADDRESS` stands for that of the node.
+    /// Further sections of the configuration, for the programs of a folder. `ADDRESS` stands for
+    /// that of the node.
     further: fn(&Path) -> &'static str,
 }
 

@@ -1,4 +1,5 @@
-//! All that a node of release 0.2.0 has stored is there for its users: from its directory, and from its backup.
+//! All that a node of release 0.2.0 has stored is there for its users: from its directory, and from
+//! its backup.
 //!
 //! What has `1` in its name is in the snapshot of the directory, and what has `2` only in its log.
 
@@ -166,7 +167,8 @@ async fn check(site: &Site, node: &Node, expected: &Expected, level: u64) -> Res
     Ok(clients)
 }
 
-/// Sends a request, and checks that the stanzas up to the answer to a later ping have these texts, in this order.
+/// Sends a request, and checks that the stanzas up to the answer to a later ping have these texts,
+/// in this order.
 async fn answers(client: &mut Client, request: &str, wanted: &[&str]) -> Result<()> {
     let mut text = String::new();
     client.send(request).await?;

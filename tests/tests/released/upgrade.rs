@@ -6,7 +6,8 @@ use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 use xmpp_demo::site;
 
-/// The demo exits with 1 if a message is lost, doubled or out of order, or if the nodes' ledgers disagree with the bridges' books.
+/// The demo exits with 1 if a message is lost, doubled or out of order, or if the nodes' ledgers
+/// disagree with the bridges' books.
 #[test]
 #[ignore = "needs the programs of earlier releases: make test-all"]
 fn a_cluster_is_upgraded_and_downgraded_under_traffic_without_loss() -> Result<()> {

@@ -20,8 +20,8 @@ impl HostPort {
     /// Creates an address from a host and a port.
     ///
     /// # Errors
-    /// [`AddressError`] if the host is neither a name of letters, digits, `-`, `_` and `.`, nor an IP address,
-    /// or if the port is 0.
+    /// [`AddressError`] if the host is neither a name of letters, digits, `-`, `_` and `.`, nor an
+    /// IP address, or if the port is 0.
     pub fn new(host: &str, port: u16) -> Result<Self, AddressError> {
         let named = !host.is_empty()
             && host.len() <= MAX_HOST_BYTES

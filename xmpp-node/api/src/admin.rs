@@ -1,9 +1,10 @@
 //! The requests of the admin API, and their responses.
 //!
-//! On the wire a request is `POST /v1/<name>` with its fields as a JSON object, e.g. `POST /v1/initialize` with
-//! `{"cluster_id":"c1"}`; the answer is the JSON of the value inside [`Response`], an error that of [`AdminError`].
-//! Requests that change the cluster may be sent to any node; one that cannot reach the leader for the caller answers
-//! [`ErrorCode::NotLeader`] with the leader's address. All requests may be repeated safely.
+//! On the wire a request is `POST /v1/<name>` with its fields as a JSON object, e.g. `POST
+//! /v1/initialize` with `{"cluster_id":"c1"}`; the answer is the JSON of the value inside
+//! [`Response`], an error that of [`AdminError`]. Requests that change the cluster may be sent to
+//! any node; one that cannot reach the leader for the caller answers [`ErrorCode::NotLeader`] with
+//! the leader's address. All requests may be repeated safely.
 
 mod abuse;
 mod acme;
@@ -264,7 +265,8 @@ pub struct Bridge {
     pub name: String,
     /// The bridge's parent domain.
     pub domain: String,
-    /// The bridge's secrets (one or two), newest last. `put_bridge` and `rotate_bridge` return only the new secret.
+    /// The bridge's secrets (one or two), newest last. `put_bridge` and `rotate_bridge` return
+    /// only the new secret.
     pub secrets: Vec<BridgeSecret>,
     /// Limits that apply to this bridge alone.
     #[serde(default, skip_serializing_if = "BridgeLimits::is_empty")]
@@ -288,10 +290,12 @@ pub struct BridgeLimits {
     /// Rate limit for data from the bridge in bytes per second, 1 024 to 1 073 741 824.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes_per_second: Option<u64>,
-    /// Maximum number of queued stanzas, 1 to 1 000 000. `limits.session_queue_stanzas` also applies.
+    /// Maximum number of queued stanzas, 1 to 1 000 000. `limits.session_queue_stanzas` also
+    /// applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_stanzas: Option<u32>,
-    /// Maximum number of queued bytes, 65 536 to 268 435 456. `limits.session_queue_bytes` also applies.
+    /// Maximum number of queued bytes, 65 536 to 268 435 456. `limits.session_queue_bytes` also
+    /// applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_bytes: Option<u64>,
 }

@@ -1,4 +1,5 @@
-//! The first line of a backup. It is a JSON object, and the replicated state of the cluster follows it.
+//! The first line of a backup. It is a JSON object, and the replicated state of the cluster follows
+//! it.
 //!
 //! A node writes and reads backups in this form. In a file it is sealed, with a copy of the
 //! [`Label`] in front of it; see the crate `xmpp-backup`.
@@ -43,7 +44,8 @@ pub struct Contents {
     pub store: Option<StoreContents>,
     /// The key that encrypts the secrets in the state: 64 hexadecimal digits.
     pub sealing_key: Secret,
-    /// The CA that clients and bridges trust, if the cluster manages it. Releases before 0.4.0 ignore this field.
+    /// The CA that clients and bridges trust, if the cluster manages it. Releases before 0.4.0
+    /// ignore this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domain_ca: Option<DomainCa>,
     /// The answer to a request for an incremental backup. It is absent below level 6.
@@ -54,7 +56,8 @@ pub struct Contents {
 /// How a backup relates to the previous one and to the next one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Increment {
-    /// The value of the parameter `after` for the next backup. It is opaque, and contains no secret.
+    /// The value of the parameter `after` for the next backup. It is opaque, and contains no
+    /// secret.
     pub position: String,
     /// Whether the backup omits the rows up to the requested position.
     pub continues: bool,

@@ -1,11 +1,12 @@
 //! DNS names as people type them: domains, and names of bridges, which are the first label of one.
 //!
-//! DNS ignores the case of letters, and so do XMPP addresses (RFC 7622, 3.2). So each name is written in one form as soon as
-//! it is read, and can be compared as text from then on.
+//! DNS ignores the case of letters, and so do XMPP addresses (RFC 7622, 3.2). So each name is
+//! written in one form as soon as it is read, and can be compared as text from then on.
 
 use serde::{Deserialize as _, Deserializer};
 
-/// Normalizes a DNS name for storage and comparison: lower case, without a trailing dot or surrounding whitespace.
+/// Normalizes a DNS name for storage and comparison: lower case, without a trailing dot or
+/// surrounding whitespace.
 #[must_use]
 pub fn normal(text: &str) -> String {
     text.trim().trim_end_matches('.').to_ascii_lowercase()

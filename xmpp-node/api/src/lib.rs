@@ -1,9 +1,10 @@
-//! What node, operator and command line agree on: configuration, admin requests, status. Values only.
+//! What node, operator and command line agree on: configuration, admin requests, status. Values
+//! only.
 //!
-//! Reading order: [`config`] is the configuration file of a node, [`admin`] the requests that a running node takes,
-//! [`status`] its status, [`backup`] how a backup begins. [`time`], [`address`] and [`dns_name`] are small value types that all of them
-//! use, and [`version`] names the build. Nothing here opens a file or a socket. The operator writes the same types that
-//! the node reads.
+//! Reading order: [`config`] is the configuration file of a node, [`admin`] the requests that a
+//! running node takes, [`status`] its status, [`backup`] how a backup begins. [`time`], [`address`]
+//! and [`dns_name`] are small value types that all of them use, and [`version`] names the build.
+//! Nothing here opens a file or a socket. The operator writes the same types that the node reads.
 //!
 //! # Compatibility
 //! A Cargo feature selects the shape of the types, so that an upgrade breaks no struct literal and

@@ -1,7 +1,7 @@
 //! The status of a node: one value for the command line, the admin API, the operator and the demo.
 //!
-//! It holds what this node knows. When the cluster has lost its quorum, it names the missing members and since when
-//! they are missing.
+//! It holds what this node knows. When the cluster has lost its quorum, it names the missing
+//! members and since when they are missing.
 
 #[cfg(feature = "v0_5")]
 mod apps;
@@ -92,9 +92,11 @@ pub struct NodeStatus {
     pub applied: u64,
     /// Index of the last log entry known to be committed.
     pub committed: u64,
-    /// Digest of the whole state at `applied`, in hexadecimal. Nodes with the same `applied` have the same digest.
+    /// Digest of the whole state at `applied`, in hexadecimal. Nodes with the same `applied` have
+    /// the same digest.
     pub digest: String,
-    /// Digest of bridges and users alone. Nodes with the same digest have the same bridges and users.
+    /// Digest of bridges and users alone. Nodes with the same digest have the same bridges and
+    /// users.
     pub configuration_digest: String,
     /// Number of votes required for a quorum, including this node's vote.
     pub votes_needed: u32,
@@ -129,7 +131,8 @@ pub struct NodeStatus {
     pub version: String,
     /// Seconds since the process started.
     pub uptime_seconds: u64,
-    /// Time of this status by the node's clock. Older versions omit this field and the following fields.
+    /// Time of this status by the node's clock. Older versions omit this field and the following
+    /// fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub now: Option<Timestamp>,
     /// The node's XMPP domain and listener addresses.
@@ -295,10 +298,11 @@ pub struct BridgeStatus {
     pub room: Option<QueueStatus>,
     /// Generations of the bridge's valid secrets (one or two), in ascending order.
     pub secret_generations: Vec<u64>,
-    /// Whether the bridge fails to respond to pings. If true, a stanza counts as delivered when it is written.
+    /// Whether the bridge fails to respond to pings. If true, a stanza counts as delivered when it
+    /// is written.
     pub unconfirmed: bool,
-    /// The last rejected attempt to register with this name at this node. A successful registration at any node clears
-    /// this field.
+    /// The last rejected attempt to register with this name at this node. A successful
+    /// registration at any node clears this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<RefusalStatus>,
 }
@@ -310,7 +314,8 @@ pub struct ConnectionStatus {
     pub attached: Option<Attachment>,
     /// The stanzas queued for the session.
     pub queue: QueueStatus,
-    /// Whether the bridge fails to respond to pings. If true, a stanza counts as delivered when it is written.
+    /// Whether the bridge fails to respond to pings. If true, a stanza counts as delivered when it
+    /// is written.
     pub unconfirmed: bool,
 }
 
@@ -327,7 +332,8 @@ pub struct Attachment {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BridgeState {
-    /// The bridge never registered, or its session expired. Stanzas for it are answered with an error.
+    /// The bridge never registered, or its session expired. Stanzas for it are answered with an
+    /// error.
     Absent,
     /// The session has a stream.
     Attached,
@@ -344,13 +350,14 @@ pub struct QueueStatus {
     pub bytes: u64,
 }
 
-/// Counts of accepted stanzas by outcome: `accepted = delivered + bounced + expired + discarded + queued +
-/// unaccounted`.
+/// Counts of accepted stanzas by outcome: `accepted = delivered + bounced + expired + discarded +
+/// queued + unaccounted`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Ledger {
     /// Stanzas that were committed and applied.
     pub accepted: u64,
-    /// Stanzas that the recipient confirmed, or that were written to a component without acknowledgements.
+    /// Stanzas that the recipient confirmed, or that were written to a component without
+    /// acknowledgements.
     pub delivered: u64,
     /// Stanzas that were immediately answered with an error.
     pub bounced: u64,

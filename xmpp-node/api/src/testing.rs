@@ -9,7 +9,8 @@ use crate::time::Timestamp;
 /// When [`sample`] was taken.
 pub const NOW: Timestamp = Timestamp::from_unix_ms(1_700_000_000_000);
 
-/// The status of node `number` (from 1) in a healthy three-node cluster with leader `xmpp1` and no sessions.
+/// The status of node `number` (from 1) in a healthy three-node cluster with leader `xmpp1` and no
+/// sessions.
 ///
 /// # Panics
 /// Never: the addresses are well-formed.

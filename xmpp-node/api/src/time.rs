@@ -1,4 +1,5 @@
-//! Text forms of time: durations in the configuration (`150ms`, `30s`), timestamps in the status (RFC 3339, UTC).
+//! Text forms of time: durations in the configuration (`150ms`, `30s`), timestamps in the status
+//! (RFC 3339, UTC).
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,7 +9,8 @@ use jiff::civil::DateTime;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Durations as strings of one whole number and one unit: `ms`, `s`, `m`, `h`. For `#[serde(with = ..)]`.
+/// Durations as strings of one whole number and one unit: `ms`, `s`, `m`, `h`. For `#[serde(with =
+/// ..)]`.
 pub mod duration_text {
     use super::*;
 
@@ -118,8 +120,8 @@ impl Timestamp {
         self.civil().strftime("%Y-%b-%d %H:%M:%S").to_string()
     }
 
-    /// Date and time in UTC. `jiff::Timestamp` cannot represent the last day of the year 9999, but certificates that never expire
-    /// use the last second of that year.
+    /// Date and time in UTC. `jiff::Timestamp` cannot represent the last day of the year 9999, but
+    /// certificates that never expire use the last second of that year.
     fn civil(self) -> DateTime {
         EPOCH.saturating_add(Duration::from_millis(self.unix_ms))
     }

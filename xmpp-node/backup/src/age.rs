@@ -1,8 +1,8 @@
-//! Files in the format of [age](https://age-encryption.org/v1). The library `age` reads and writes them; this module bounds
-//! what it reads, and says in the terms of a backup what is wrong.
+//! Files in the format of [age](https://age-encryption.org/v1). The library `age` reads and writes
+//! them; this module bounds what it reads, and says in the terms of a backup what is wrong.
 //!
-//! Bounds: a header of [`MAX_HEADER_BYTES`]; one chunk in memory; a passphrase costs at most 2^[`MAX_WORK`] steps, which
-//! take 1 GiB and some seconds.
+//! Bounds: a header of [`MAX_HEADER_BYTES`]; one chunk in memory; a passphrase costs at most
+//! 2^[`MAX_WORK`] steps, which take 1 GiB and some seconds.
 
 mod keys;
 
@@ -17,8 +17,8 @@ pub use keys::{Identity, KeyFault, Recipient, identities};
 
 const FIRST: &str = "age-encryption.org/v1\n";
 const MAX_HEADER_BYTES: u64 = 64 * 1024;
-/// Work for a new passphrase, as a power of two: about a second. It does not follow the speed of this machine, since a slower
-/// one must open the backup.
+/// Work for a new passphrase, as a power of two: about a second. It does not follow the speed of
+/// this machine, since a slower one must open the backup.
 const WORK: u8 = 18;
 const MAX_WORK: u8 = 20;
 
@@ -110,7 +110,8 @@ impl Header {
     /// Opens the content, which `input` continues with.
     ///
     /// # Errors
-    /// [`Fault::Closed`] if the key does not fit, [`Fault::Cut`], [`Fault::Damaged`], [`Fault::Io`].
+    /// [`Fault::Closed`] if the key does not fit, [`Fault::Cut`], [`Fault::Damaged`],
+    /// [`Fault::Io`].
     pub fn open<R: BufRead>(&self, input: R, key: &Key) -> Result<Opener<R>, Fault> {
         let file = Decryptor::new_buffered(Cursor::new(self.0.clone()).chain(input));
         let (content, wrong) = match (self.kind(), key) {
@@ -140,7 +141,8 @@ impl Header {
     }
 }
 
-/// The content of a sealed file. An error of reading holds a [`Fault`] if the file is not as it was written.
+/// The content of a sealed file. An error of reading holds a [`Fault`] if the file is not as it was
+/// written.
 pub struct Opener<R>(StreamReader<Chain<Cursor<Vec<u8>>, R>>);
 
 impl<R> std::fmt::Debug for Opener<R> {

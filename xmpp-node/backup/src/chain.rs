@@ -1,8 +1,10 @@
-//! Chains: a full backup, and incremental backups that each contain what has changed since their parent.
+//! Chains: a full backup, and incremental backups that each contain what has changed since their
+//! parent.
 //!
-//! A machine that encrypts to a public key cannot read the parent. So all that it needs to check and continue a chain is in clear: the
-//! [`Link`], the checksums, and an index with a keyed hash of each chunk of the state that the file adds. The sealed part repeats the
-//! link, which has the parent's checksum. So the newest backup determines every byte of its chain.
+//! A machine that encrypts to a public key cannot read the parent. So all that it needs to check
+//! and continue a chain is in clear: the [`Link`], the checksums, and an index with a keyed hash of
+//! each chunk of the state that the file adds. The sealed part repeats the link, which has the
+//! parent's checksum. So the newest backup determines every byte of its chain.
 //!
 //! The state is divided into chunks with FastCDC. The command line joins a chain into one stream,
 //! so nodes restore only full backups.
@@ -117,7 +119,8 @@ pub fn recipients(lock: &Lock) -> Option<String> {
     )
 }
 
-/// The chunks of the state that a chain contains. They are numbered in the order in which its files have added them.
+/// The chunks of the state that a chain contains. They are numbered in the order in which its files
+/// have added them.
 #[derive(Clone, Debug, Default)]
 pub struct Known {
     pub(crate) numbers: HashMap<Id, u64>,
@@ -125,7 +128,8 @@ pub struct Known {
 }
 
 impl Known {
-    /// Checks and adds the index of the chain's next file. `input` begins at [`Head::index_offset`].
+    /// Checks and adds the index of the chain's next file. `input` begins at
+    /// [`Head::index_offset`].
     ///
     /// # Errors
     /// [`Fault::Cut`], [`Fault::Damaged`], or an error of `input`.

@@ -4,9 +4,11 @@
 //! state = entry*, END, SHA-256 of the whole state
 //! entry = NEW, length u32, bytes | KNOWN, number of the first chunk u64, count u64
 //! ```
-//! FastCDC chooses the boundaries by content, so an insertion changes only the chunks around it. The format of the state does not matter.
+//! FastCDC chooses the boundaries by content, so an insertion changes only the chunks around it.
+//! The format of the state does not matter.
 //!
-//! Bounds: [`WINDOW_BYTES`] in memory, and 16 bytes for each new chunk. [`Pool`] keeps the chunks in a temporary file.
+//! Bounds: [`WINDOW_BYTES`] in memory, and 16 bytes for each new chunk. [`Pool`] keeps the chunks
+//! in a temporary file.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -28,7 +30,8 @@ const END: u8 = 0;
 const NEW: u8 = 1;
 const KNOWN: u8 = 2;
 
-/// The sizes of chunks. A user has a few kilobytes of state, and a change should not bring in that of others.
+/// The sizes of chunks. A user has a few kilobytes of state, and a change should not bring in that
+/// of others.
 const MIN_BYTES: usize = 512;
 const AVERAGE_BYTES: usize = 2048;
 const MAX_BYTES: usize = 16 * 1024;
@@ -152,7 +155,8 @@ impl Entry {
     }
 }
 
-/// The chunks of the files that were read so far. They contain secrets, so they are encrypted with a key that is only in memory.
+/// The chunks of the files that were read so far. They contain secrets, so they are encrypted with
+/// a key that is only in memory.
 pub(crate) struct Pool {
     file: File,
     key: LessSafeKey,

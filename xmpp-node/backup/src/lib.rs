@@ -5,16 +5,18 @@
 //! "xmpp-backup 2\n" | label                   | age(gzip(content))
 //! "xmpp-backup 2\n" | label with a link       | age(gzip(link, content with the state in chunks)) | index of the chunks
 //! ```
-//! Version 2 is written from level 6 on. The last form is part of a [`chain`]. The label of the second form
-//! ends with a checksum, unless it was written to a stream or by release 0.4, which ignores that field.
+//! Version 2 is written from level 6 on. The last form is part of a [`chain`]. The label of the
+//! second form ends with a checksum, unless it was written to a stream or by release 0.4, which
+//! ignores that field.
 //!
-//! The label says what a person needs to choose a backup ([`Label`]). Everything else is sealed, since a backup contains
-//! the secrets of all bridges and the key that opens them. Inside is what a node writes and reads: the
-//! [`Contents`](xmpp_node_api::backup::Contents), which repeat the label, and the state of the cluster.
+//! The label says what a person needs to choose a backup ([`Label`]). Everything else is sealed,
+//! since a backup contains the secrets of all bridges and the key that opens them. Inside is what a
+//! node writes and reads: the [`Contents`](xmpp_node_api::backup::Contents), which repeat the
+//! label, and the state of the cluster.
 //!
-//! The sealed part is that of [age](https://age-encryption.org/v1), so people can open a backup without this program:
-//! see `docs/reference/backups.md`. It is sealed with a passphrase, or for public keys: then whoever makes backups
-//! cannot read them.
+//! The sealed part is that of [age](https://age-encryption.org/v1), so people can open a backup
+//! without this program: see `docs/reference/backups.md`. It is sealed with a passphrase, or for
+//! public keys: then whoever makes backups cannot read them.
 
 pub mod age;
 pub mod chain;
@@ -35,7 +37,8 @@ pub use self::writer::{Amend, Writer, Written};
 const MAGIC: &str = "xmpp-backup";
 /// The newest version of the layout above.
 const VERSION: u32 = 2;
-/// The first level whose backups have [`VERSION`]. Releases that support only lower levels cannot read that version.
+/// The first level whose backups have [`VERSION`]. Releases that support only lower levels cannot
+/// read that version.
 const COMPRESSED_SINCE: u16 = 6;
 /// The last field of a label with a link. The checksums cover what precedes it.
 const SUMS: &[u8] = b",\"sums\":";
@@ -92,7 +95,8 @@ pub struct Head {
     pub label: Label,
     /// The file's place in a chain, if it is part of one.
     pub chained: Option<Chained>,
-    /// For a file outside a chain: its checksum, and the beginning of the file, which that includes.
+    /// For a file outside a chain: its checksum, and the beginning of the file, which that
+    /// includes.
     checksum: Option<(Sum, Vec<u8>)>,
     is_compressed: bool,
     /// Its length in the file.
@@ -186,7 +190,8 @@ impl Head {
     /// Checks the sealed part, which `input` continues with, without a key.
     ///
     /// # Errors
-    /// [`Fault::Cut`], [`Fault::Damaged`], an error of `input`, or [`Fault::Closed`] if the file has no checksum.
+    /// [`Fault::Cut`], [`Fault::Damaged`], an error of `input`, or [`Fault::Closed`] if the file
+    /// has no checksum.
     pub fn check(&self, mut input: impl Read) -> io::Result<()> {
         if let Some(chained) = &self.chained {
             return chained.check(input);
@@ -203,7 +208,8 @@ impl Head {
     }
 }
 
-/// Writes the part that is in clear, with blanks in place of the checksums. Returns the bytes that the checksums cover.
+/// Writes the part that is in clear, with blanks in place of the checksums. Returns the bytes that
+/// the checksums cover.
 fn write_head(out: &mut dyn Write, label: &Label, link: Option<&Link>) -> io::Result<Vec<u8>> {
     let version = if label.level < COMPRESSED_SINCE {
         1

@@ -1,7 +1,8 @@
-//! Opens the file of a backup, and joins the files of a chain into the one backup that a node restores.
+//! Opens the file of a backup, and joins the files of a chain into the one backup that a node
+//! restores.
 //!
-//! The rows of all files follow each other, the oldest first. They include the erasures, and a store skips what it has already. The
-//! state is that of the newest file.
+//! The rows of all files follow each other, the oldest first. They include the erasures, and a
+//! store skips what it has already. The state is that of the newest file.
 //!
 //! Bounds: a few buffers in memory. The chunks of earlier states are in a temporary file.
 
@@ -17,7 +18,8 @@ use crate::chain::Link;
 use crate::chunks::{Entry, Pool};
 use crate::{Fault, Head, PIECE_BYTES, array, line};
 
-/// A frame with a batch that has no records. It keeps a node waiting while an earlier state is read.
+/// A frame with a batch that has no records. It keeps a node waiting while an earlier state is
+/// read.
 const EMPTY_FRAME: [u8; 7] = [3, 0, 0, 0, 0, 0, 0];
 const KEEPALIVE: Duration = Duration::from_secs(5);
 
@@ -129,7 +131,8 @@ pub struct Replay {
     pool: Option<Pool>,
     /// The checksum of the last file.
     last: Option<String>,
-    /// When the last [`EMPTY_FRAME`] was written. It spans files, since many small ones take long to decrypt with a passphrase.
+    /// When the last [`EMPTY_FRAME`] was written. It spans files, since many small ones take long
+    /// to decrypt with a passphrase.
     pub(crate) written: Option<Instant>,
 }
 
@@ -159,8 +162,9 @@ impl Replay {
         copy().map_err(explained)
     }
 
-    /// Writes the rows and the state of a file, and returns the length of the state. What it has written is valid only if it succeeds.
-    /// `is_continued` says whether another file will follow.
+    /// Writes the rows and the state of a file, and returns the length of the state. What it has
+    /// written is valid only if it succeeds. `is_continued` says whether another file will
+    /// follow.
     ///
     /// # Errors
     /// See [`Locked::read`]; any error of `out`.

@@ -1,6 +1,7 @@
 //! Turns what a node sends into the file of a backup.
 //!
-//! The rows of the store are frames, each with its length in front, and pass unchanged. A length of 0 and a log index end them.
+//! The rows of the store are frames, each with its length in front, and pass unchanged. A length of
+//! 0 and a log index end them.
 //!
 //! Bounds: the first line, and the buffers of gzip and age.
 
@@ -68,7 +69,8 @@ struct Rows {
 }
 
 impl<'a, W: Write> Writer<'a, W> {
-    /// `parent` is the backup after which the node was asked to continue, with the chunks of its chain. The node decides whether it does.
+    /// `parent` is the backup after which the node was asked to continue, with the chunks of its
+    /// chain. The node decides whether it does.
     pub const fn new(out: W, lock: &'a Lock, parent: Option<(Parent, Known)>) -> Self {
         Self {
             lock,

@@ -16,8 +16,8 @@ use crate::saved_settings::SavedSettings;
 #[derive(Debug, Parser)]
 #[command(name = "callbridge", version = xmpp_node_api::version::VERSION)]
 pub(crate) struct Arguments {
-    /// Service binding directory that contains the files `name`, `domain`, `secret`, `ca.crt`, `srv` and `server`.
-    /// Other flags override these files
+    /// Service binding directory that contains the files `name`, `domain`, `secret`, `ca.crt`,
+    /// `srv` and `server`. Other flags override these files
     #[arg(long, env = "CALLBRIDGE_BINDING", value_name = "DIR")]
     binding: Option<PathBuf>,
     /// Unique name of the bridge
@@ -78,14 +78,16 @@ pub(crate) struct Arguments {
         requires = "sidecar"
     )]
     sidecar_secret_file: Option<PathBuf>,
-    /// Directory in which the web page saves its settings (name, domain, secret and server). Other flags and --binding
-    /// override the saved values
+    /// Directory in which the web page saves its settings (name, domain, secret and server). Other
+    /// flags and --binding override the saved values
     #[arg(long, env = "CALLBRIDGE_STATE_DIR", value_name = "DIR")]
     pub(crate) state_dir: Option<PathBuf>,
-    /// Serve the web page over HTTPS at this address. A non-loopback address requires --web-certificate
+    /// Serve the web page over HTTPS at this address. A non-loopback address requires
+    /// --web-certificate
     #[arg(long, env = "CALLBRIDGE_WEB", value_name = "IP:PORT")]
     web: Option<SocketAddr>,
-    /// PEM file with the certificate of the web page [default: self-signed, for a loopback address only]
+    /// PEM file with the certificate of the web page [default: self-signed, for a loopback address
+    /// only]
     #[arg(
         long,
         env = "CALLBRIDGE_WEB_CERTIFICATE",
@@ -101,7 +103,8 @@ pub(crate) struct Arguments {
         requires = "web_certificate"
     )]
     web_key: Option<PathBuf>,
-    /// Password file of the web page, written by `xmpp web add` [default: web-passwords in --state-dir]
+    /// Password file of the web page, written by `xmpp web add` [default: web-passwords in
+    /// --state-dir]
     #[arg(
         long,
         env = "CALLBRIDGE_WEB_PASSWORDS",
@@ -112,8 +115,8 @@ pub(crate) struct Arguments {
     /// Connect without TLS, to loopback addresses only
     #[arg(long, conflicts_with = "ca")]
     plain_loopback: bool,
-    /// Connect, send a test message to the bridge's own address, and exit. The probe fails if the message is not
-    /// received within two minutes
+    /// Connect, send a test message to the bridge's own address, and exit. The probe fails if the
+    /// message is not received within two minutes
     #[arg(long, conflicts_with_all = ["sidecar", "web"])]
     pub(crate) probe: bool,
     /// Print the bridge's state as JSON lines
@@ -210,7 +213,8 @@ impl Arguments {
         self.web.is_some() && self.state_dir.is_some()
     }
 
-    /// The flag or binding that overrides a field of the form, with its value, except for the secret.
+    /// The flag or binding that overrides a field of the form, with its value, except for the
+    /// secret.
     pub(crate) fn fixed(&self, field: &str) -> Option<(String, String)> {
         let flag = |value: &Option<String>| Some((format!("--{field}"), value.clone()?));
         let given = match field {

@@ -1,8 +1,8 @@
 //! The waits between rounds of connection attempts.
 //!
-//! The first retry after a loss comes at once, to another server. Then the waits double from `first` to `longest`. Each
-//! is random within its upper half, so that bridges which lost the same server do not return at the same moment. The
-//! module has no clock: callers pass the time.
+//! The first retry after a loss comes at once, to another server. Then the waits double from
+//! `first` to `longest`. Each is random within its upper half, so that bridges which lost the same
+//! server do not return at the same moment. The module has no clock: callers pass the time.
 
 use std::time::{Duration, Instant};
 
@@ -27,9 +27,9 @@ impl Backoff {
         }
     }
 
-    /// Records the loss of a stream that lasted for `held`, and returns whether to retry at once. The answer is no if
-    /// the last immediate retry was less than a second ago; otherwise a server that ends new streams would be asked in
-    /// a tight loop.
+    /// Records the loss of a stream that lasted for `held`, and returns whether to retry at once.
+    /// The answer is no if the last immediate retry was less than a second ago; otherwise a
+    /// server that ends new streams would be asked in a tight loop.
     pub(crate) fn lost(&mut self, now: Instant, held: Duration) -> bool {
         if held >= SETTLED {
             self.failures = 0;

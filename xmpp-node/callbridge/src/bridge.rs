@@ -1,8 +1,8 @@
 //! The handle of a running bridge, whose task finds servers and keeps a stream to one of them.
 //!
-//! One task resolves, connects, authenticates, binds or resumes, and runs the stream, so there is never more than one
-//! connection. After the loss of a stream it tries the other servers at once. Further rounds follow after waits, see
-//! `backoff`.
+//! One task resolves, connects, authenticates, binds or resumes, and runs the stream, so there is
+//! never more than one connection. After the loss of a stream it tries the other servers at once.
+//! Further rounds follow after waits, see `backoff`.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -35,10 +35,12 @@ pub struct Bridge {
 }
 
 impl Bridge {
-    /// Starts a bridge on the present tokio runtime. If the receiver is dropped, received stanzas are discarded.
+    /// Starts a bridge on the present tokio runtime. If the receiver is dropped, received stanzas
+    /// are discarded.
     ///
     /// # Errors
-    /// [`ConfigError`] names the invalid field. Network failures are reported later, see [`status`](Self::status).
+    /// [`ConfigError`] names the invalid field. Network failures are reported later, see
+    /// [`status`](Self::status).
     pub fn start(config: Config) -> Result<(Self, Receiver), ConfigError> {
         config.check()?;
         let (inbox, incoming) = mpsc::channel(config.inbox);
@@ -77,10 +79,12 @@ impl Bridge {
         Ok((bridge, Receiver { incoming }))
     }
 
-    /// Submits one stanza; waits while the window of unaccepted stanzas is full. Stanzas are sent in the order of their numbers.
+    /// Submits one stanza; waits while the window of unaccepted stanzas is full. Stanzas are sent
+    /// in the order of their numbers.
     ///
-    /// The bytes must be one well-formed message, presence or iq in the namespace of the stream (no `xmlns` needed)
-    /// with `from` and `to`. Only their beginning and end are checked; use [`check_stanza`] for text from elsewhere.
+    /// The bytes must be one well-formed message, presence or iq in the namespace of the stream (no
+    /// `xmlns` needed) with `from` and `to`. Only their beginning and end are checked; use
+    /// [`check_stanza`] for text from elsewhere.
     ///
     /// # Errors
     /// [`TrySendError::Stopped`], [`TrySendError::NotAStanza`]; never [`TrySendError::Full`].
@@ -101,7 +105,8 @@ impl Bridge {
         self.shared.outbox.has_room_for(bytes).await;
     }
 
-    /// Waits until this stanza and all earlier ones are accepted. From then on the cluster will deliver or answer them.
+    /// Waits until this stanza and all earlier ones are accepted. From then on the cluster will
+    /// deliver or answer them.
     ///
     /// # Errors
     /// [`Stopped`] when that can no longer be known.
@@ -115,8 +120,8 @@ impl Bridge {
         self.shared.confirm.send_replace(Some(receipt));
     }
 
-    /// The first session whose received stanzas are still valid. After a long outage the cluster has answered the
-    /// stanzas of earlier sessions itself.
+    /// The first session whose received stanzas are still valid. After a long outage the cluster
+    /// has answered the stanzas of earlier sessions itself.
     pub(crate) fn counts_from(&self) -> u32 {
         self.shared.counts_from.load(Ordering::Acquire)
     }
@@ -156,16 +161,18 @@ impl Bridge {
         }
     }
 
-    /// Leaves the present server and chooses a server again: the first of the list, or a new choice among the SRV
-    /// records, which may be the same server. The session continues there, so no stanza is lost or duplicated. This
-    /// helps after servers came back, since a bridge never moves by itself. Without XEP-0198 it has the effect of a
-    /// lost stream. Without a registered stream it does nothing.
+    /// Leaves the present server and chooses a server again: the first of the list, or a new choice
+    /// among the SRV records, which may be the same server. The session continues there, so no
+    /// stanza is lost or duplicated. This helps after servers came back, since a bridge never
+    /// moves by itself. Without XEP-0198 it has the effect of a lost stream. Without a
+    /// registered stream it does nothing.
     pub fn reconnect(&self) {
         self.shared.anew.send_replace(());
     }
 
-    /// Stops the bridge: refuses new stanzas, waits at most [`Timing::stop`](crate::Timing) until the submitted ones
-    /// are accepted, and closes the stream. Returns the number of submitted stanzas that were not accepted.
+    /// Stops the bridge: refuses new stanzas, waits at most [`Timing::stop`](crate::Timing) until
+    /// the submitted ones are accepted, and closes the stream. Returns the number of submitted
+    /// stanzas that were not accepted.
     pub async fn stop(&self) -> u64 {
         self.shared.outbox.close();
         self.shared.stop.cancel();
@@ -195,8 +202,8 @@ impl Bridge {
 
 /// Receives stanzas in order.
 ///
-/// Receive all the time, also while sending waits. Acknowledgements follow stanzas in the same stream, so the window of
-/// an application that does not receive stays full.
+/// Receive all the time, also while sending waits. Acknowledgements follow stanzas in the same
+/// stream, so the window of an application that does not receive stays full.
 #[derive(Debug)]
 pub struct Receiver {
     incoming: mpsc::Receiver<Incoming>,
@@ -208,7 +215,8 @@ impl Receiver {
         self.incoming.recv().await
     }
 
-    /// Appends up to `limit` stanzas to `into`, waiting for the first; 0 when the bridge is stopped. Cancel safe.
+    /// Appends up to `limit` stanzas to `into`, waiting for the first; 0 when the bridge is
+    /// stopped. Cancel safe.
     pub async fn recv_many(&mut self, into: &mut Vec<Incoming>, limit: usize) -> usize {
         self.incoming.recv_many(into, limit).await
     }
@@ -261,7 +269,8 @@ impl Incoming {
     }
 }
 
-/// Checks that the bytes are exactly one well-formed message, presence or iq as [`Bridge::send`] wants it.
+/// Checks that the bytes are exactly one well-formed message, presence or iq as [`Bridge::send`]
+/// wants it.
 ///
 /// # Errors
 /// [`TrySendError::NotAStanza`]

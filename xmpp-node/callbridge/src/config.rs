@@ -32,31 +32,34 @@ pub struct Config {
     pub security: Security,
     /// The bridge's certificate, for servers that ask for one beside the secret; by default none.
     pub certificate: Option<OwnCertificate>,
-    /// Whether to ask for acknowledgements and resumption (XEP-0198); by default yes. Without them a stanza counts as
-    /// accepted once it is written, a silent server is not noticed, and stanzas on their way are lost when a stream
-    /// ends.
+    /// Whether to ask for acknowledgements and resumption (XEP-0198); by default yes. Without them
+    /// a stanza counts as accepted once it is written, a silent server is not noticed, and
+    /// stanzas on their way are lost when a stream ends.
     pub management: bool,
     /// When a received stanza counts as processed; by default once it is handed over.
     pub confirmation: Confirmation,
     /// The most that may be submitted and not yet accepted.
     pub window: Window,
-    /// The most received stanzas held for the application, at least 1, by default 1024. Then reading stops.
+    /// The most received stanzas held for the application, at least 1, by default 1024. Then
+    /// reading stops.
     pub inbox: usize,
-    /// Bounds on stanzas from the server; by default larger than those of any node, since nodes add to stanzas.
+    /// Bounds on stanzas from the server; by default larger than those of any node, since nodes
+    /// add to stanzas.
     pub limits: Limits,
     /// Timeouts and intervals.
     pub timing: Timing,
 }
 
-/// The default of [`Config::limits`]. A stanza may be as long as the largest queue, 1 GiB: one that the bridge refused would end its stream again after
-/// each resumption.
+/// The default of [`Config::limits`]. A stanza may be as long as the largest queue, 1 GiB: one that
+/// the bridge refused would end its stream again after each resumption.
 const FROM_SERVERS: Limits = Limits {
     max_header_bytes: 4096,
     ..Limits::NONE
 };
 
-/// The longest reply that this crate makes by itself; every server accepts so many bytes (RFC 6120, 13.12). A reply repeats the `id` of
-/// its request, so the sender of a huge one could otherwise make the server close the bridge's stream.
+/// The longest reply that this crate makes by itself; every server accepts so many bytes (RFC 6120,
+/// 13.12). A reply repeats the `id` of its request, so the sender of a huge one could otherwise
+/// make the server close the bridge's stream.
 pub(crate) const MAX_REPLY_BYTES: usize = 10_000;
 
 impl Config {
@@ -131,8 +134,8 @@ impl Config {
 /// How servers are found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Servers {
-    /// By the SRV records of `owner`, by default `_xmpp-component._tcp.<domain>`. The certificate must still be valid
-    /// for the domain.
+    /// By the SRV records of `owner`, by default `_xmpp-component._tcp.<domain>`. The certificate
+    /// must still be valid for the domain.
     Srv {
         /// Owner name of the records.
         owner: Option<String>,
@@ -204,14 +207,14 @@ impl std::fmt::Display for HostPort {
 /// How the connection is secured.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Security {
-    /// TLS 1.2 or later; the server's certificate must be issued for the domain by a CA of this PEM file, which is
-    /// read again when it changes.
+    /// TLS 1.2 or later; the server's certificate must be issued for the domain by a CA of this PEM
+    /// file, which is read again when it changes.
     Tls {
         /// PEM file of trusted CAs.
         ca: PathBuf,
     },
-    /// Like `Tls`, with the CAs of a service binding. As long as the file does not exist, those of the system are trusted: a server whose
-    /// certificate is from a public CA needs no others.
+    /// Like `Tls`, with the CAs of a service binding. As long as the file does not exist, those of
+    /// the system are trusted: a server whose certificate is from a public CA needs no others.
     BoundTls {
         /// PEM file of trusted CAs, which may come later.
         ca: PathBuf,
@@ -235,7 +238,8 @@ impl Security {
     }
 }
 
-/// A certificate that is valid for the bridge's address, and its key: PEM files, read again for every connection.
+/// A certificate that is valid for the bridge's address, and its key: PEM files, read again for
+/// every connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OwnCertificate {
     /// The certificate, followed by intermediates if there are any.
@@ -276,7 +280,8 @@ impl Default for Window {
 pub struct Timing {
     /// Silence after which the bridge asks with `<r/>`; by default 500 ms.
     pub ask_when_idle: Duration,
-    /// Silence after which the bridge gives up the stream; more than `ask_when_idle`, by default 1.5 s.
+    /// Silence after which the bridge gives up the stream; more than `ask_when_idle`, by default
+    /// 1.5 s.
     pub silence: Duration,
     /// Longest wait of a written stanza for an `<r/>`; by default 50 ms.
     pub ask_after: Duration,
@@ -286,13 +291,15 @@ pub struct Timing {
     pub acknowledge_after: Duration,
     /// Number of processed stanzas after which `<a/>` is sent at once; by default 16.
     pub acknowledge_every: u32,
-    /// Head start of a connection attempt before the next address is tried in parallel; by default 150 ms.
+    /// Head start of a connection attempt before the next address is tried in parallel; by default
+    /// 150 ms.
     pub next_address: Duration,
     /// Timeout of a TCP connection attempt; by default 3 s.
     pub connect: Duration,
     /// Timeout for TLS, stream header and handshake together; by default 2 s.
     pub authenticate: Duration,
-    /// Timeout for `<enable/>` or `<resume/>`, which need a majority of the servers; by default 3 s.
+    /// Timeout for `<enable/>` or `<resume/>`, which need a majority of the servers; by default 3
+    /// s.
     pub bind: Duration,
     /// Wait for DNS at the first retry before the previous answer is used; by default 150 ms.
     pub resolve_patience: Duration,

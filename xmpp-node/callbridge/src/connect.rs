@@ -1,4 +1,5 @@
-//! One connection, from addresses to a bound stream: happy eyeballs, TLS, stream header, handshake, `<enable/>` or `<resume/>`.
+//! One connection, from addresses to a bound stream: happy eyeballs, TLS, stream header, handshake,
+//! `<enable/>` or `<resume/>`.
 
 use std::io;
 use std::sync::Arc;
@@ -35,8 +36,9 @@ pub(crate) struct Connection {
     pub(crate) managed: bool,
 }
 
-/// Connects to the first of `servers` that answers. Each has a head start of `timing.next_address` before the next is
-/// tried in parallel. Removes the connected server and the failed ones from `servers`.
+/// Connects to the first of `servers` that answers. Each has a head start of `timing.next_address`
+/// before the next is tried in parallel. Removes the connected server and the failed ones from
+/// `servers`.
 pub(crate) async fn race(
     servers: &mut Vec<Server>,
     timing: &Timing,
@@ -129,8 +131,8 @@ async fn greet(mut io: Box<dyn Io>, hello: Hello<'_>) -> Result<Connection, Fail
     if header.content_ns != ns::COMPONENT_ACCEPT {
         return Err(Failure::Unexpected("not a component stream"));
     }
-    // An error in our header is reported right after the server's header, which may then lack an id (RFC 6120,
-    // 4.9.1.2).
+    // An error in our header is reported right after the server's header, which may then lack an id
+    // (RFC 6120, 4.9.1.2).
     let Some(id) = header.id else {
         let failure = expect_element(&mut io, &mut framer).await.err();
         return Err(failure.unwrap_or(Failure::Unexpected("stream header without id")));
@@ -159,7 +161,8 @@ async fn greet(mut io: Box<dyn Io>, hello: Hello<'_>) -> Result<Connection, Fail
 pub(crate) struct Bound {
     /// Whether the previous session continues.
     pub(crate) resumed: bool,
-    /// Set if the server no longer knows the previous session; true if it still knew its count of accepted stanzas.
+    /// Set if the server no longer knows the previous session; true if it still knew its count of
+    /// accepted stanzas.
     pub(crate) resumption_failed: Option<bool>,
 }
 

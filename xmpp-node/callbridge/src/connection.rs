@@ -1,8 +1,8 @@
 //! Runs one bound stream: reads and writes at the same time, with many stanzas per call.
 //!
-//! The directions are independent: a server that does not read stops only our writing, and an application that does not
-//! receive stops only our reading. Bounds: [`READ`] bytes per read, [`WRITE`] prepared bytes, [`PENDING`] stanzas
-//! between framer and inbox.
+//! The directions are independent: a server that does not read stops only our writing, and an
+//! application that does not receive stops only our reading. Bounds: [`READ`] bytes per read,
+//! [`WRITE`] prepared bytes, [`PENDING`] stanzas between framer and inbox.
 
 use std::collections::VecDeque;
 use std::io;
@@ -61,8 +61,8 @@ pub(crate) async fn run(connection: Connection, state: &mut BridgeState) -> Endi
             ending
         }
         Err(failure) => {
-            // An error can only be sent between two stanzas. The closing tag is left out, since it would end the
-            // session that the next connection resumes (XEP-0198, 5).
+            // An error can only be sent between two stanzas. The closing tag is left out, since it
+            // would end the session that the next connection resumes (XEP-0198, 5).
             if let Some(error) = failure.to_stream_error().filter(|_| out.is_empty()) {
                 let told = async {
                     writer.write_all(error.to_xml().as_bytes()).await?;
@@ -304,8 +304,8 @@ impl BridgeState {
         }
     }
 
-    /// Discards the pending stanzas, since the application dropped its receiver. With explicit confirmation they stay
-    /// unconfirmed, and the server keeps them for the next session.
+    /// Discards the pending stanzas, since the application dropped its receiver. With explicit
+    /// confirmation they stay unconfirmed, and the server keeps them for the next session.
     fn discard(&mut self) {
         let last = self.pending.back().map(|incoming| incoming.receipt);
         self.pending.clear();

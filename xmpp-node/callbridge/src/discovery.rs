@@ -1,7 +1,8 @@
-//! Finds servers by SRV records and all addresses of their targets, or by a given list (RFC 6120, 3.2; RFC 2782).
+//! Finds servers by SRV records and all addresses of their targets, or by a given list (RFC 6120,
+//! 3.2; RFC 2782).
 //!
-//! Every round of attempts asks DNS again. Only the last answer is kept, and used while DNS fails. The answer "no such
-//! service" counts as an answer.
+//! Every round of attempts asks DNS again. Only the last answer is kept, and used while DNS fails.
+//! The answer "no such service" counts as an answer.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -141,8 +142,8 @@ impl Discovery {
             });
         }
         targets.truncate(MAX_TARGETS);
-        // All records of the cluster have weight 0, and RFC 2782 leaves their order open. Shuffling them spreads the
-        // load even if DNS always answers in the same order.
+        // All records of the cluster have weight 0, and RFC 2782 leaves their order open. Shuffling
+        // them spreads the load even if DNS always answers in the same order.
         fastrand::shuffle(&mut targets);
         let ordered = srv::order(targets, &mut |max| fastrand::u32(0..=max));
         Ok(ordered
@@ -285,5 +286,6 @@ fn absolute_name(name: &str) -> Result<Name, DiscoveryError> {
 
 /// The longest wait of one query, which is repeated.
 const ATTEMPT: Duration = Duration::from_secs(1);
-/// The most targets that are looked up. No cluster has more nodes, and a hostile answer must not cause many lookups.
+/// The most targets that are looked up. No cluster has more nodes, and a hostile answer must not
+/// cause many lookups.
 const MAX_TARGETS: usize = 32;

@@ -120,7 +120,8 @@ impl Failure {
         )
     }
 
-    /// Whether the server blames a stanza of ours, so that sending it again would end the next stream too.
+    /// Whether the server blames a stanza of ours, so that sending it again would end the next
+    /// stream too.
     pub(crate) fn blames_stanza(&self) -> bool {
         use StreamCondition as C;
         matches!(

@@ -1,8 +1,8 @@
-//! The log lines of a bridge, one for each event. Their texts are stable, so that programs can search for them; details
-//! are fields.
+//! The log lines of a bridge, one for each event. Their texts are stable, so that programs can
+//! search for them; details are fields.
 //!
-//! No line contains a secret. The back-off limits their number: a round logs one or two lines for each server, and
-//! rounds are seconds apart after the first failures.
+//! No line contains a secret. The back-off limits their number: a round logs one or two lines for
+//! each server, and rounds are seconds apart after the first failures.
 
 use std::fmt::Display;
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! The client side of a component stream (XEP-0114, with XEP-0198 if the server offers it). It finds a server, keeps a
-//! stream to it, and loses no stanza when the server fails.
+//! The client side of a component stream (XEP-0114, with XEP-0198 if the server offers it). It
+//! finds a server, keeps a stream to it, and loses no stanza when the server fails.
 //!
 //! The crate knows neither Raft nor Kubernetes. Its modules in reading order:
 //!
@@ -18,7 +18,7 @@
 //! ```no_run
 #![doc = include_str!("../examples/send.rs")]
 //! ```
-//!
+//! 
 //! # Compatibility
 //! You may build the public structs with literals, and match the public enums without a wildcard:
 //! they get no further fields or variants. A new cause is reported through a variant that exists, a

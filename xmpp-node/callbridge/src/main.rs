@@ -1,5 +1,5 @@
-//! The `callbridge` command keeps one Call Bridge registered with the cluster, for a local component (side-car) or as a
-//! test that answers pings.
+//! The `callbridge` command keeps one Call Bridge registered with the cluster, for a local
+//! component (side-car) or as a test that answers pings.
 
 mod arguments;
 mod runner;

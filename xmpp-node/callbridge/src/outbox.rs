@@ -1,5 +1,5 @@
-//! The queue of stanzas between the application and the connection's task. One bound covers them and the unaccepted
-//! ones.
+//! The queue of stanzas between the application and the connection's task. One bound covers them
+//! and the unaccepted ones.
 //!
 //! Each call takes one short lock, and the task takes many stanzas per call.
 
@@ -108,7 +108,8 @@ impl Outbox {
             if self.lock().dead {
                 return Err(Stopped);
             }
-            // This never fails, since `self` owns the sender. A stop is notified without a new value.
+            // This never fails, since `self` owns the sender. A stop is notified without a new
+            // value.
             accepted.changed().await.map_err(|_| Stopped)?;
         }
     }
@@ -175,7 +176,8 @@ impl Outbox {
     }
 }
 
-/// Whether the bytes begin and end like a stanza. A complete check would cost more than sending the stanza.
+/// Whether the bytes begin and end like a stanza. A complete check would cost more than sending the
+/// stanza.
 fn looks_like_stanza(bytes: &[u8]) -> bool {
     let names: [&[u8]; 3] = [b"<message", b"<presence", b"<iq"];
     let named = names.iter().any(|name| {

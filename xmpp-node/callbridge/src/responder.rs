@@ -1,5 +1,5 @@
-//! Answers requests for a bridge without an application: pings (XEP-0199), service discovery (XEP-0030), and
-//! `service-unavailable` for all others. It is meant for tests.
+//! Answers requests for a bridge without an application: pings (XEP-0199), service discovery
+//! (XEP-0030), and `service-unavailable` for all others. It is meant for tests.
 
 use bytes::Bytes;
 use xmpp_core::error::StanzaCondition;
@@ -10,7 +10,8 @@ use xmpp_core::xml::element;
 use crate::bridge::Incoming;
 use crate::config::MAX_REPLY_BYTES;
 
-/// The answer to a received stanza; `None` for messages, presences, results and errors, and if a server might refuse its length.
+/// The answer to a received stanza; `None` for messages, presences, results and errors, and if a
+/// server might refuse its length.
 pub fn answer(incoming: &Incoming) -> Option<Bytes> {
     if incoming.kind != Kind::Iq {
         return None;

@@ -1,7 +1,7 @@
 //! Runs the bridge of this process, and restarts it when the settings change.
 //!
-//! One bridge runs at a time. Without a form, an invalid configuration ends the process. With one, the process waits
-//! for new settings, and also tries again every [`RETRY`].
+//! One bridge runs at a time. Without a form, an invalid configuration ends the process. With one,
+//! the process waits for new settings, and also tries again every [`RETRY`].
 
 use std::net::SocketAddr;
 use std::time::{Duration, SystemTime};
@@ -55,8 +55,8 @@ impl Runner {
         }
     }
 
-    /// Runs until `shutdown`, and returns the number of stanzas that were not accepted. Calls `started` for each
-    /// bridge.
+    /// Runs until `shutdown`, and returns the number of stanzas that were not accepted. Calls
+    /// `started` for each bridge.
     ///
     /// # Errors
     /// The configuration is invalid, and there is no form to change it.
@@ -168,7 +168,8 @@ impl Runner {
 async fn answer(bridge: &Bridge, mut receiver: Receiver, stop: CancellationToken) {
     while let Some(Some(incoming)) = stop.run_until_cancelled(receiver.recv()).await {
         if let Some(reply) = responder::answer(&incoming) {
-            // The reply is dropped if the window is full, since waiting would stop the reading that makes room.
+            // The reply is dropped if the window is full, since waiting would stop the reading that
+            // makes room.
             if let Err(error) = bridge.try_send(reply) {
                 tracing::warn!(%error, "a reply was dropped");
             }

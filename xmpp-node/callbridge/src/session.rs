@@ -1,7 +1,8 @@
 //! The client side of an acknowledged session (XEP-0198), which may last over several connections.
 //!
-//! It has neither a socket nor a clock (`now` is an argument). It keeps every stanza until the server has accepted it,
-//! writes each once per connection and in order, and counts the stanzas that the application has processed.
+//! It has neither a socket nor a clock (`now` is an argument). It keeps every stanza until the
+//! server has accepted it, writes each once per connection and in order, and counts the stanzas
+//! that the application has processed.
 //!
 //! | State | Input | Does |
 //! |---|---|---|
@@ -13,8 +14,9 @@
 //! | connected | [`asked`](Session::asked) | the next [`fill`](Session::fill) answers with `<a/>` |
 //! | connected | [`lost`](Session::lost) | keeps what was not accepted |
 //!
-//! Invariants: `written <= held`; a stanza is written at most once between two of `enabled`, `resumed`, `plain`; `told
-//! <= confirmed <= received` (all mod 2^32). Callers limit the number of held stanzas, see [`Window`](crate::Window).
+//! Invariants: `written <= held`; a stanza is written at most once between two of `enabled`,
+//! `resumed`, `plain`; `told <= confirmed <= received` (all mod 2^32). Callers limit the number of
+//! held stanzas, see [`Window`](crate::Window).
 
 mod ack_error;
 mod up;
@@ -83,15 +85,16 @@ impl Session {
         }
     }
 
-    /// Begins a new session, with an `id` if it can be resumed. Receipts of the previous one become void.
+    /// Begins a new session, with an `id` if it can be resumed. Receipts of the previous one become
+    /// void.
     pub fn enabled(&mut self, id: Option<&str>, now: Instant) {
         self.previd = id.map(Into::into);
         self.restart_counts();
         self.stream = Stream::Up(Up::new(now));
     }
 
-    /// Continues the previous session. The server has accepted our stanzas up to number `h`. Returns the number of
-    /// newly accepted ones.
+    /// Continues the previous session. The server has accepted our stanzas up to number `h`.
+    /// Returns the number of newly accepted ones.
     ///
     /// # Errors
     /// [`AckError`] for an impossible count. The previous session is given up.
@@ -106,15 +109,17 @@ impl Session {
         Ok(newly)
     }
 
-    /// Gives up the previous session, which the server does not know any more. `h` is its last count, if the server
-    /// still has it. Returns the number of newly accepted stanzas. An impossible `h` is ignored.
+    /// Gives up the previous session, which the server does not know any more. `h` is its last
+    /// count, if the server still has it. Returns the number of newly accepted stanzas. An
+    /// impossible `h` is ignored.
     pub fn resume_failed(&mut self, h: Option<u32>) -> usize {
         self.previd = None;
         h.and_then(|h| self.forget(h, self.held.len()).ok())
             .unwrap_or(0)
     }
 
-    /// Begins a plain XEP-0114 stream without acknowledgements. Receipts of the previous session become void.
+    /// Begins a plain XEP-0114 stream without acknowledgements. Receipts of the previous session
+    /// become void.
     pub fn plain(&mut self) {
         self.previd = None;
         self.restart_counts();
@@ -139,8 +144,9 @@ impl Session {
         self.held.push_back(stanza);
     }
 
-    /// Removes the first stanza, which no server accepts. This works only between `resumed` or `enabled` and the first
-    /// `fill`, when the server has certainly not counted the stanza. At other times it does nothing.
+    /// Removes the first stanza, which no server accepts. This works only between `resumed` or
+    /// `enabled` and the first `fill`, when the server has certainly not counted the stanza. At
+    /// other times it does nothing.
     pub fn give_up_first(&mut self) -> Option<Bytes> {
         if matches!(self.stream, Stream::Down) || self.written > 0 {
             return None;
@@ -165,8 +171,8 @@ impl Session {
         self.written < self.held.len()
     }
 
-    /// Appends everything that is due to `out`, up to about `limit` bytes: an `<a/>`, stanzas, an `<r/>`. Returns the
-    /// number of appended stanzas.
+    /// Appends everything that is due to `out`, up to about `limit` bytes: an `<a/>`, stanzas, an
+    /// `<r/>`. Returns the number of appended stanzas.
     pub fn fill(&mut self, out: &mut BytesMut, limit: usize, now: Instant) -> usize {
         if matches!(self.stream, Stream::Down) {
             return 0;
@@ -204,7 +210,8 @@ impl Session {
         })
     }
 
-    /// Records that the application has processed this stanza and all earlier ones. Ignores void and older receipts.
+    /// Records that the application has processed this stanza and all earlier ones. Ignores void
+    /// and older receipts.
     pub fn confirm(&mut self, receipt: Receipt, now: Instant) {
         let ahead = receipt.number.wrapping_sub(self.confirmed);
         let possible = self.received.wrapping_sub(self.confirmed);
@@ -222,7 +229,8 @@ impl Session {
         self.generation
     }
 
-    /// Whether the receipt belongs to the present session. The server answers the stanzas of earlier ones itself.
+    /// Whether the receipt belongs to the present session. The server answers the stanzas of
+    /// earlier ones itself.
     pub fn is_current(&self, receipt: Receipt) -> bool {
         receipt.generation == self.generation
     }
@@ -249,8 +257,8 @@ impl Session {
         }
     }
 
-    /// Records `count` written bytes. Returns the number of stanzas that a plain stream thereby accepts; with
-    /// acknowledgements that is 0.
+    /// Records `count` written bytes. Returns the number of stanzas that a plain stream thereby
+    /// accepts; with acknowledgements that is 0.
     pub fn left(&mut self, count: usize) -> usize {
         if !matches!(self.stream, Stream::Plain) {
             return 0;
@@ -270,7 +278,8 @@ impl Session {
         newly
     }
 
-    /// The latest time for the next calls of [`fill`](Self::fill) and [`is_silent`](Self::is_silent).
+    /// The latest time for the next calls of [`fill`](Self::fill) and
+    /// [`is_silent`](Self::is_silent).
     pub fn deadline(&self) -> Option<Instant> {
         match &self.stream {
             Stream::Up(up) => Some(up.deadline(&self.timing)),
@@ -278,7 +287,8 @@ impl Session {
         }
     }
 
-    /// Whether the server has not answered a question in time. Call this only after reading all available data.
+    /// Whether the server has not answered a question in time. Call this only after reading all
+    /// available data.
     pub fn is_silent(&self, now: Instant) -> bool {
         matches!(&self.stream, Stream::Up(up) if up.is_silent(&self.timing, now))
     }

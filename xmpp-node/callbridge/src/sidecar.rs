@@ -3,13 +3,14 @@
 //! ```text
 //! component ──XEP-0114, loopback──► sidecar ──XEP-0114 + XEP-0198, TLS──► whichever node lives
 //! ```
-//! Stanzas of the component are kept until the cluster has accepted them. Stanzas for the component are acknowledged to
-//! the cluster only after the component has answered a later ping ([`barrier`](self) of at most 64 stanzas or 50 ms).
-//! So a component that crashes gets everything that it may not have read at its next connection, first and in order,
-//! with the same `stanza-id`. If a component answers no ping for 10 s, written stanzas count as read, and the status
-//! shows this. An exception is a component that answered before and now sends nothing at all: it hangs, and its stanzas
-//! are kept. If there is no component for longer than [`SidecarConfig::absence`], stanzas are answered with
-//! `remote-server-timeout`.
+//! Stanzas of the component are kept until the cluster has accepted them. Stanzas for the component
+//! are acknowledged to the cluster only after the component has answered a later ping
+//! ([`barrier`](self) of at most 64 stanzas or 50 ms). So a component that crashes gets everything
+//! that it may not have read at its next connection, first and in order, with the same `stanza-id`.
+//! If a component answers no ping for 10 s, written stanzas count as read, and the status
+//! shows this. An exception is a component that answered before and now sends nothing at all: it
+//! hangs, and its stanzas are kept. If there is no component for longer than
+//! [`SidecarConfig::absence`], stanzas are answered with `remote-server-timeout`.
 
 mod barrier;
 mod local;
@@ -39,7 +40,8 @@ use crate::config::{Config, ConfigError, Confirmation, Secret, Window};
 /// The configuration of a side-car, in addition to the [`Config`] of its bridge.
 #[derive(Debug, Clone)]
 pub struct SidecarConfig {
-    /// The address for the component. It must be a loopback address, since there is no TLS. Port 0 takes any free port.
+    /// The address for the component. It must be a loopback address, since there is no TLS. Port 0
+    /// takes any free port.
     pub listen: SocketAddr,
     /// The component's secret, which may differ from the bridge's.
     pub secret: Secret,
@@ -111,9 +113,9 @@ impl Sidecar {
         self.listener.local_addr()
     }
 
-    /// Starts the bridge and serves components, one at a time, until `shutdown`. Then it closes the component's stream
-    /// and stops the bridge. Calls `started` with the bridge, for its status. Returns the number of the component's
-    /// stanzas that were not accepted.
+    /// Starts the bridge and serves components, one at a time, until `shutdown`. Then it closes the
+    /// component's stream and stops the bridge. Calls `started` with the bridge, for its
+    /// status. Returns the number of the component's stanzas that were not accepted.
     ///
     /// # Errors
     /// [`SidecarError::Config`]
@@ -185,8 +187,9 @@ struct Settings {
     limits: Limits,
 }
 
-/// Accepts and authenticates connections, and passes on one at a time. A second connection waits a moment, since a
-/// component may reconnect before the end of its old connection is noticed. Then it is refused with `conflict`.
+/// Accepts and authenticates connections, and passes on one at a time. A second connection waits a
+/// moment, since a component may reconnect before the end of its old connection is noticed. Then it
+/// is refused with `conflict`.
 async fn accept(listener: TcpListener, settings: Arc<Settings>, arrived: mpsc::Sender<Arrival>) {
     let permits = Arc::new(Semaphore::new(MAX_UNAUTHENTICATED));
     let turn = Arc::new(Semaphore::new(1));
@@ -210,7 +213,8 @@ async fn accept(listener: TcpListener, settings: Arc<Settings>, arrived: mpsc::S
         let (settings, turn, arrived) = (settings.clone(), turn.clone(), arrived.clone());
         tasks.spawn(async move {
             let _permit = permit;
-            // Without this option small writes may wait for the peer's delayed acknowledgement, which is no failure.
+            // Without this option small writes may wait for the peer's delayed acknowledgement,
+            // which is no failure.
             let _ = stream.set_nodelay(true);
             let local = match Local::authenticate(stream, &settings, &token()).await {
                 Ok(local) => local,

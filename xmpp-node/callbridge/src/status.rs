@@ -77,7 +77,8 @@ pub struct Status {
     pub last_failure: Option<LastFailure>,
     /// Longest time without a registered stream, after the first one.
     pub longest_gap: Duration,
-    /// Whether the local component of the side-car answers no pings, so that it may not have read every stanza.
+    /// Whether the local component of the side-car answers no pings, so that it may not have read
+    /// every stanza.
     pub unconfirmed: bool,
 }
 
@@ -171,7 +172,8 @@ pub enum Event {
         /// The cause.
         failure: Failure,
     },
-    /// The bridge left its server to choose one again, see [`Bridge::reconnect`](crate::Bridge::reconnect).
+    /// The bridge left its server to choose one again, see
+    /// [`Bridge::reconnect`](crate::Bridge::reconnect).
     Left {
         /// The server.
         server: Server,
@@ -183,8 +185,8 @@ pub enum Event {
         /// The cause.
         failure: Failure,
     },
-    /// The server no longer knew the previous session. Unacknowledged stanzas are sent again in a new one. Some may
-    /// arrive twice if the server did not know its last count.
+    /// The server no longer knew the previous session. Unacknowledged stanzas are sent again in a
+    /// new one. Some may arrive twice if the server did not know its last count.
     ResumptionFailed {
         /// Number of stanzas that are sent again.
         sent_again: usize,

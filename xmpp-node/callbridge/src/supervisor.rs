@@ -1,5 +1,5 @@
-//! The task of a bridge. It asks DNS and tries the servers, in rounds, and then runs the stream of the server that
-//! accepted the bridge.
+//! The task of a bridge. It asks DNS and tries the servers, in rounds, and then runs the stream of
+//! the server that accepted the bridge.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime};
@@ -34,8 +34,8 @@ pub(crate) struct Supervisor {
     lost: Option<Server>,
     /// End of the last registered stream.
     ended: Option<Instant>,
-    /// Number of consecutive streams that ended with an error about a stanza of ours, and the number of accepted
-    /// stanzas at that time.
+    /// Number of consecutive streams that ended with an error about a stanza of ours, and the
+    /// number of accepted stanzas at that time.
     blamed: (u32, u64),
     turns: Turns,
 }
@@ -94,7 +94,8 @@ impl Supervisor {
                 Round::Left => at_once = true,
                 Round::Lost(held, failure) => {
                     let settled = self.backoff.lost(Instant::now(), held);
-                    // After a conflict the bridge waits, or it would fight with the other holder of its name.
+                    // After a conflict the bridge waits, or it would fight with the other holder of
+                    // its name.
                     at_once =
                         settled && !matches!(failure, Failure::Stream(StreamCondition::Conflict));
                 }
@@ -314,7 +315,8 @@ impl Supervisor {
         since
     }
 
-    /// Counts streams that ended because of a stanza of ours, without a newly accepted stanza between them.
+    /// Counts streams that ended because of a stanza of ours, without a newly accepted stanza
+    /// between them.
     fn judge(&mut self, failure: &Failure) {
         let (_, accepted) = self.shared().outbox.figures();
         self.blamed = match self.blamed {
@@ -385,7 +387,8 @@ impl Supervisor {
     }
 }
 
-/// Waits for a stop with all stanzas accepted. If some are not accepted when the stop comes, it waits forever.
+/// Waits for a stop with all stanzas accepted. If some are not accepted when the stop comes, it
+/// waits forever.
 async fn stopped_with_nothing_left(shared: &Shared) {
     shared.stop.cancelled().await;
     if !shared.may_end() {

@@ -1,5 +1,5 @@
-//! The TLS configuration of a bridge: version 1.2 or later, with the CAs of a file. The server's certificate must be
-//! valid for the XMPP domain (RFC 6120, 13.7.2).
+//! The TLS configuration of a bridge: version 1.2 or later, with the CAs of a file. The server's
+//! certificate must be valid for the XMPP domain (RFC 6120, 13.7.2).
 //!
 //! The files are read for each connection, so the next one uses replaced files.
 
@@ -17,7 +17,8 @@ use crate::config::{ConfigError, OwnCertificate};
 use crate::error::Failure;
 use crate::events;
 
-/// Creates a connector that trusts the CAs in a file, and sends a certificate to servers that ask for one.
+/// Creates a connector that trusts the CAs in a file, and sends a certificate to servers that ask
+/// for one.
 pub(crate) async fn connector(
     ca: &Path,
     own: Option<&OwnCertificate>,

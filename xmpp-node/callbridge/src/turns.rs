@@ -1,7 +1,9 @@
-//! Which reading of its secret file a bridge tries, if the file has several (see [`xmpp_files::secret`]).
+//! Which reading of its secret file a bridge tries, if the file has several (see
+//! [`xmpp_files::secret`]).
 //!
-//! A refusal gives the turn to the next reading, and a reading that was accepted keeps it. So a bridge that connects again
-//! causes no further refusal, and each reading gets its turn even if a server allows only one attempt in a round.
+//! A refusal gives the turn to the next reading, and a reading that was accepted keeps it. So a
+//! bridge that connects again causes no further refusal, and each reading gets its turn even if a
+//! server allows only one attempt in a round.
 
 use secrecy::SecretString;
 

@@ -19,7 +19,8 @@ pub(super) enum AbuseCommand {
         #[arg(long, value_name = "NUMBER")]
         limit: Option<u32>,
     },
-    /// Search the messages of a user or room, and print the newest matches with their IDs. Each search is logged.
+    /// Search the messages of a user or room, and print the newest matches with their IDs. Each
+    /// search is logged.
     FindMessages {
         /// Name or address of the user, or the full address of the room.
         owner: String,
@@ -36,7 +37,8 @@ pub(super) enum AbuseCommand {
         #[arg(long, value_name = "NUMBER")]
         limit: Option<u32>,
     },
-    /// Delete one message from the archive of a user, or from the archive and the history of a room.
+    /// Delete one message from the archive of a user, or from the archive and the history of a
+    /// room.
     DeleteMessage {
         /// Name or address of the user, or the full address of the room.
         owner: String,

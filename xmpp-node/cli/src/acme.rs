@@ -1,4 +1,5 @@
-//! `xmpp acme`: certificates from a public CA, which the cluster orders and renews. `xmpp init` takes [`InitOptions`].
+//! `xmpp acme`: certificates from a public CA, which the cluster orders and renews. `xmpp init`
+//! takes [`InitOptions`].
 
 use std::fmt::Write as _;
 use std::path::PathBuf;
@@ -18,7 +19,8 @@ const WAIT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AcmeCommand {
-    /// Order certificates for all domains, room services and the public host name, or change the settings.
+    /// Order certificates for all domains, room services and the public host name, or change the
+    /// settings.
     #[command(alias = "set")]
     Enable(Options),
     /// Stop ordering and presenting these certificates, and close the port.
@@ -42,10 +44,12 @@ pub(crate) struct Options {
     /// Email address at which the CA can contact you.
     #[arg(long, value_name = "ADDRESS")]
     email: Option<String>,
-    /// PEM file with the CAs that the directory's TLS certificate is verified with [default: the system's CAs].
+    /// PEM file with the CAs that the directory's TLS certificate is verified with [default: the
+    /// system's CAs].
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Port on which members answer challenges. Any other port than 80 requires a proxy on port 80 [default: 80].
+    /// Port on which members answer challenges. Any other port than 80 requires a proxy on port 80
+    /// [default: 80].
     #[arg(long, value_name = "PORT")]
     port: Option<u16>,
     /// Order without first testing that each name leads to a member.
@@ -62,14 +66,16 @@ pub(crate) struct Options {
 /// The options of `xmpp init`.
 #[derive(Debug, Args)]
 pub(crate) struct InitOptions {
-    /// Get and renew public certificates by ACME, from Let's Encrypt or the CA with this directory. Requires port 80.
+    /// Get and renew public certificates by ACME, from Let's Encrypt or the CA with this
+    /// directory. Requires port 80.
     #[arg(long, value_name = "URL", num_args = 0..=1, require_equals = true, default_missing_value = LETS_ENCRYPT)]
     #[arg(conflicts_with_all = ["certificate_file", "for_restore"])]
     acme: Option<String>,
     /// Accept the terms of service of that CA without a prompt.
     #[arg(long, requires = "acme")]
     accept_terms: bool,
-    /// PEM file with the CAs that the ACME directory's TLS certificate is verified with [default: the system's CAs].
+    /// PEM file with the CAs that the ACME directory's TLS certificate is verified with [default:
+    /// the system's CAs].
     #[arg(long, value_name = "FILE", requires = "acme")]
     acme_ca_file: Option<PathBuf>,
 }

@@ -65,8 +65,8 @@ pub(super) enum AppCommand {
         /// Name of the application.
         #[arg(value_parser = typed_name)]
         name: String,
-        /// Continue after the event with this ID; `now` skips all pending events, and `start` repeats
-        /// all stored ones.
+        /// Continue after the event with this ID; `now` skips all pending events, and `start`
+        /// repeats all stored ones.
         #[arg(long, value_name = "ID")]
         after: String,
     },

@@ -1,5 +1,5 @@
-//! `xmpp backup` writes everything that a cluster has into one sealed file, or what has changed since the last backup.
-//! `xmpp restore` begins a cluster with it.
+//! `xmpp backup` writes everything that a cluster has into one sealed file, or what has changed
+//! since the last backup. `xmpp restore` begins a cluster with it.
 //!
 //! The file is sealed here, not by the node: see the crate `xmpp-backup` for its format.
 
@@ -50,24 +50,27 @@ const FULL_EVERY_DAYS: u16 = 7;
 pub(super) struct BackupCommand {
     #[command(subcommand)]
     command: Option<Other>,
-    /// Destination: a file, a directory, s3://BUCKET/PREFIX, or `-` for standard output. In a directory or bucket, the
-    /// backup gets a timestamped name. An existing backup file is replaced only after the new backup is complete.
+    /// Destination: a file, a directory, s3://BUCKET/PREFIX, or `-` for standard output. In a
+    /// directory or bucket, the backup gets a timestamped name. An existing backup file is
+    /// replaced only after the new backup is complete.
     #[arg(required = true)]
     place: Option<Place>,
-    /// Number of this cluster's backups to keep in the directory or bucket. Older backups are deleted, unless a retained
-    /// incremental backup depends on them. Damaged backups do not count. The new backup is always kept.
+    /// Number of this cluster's backups to keep in the directory or bucket. Older backups are
+    /// deleted, unless a retained incremental backup depends on them. Damaged backups do not
+    /// count. The new backup is always kept.
     #[arg(long, value_name = "NUMBER")]
     keep: Option<NonZeroU16>,
-    /// Write only what has changed since the newest backup in the directory or bucket. A restore then needs all files
-    /// back to the last full backup [env: XMPP_BACKUP_INCREMENTAL=true].
+    /// Write only what has changed since the newest backup in the directory or bucket. A restore
+    /// then needs all files back to the last full backup [env: XMPP_BACKUP_INCREMENTAL=true].
     #[arg(long)]
     incremental: bool,
-    /// With --incremental, write a full backup when the last one is this many days old [env: XMPP_BACKUP_FULL_EVERY;
-    /// default: 7].
+    /// With --incremental, write a full backup when the last one is this many days old [env:
+    /// XMPP_BACKUP_FULL_EVERY; default: 7].
     #[arg(long, value_name = "DAYS")]
     full_every: Option<NonZeroU16>,
-    /// Age of the last successful backup at which the doctor and the alerts warn, such as 8d, or `off`. The cluster keeps
-    /// the value [env: XMPP_BACKUP_MAX_AGE; default: 36h with --keep or --incremental].
+    /// Age of the last successful backup at which the doctor and the alerts warn, such as 8d, or
+    /// `off`. The cluster keeps the value [env: XMPP_BACKUP_MAX_AGE; default: 36h with --keep
+    /// or --incremental].
     #[arg(long, value_name = "DURATION", value_parser = monitoring::parse_max_age)]
     max_age: Option<u32>,
     #[command(flatten)]
@@ -91,8 +94,8 @@ enum Other {
     },
     /// Verify a backup and its chain, or all backups in a directory or S3 bucket.
     ///
-    /// Without the passphrase or key, only the checksums are checked. The exit code is 1 if a backup is missing,
-    /// damaged or unchecked.
+    /// Without the passphrase or key, only the checksums are checked. The exit code is 1 if a
+    /// backup is missing, damaged or unchecked.
     Verify(VerifyCommand),
     /// Extract the domain CA from a backup as domain-ca.crt and domain-ca.key.
     Ca {
@@ -172,7 +175,8 @@ impl BackupCommand {
         }
     }
 
-    /// `None` if the backup is not incremental. The variables are for the operator, whose images may have a release without the options.
+    /// `None` if the backup is not incremental. The variables are for the operator, whose images
+    /// may have a release without the options.
     fn full_every_days(&self) -> Result<Option<u16>, Failure> {
         if !self.incremental && !is_on("XMPP_BACKUP_INCREMENTAL") {
             return match self.full_every {
@@ -202,7 +206,8 @@ async fn blocking<T: Send + 'static>(
     done.map_err(|error| Failure::Local(error.to_string()))?
 }
 
-/// Decrypts the first line of a backup. Also returns the key, and the length of the file if it is known. Blocks.
+/// Decrypts the first line of a backup. Also returns the key, and the length of the file if it is
+/// known. Blocks.
 fn open(
     chosen: &Chosen,
     with: &OpenWith,

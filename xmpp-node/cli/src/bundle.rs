@@ -1,12 +1,14 @@
-//! A support bundle: one file with everything that a supporter needs to know of a node, without secrets.
+//! A support bundle: one file with everything that a supporter needs to know of a node, without
+//! secrets.
 //!
-//! The types keep secrets out: only values of a closed set of types ([`Tellable`]) can be added, and none of these has
-//! a field for a secret. The only files that are read are those of [`facts`], the certificates that the configuration
-//! names ([`certificates`]), and the end of the log ([`log`](mod@log)). Files with keys, passwords or secrets are never
-//! opened. As a second line of defence, text that looks like a secret is removed from the log and the metrics.
+//! The types keep secrets out: only values of a closed set of types ([`Tellable`]) can be added,
+//! and none of these has a field for a secret. The only files that are read are those of [`facts`],
+//! the certificates that the configuration names ([`certificates`]), and the end of the log
+//! ([`log`](mod@log)). Files with keys, passwords or secrets are never opened. As a second line of
+//! defence, text that looks like a secret is removed from the log and the metrics.
 //!
-//! Bounds: [`MAX_BYTES`] in total and [`MAX_PART`] for each file, before compression. The list of contents names
-//! truncated files.
+//! Bounds: [`MAX_BYTES`] in total and [`MAX_PART`] for each file, before compression. The list of
+//! contents names truncated files.
 
 pub mod certificates;
 pub mod facts;
@@ -139,7 +141,8 @@ told_as_json!(
     SystemFacts
 );
 
-/// The configuration has names of files, addresses and limits, but no secrets. Comments are left out.
+/// The configuration has names of files, addresses and limits, but no secrets. Comments are left
+/// out.
 impl sealed::Sealed for Config {}
 
 impl Tellable for Config {
@@ -200,7 +203,8 @@ impl Bundle {
         }
     }
 
-    /// Writes the archive, which begins with the list of contents. All files are in the directory `top`.
+    /// Writes the archive, which begins with the list of contents. All files are in the directory
+    /// `top`.
     ///
     /// # Errors
     /// `out` cannot be written.

@@ -1,6 +1,7 @@
 //! `xmpp callbridge`: the Call Bridges and their secrets.
 //!
-//! While a node has no cluster, its bridges are kept in its directory, see [`super::home::bridge_file`].
+//! While a node has no cluster, its bridges are kept in its directory, see
+//! [`super::home::bridge_file`].
 
 mod limits;
 
@@ -35,7 +36,8 @@ pub(super) enum CallbridgeCommand {
         /// Allow up to 16 concurrent connections.
         #[arg(long)]
         shared: bool,
-        /// Let the bridge manage the contacts, bookmarks and sent messages that users have at its domain (XEP-0356).
+        /// Let the bridge manage the contacts, bookmarks and sent messages that users have at its
+        /// domain (XEP-0356).
         #[arg(long)]
         gateway: bool,
     },
@@ -44,7 +46,8 @@ pub(super) enum CallbridgeCommand {
         /// Name of the bridge.
         #[arg(value_parser = typed_name)]
         name: String,
-        /// File with the bridge's secret, or `-` for standard input [default: a prompt, or standard input].
+        /// File with the bridge's secret, or `-` for standard input [default: a prompt, or
+        /// standard input].
         #[arg(long, value_name = "FILE")]
         secret_file: Option<PathBuf>,
     },
@@ -63,9 +66,11 @@ pub(super) enum CallbridgeCommand {
         #[arg(long)]
         reveal: bool,
     },
-    /// Change the limits of a bridge, allow multiple connections, or make it a gateway. Omitted options keep their values.
+    /// Change the limits of a bridge, allow multiple connections, or make it a gateway. Omitted
+    /// options keep their values.
     Set(Set),
-    /// Set and print a new secret for a bridge. The old secret remains valid until you run `retire`.
+    /// Set and print a new secret for a bridge. The old secret remains valid until you run
+    /// `retire`.
     Rotate {
         /// Name of the bridge.
         #[arg(value_parser = typed_name)]
@@ -80,7 +85,8 @@ pub(super) enum CallbridgeCommand {
         #[arg(value_parser = typed_name)]
         name: String,
     },
-    /// Change the limits of a bridge. Omitted limits keep their values. Without options, all limits are removed.
+    /// Change the limits of a bridge. Omitted limits keep their values. Without options, all limits
+    /// are removed.
     #[command(hide = true)]
     Limit {
         /// Name of the bridge.
@@ -294,8 +300,8 @@ fn known_secret(file: Option<&Path>) -> Result<Readings, Failure> {
         .map_err(|fault| Failure::Usage(format!("the input {fault}")))
 }
 
-/// Adds a bridge, with a random secret if none is given. A bridge that is there already may have the secret in either
-/// reading.
+/// Adds a bridge, with a random secret if none is given. A bridge that is there already may have
+/// the secret in either reading.
 async fn put(
     client: &AdminClient,
     name: &str,
@@ -323,7 +329,8 @@ async fn put(
 async fn belongs(home: &Home, client: &AdminClient) -> Result<bool, Failure> {
     match client.status().await {
         Ok(status) => Ok(status.cluster_id.is_some()),
-        // The node is disabled. If it belongs to a cluster, the request to it will fail with a hint.
+        // The node is disabled. If it belongs to a cluster, the request to it will fail with a
+        // hint.
         Err(ClientError::Unreachable { obstacle, .. }) if obstacle != Obstacle::Permission => {
             Ok(home.cluster_id().is_some())
         }

@@ -27,8 +27,9 @@ use super::{Answer, Failure, Output, kept, managed, room};
 pub(super) enum ChatCommand {
     /// Enable chat for the whole cluster.
     ///
-    /// The first run enables all services except the web client. After `xmpp chat disable`, this command restores the services that were
-    /// enabled before. Omitted options keep their current values.
+    /// The first run enables all services except the web client. After `xmpp chat disable`, this
+    /// command restores the services that were enabled before. Omitted options keep their
+    /// current values.
     Enable(Box<Options>),
     /// Show the enabled services and any missing configuration.
     Show,
@@ -38,9 +39,11 @@ pub(super) enum ChatCommand {
     Disable,
     /// Show or set how long the session of a sleeping phone remains resumable.
     PushTimeout(push_timeout::PushTimeout),
-    /// Configure this node's HTTPS port for file uploads and browsers. Run this command on every member.
+    /// Configure this node's HTTPS port for file uploads and browsers. Run this command on every
+    /// member.
     Listen {
-        /// HTTPS port number. The port uses the same IP address as the client port [default: the current port, or 5443].
+        /// HTTPS port number. The port uses the same IP address as the client port [default: the
+        /// current port, or 5443].
         #[arg(value_parser = clap::value_parser!(u16).range(1..))]
         port: Option<u16>,
     },
@@ -160,7 +163,8 @@ async fn settings(client: &AdminClient) -> Result<Chat, Failure> {
     Ok(*client.request(call::ShowChat {}).await?)
 }
 
-/// The settings of uploads, also if these are disabled. A node older than 0.4.0 knows them only while they are enabled.
+/// The settings of uploads, also if these are disabled. A node older than 0.4.0 knows them only
+/// while they are enabled.
 async fn upload_state(client: &AdminClient, chat: &Chat) -> Result<UploadState, Failure> {
     match client
         .request(call::ShowUpload {})

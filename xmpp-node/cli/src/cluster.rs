@@ -1,6 +1,7 @@
 //! `xmpp cluster`: the cluster and its members.
 //!
-//! For a node with a directory of its own, see [`super::home`], requests that must wait are kept for its next start.
+//! For a node with a directory of its own, see [`super::home`], requests that must wait are kept
+//! for its next start.
 
 mod keepalived;
 pub(crate) mod settings;
@@ -31,26 +32,31 @@ const LOOK: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ClusterCommand {
-    /// Show the state and members of the cluster. Without a quorum, show this node's last known state.
+    /// Show the state and members of the cluster. Without a quorum, show this node's last known
+    /// state.
     #[command(visible_aliases = ["show", "list"])]
     Status,
     /// Print the DNS records that clients, bridges and browsers need to find the members.
     Dns,
-    /// Give this node a floating address, and print the configuration with which keepalived moves it to a healthy member.
+    /// Give this node a floating address, and print the configuration with which keepalived moves
+    /// it to a healthy member.
     Keepalived(keepalived::KeepalivedArguments),
-    /// Enable clustering on a stopped node. When started, the node waits for `cluster initialize` or `cluster join`.
+    /// Enable clustering on a stopped node. When started, the node waits for `cluster initialize`
+    /// or `cluster join`.
     Enable,
-    /// Disable clustering on a stopped node. When started, the node runs standalone, without resilience.
+    /// Disable clustering on a stopped node. When started, the node runs standalone, without
+    /// resilience.
     Disable,
     /// Set the certificate bundle used to authenticate other nodes.
     Trust {
         /// PEM file with the certificates of all nodes.
         bundle: PathBuf,
     },
-    /// Make all members present this member's certificate to clients, so that a failover needs no new trust.
+    /// Make all members present this member's certificate to clients, so that a failover needs no
+    /// new trust.
     ShareCertificate,
-    /// Create a cluster with this empty node as its first member. On a stopped node, this takes effect at the next
-    /// start.
+    /// Create a cluster with this empty node as its first member. On a stopped node, this takes
+    /// effect at the next start.
     Initialize {
         /// ID of the new cluster [default: a random ID].
         #[arg(long)]
@@ -67,7 +73,8 @@ pub(super) enum ClusterCommand {
     },
     /// Reconnect this node to the other members after all their addresses have changed.
     Reach {
-        /// New address of a member. One address can be enough, because members exchange their addresses.
+        /// New address of a member. One address can be enough, because members exchange their
+        /// addresses.
         #[arg(value_name = "HOST[:PORT]", value_parser = peer_address, required = true)]
         addresses: Vec<HostPort>,
     },
@@ -212,8 +219,8 @@ impl ClusterCommand {
     }
 }
 
-/// Waits until the removed node has emptied its state, so that it may join again with the next command. It is removed
-/// in any case.
+/// Waits until the removed node has emptied its state, so that it may join again with the next
+/// command. It is removed in any case.
 async fn noticed(client: &AdminClient) {
     let empty = async || {
         let status = client.status().await;

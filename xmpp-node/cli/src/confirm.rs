@@ -1,6 +1,8 @@
-//! The confirmation of commands that erase users' data: they say how much, and ask. Others keep the settings that they do not name.
+//! The confirmation of commands that erase users' data: they say how much, and ask. Others keep the
+//! settings that they do not name.
 //!
-//! A command asks if standard input and standard error are terminals. Otherwise it runs in a script, where [`InScripts`] decides.
+//! A command asks if standard input and standard error are terminals. Otherwise it runs in a
+//! script, where [`InScripts`] decides.
 
 use std::io::IsTerminal as _;
 
@@ -36,7 +38,8 @@ pub(crate) struct Erasure<'a> {
 }
 
 impl Erasure<'_> {
-    /// Succeeds if the command may go on. One that proceeds in scripts asks only if there is something to erase.
+    /// Succeeds if the command may go on. One that proceeds in scripts asks only if there is
+    /// something to erase.
     pub(crate) async fn confirm(self, client: &AdminClient, yes: bool) -> Result<(), Failure> {
         let proceeds = self.in_scripts == InScripts::Proceeds;
         if yes || (proceeds && !is_interactive()) {
@@ -57,7 +60,8 @@ impl Erasure<'_> {
         prompt::confirmed(&format!("{}. {amount}", self.warning), self.word, "--yes")
     }
 
-    /// Long lists take several requests, and data that is in the scope of two of them is counted twice.
+    /// Long lists take several requests, and data that is in the scope of two of them is counted
+    /// twice.
     async fn measure(&self, client: &AdminClient) -> Result<ErasureSize, Failure> {
         let targets = self.targets.chunks(CHUNK).map(|it| ErasureScope {
             targets: it.to_vec(),
@@ -89,7 +93,8 @@ pub(crate) fn reset_of_settings(warning: &str, yes: bool) -> Result<(), Failure>
     }
 }
 
-/// The settings from which a partial change starts; `None` if the node is older than 0.4.0, and cannot show them.
+/// The settings from which a partial change starts; `None` if the node is older than 0.4.0, and
+/// cannot show them.
 pub(crate) async fn current_settings(
     client: &AdminClient,
     domain: Option<&str>,

@@ -34,12 +34,13 @@ const PERIOD: Duration = Duration::from_secs(5);
 pub(super) enum DataCommand {
     /// Import users and rooms with their passwords, contacts, keys and archives.
     ///
-    /// The whole source is validated before anything is changed. Repeating an import creates no duplicates, and
-    /// applies what has changed in the source, including bans and deleted users, unless the same entry was changed in
-    /// the cluster.
+    /// The whole source is validated before anything is changed. Repeating an import creates no
+    /// duplicates, and applies what has changed in the source, including bans and deleted
+    /// users, unless the same entry was changed in the cluster.
     ///
-    /// The exit code is 0 if everything was imported. It is 1 if some data was skipped, if rights or visibility differ
-    /// from the source, or if a dry run found steps that you must take first. It is 2 if nothing was changed, and 3 if the import was interrupted.
+    /// The exit code is 0 if everything was imported. It is 1 if some data was skipped, if rights
+    /// or visibility differ from the source, or if a dry run found steps that you must take
+    /// first. It is 2 if nothing was changed, and 3 if the import was interrupted.
     Import(ImportArguments),
     /// Export users and rooms in XEP-0227 format, including password hashes.
     Export(ExportArguments),
@@ -91,7 +92,8 @@ async fn call<C: Call + Clone>(
     }
 }
 
-/// Waits for `work`, and tells at intervals how far `count` is. People are told also without a terminal, as under `kubectl exec`.
+/// Waits for `work`, and tells at intervals how far `count` is. People are told also without a
+/// terminal, as under `kubectl exec`.
 async fn with_progress<T>(
     output: Output,
     count: &AtomicU64,

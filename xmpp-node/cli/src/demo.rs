@@ -1,4 +1,5 @@
-//! `xmpp demo` runs a cluster of three nodes on this machine, with bridges that talk through it, see [`xmpp_demo`].
+//! `xmpp demo` runs a cluster of three nodes on this machine, with bridges that talk through it,
+//! see [`xmpp_demo`].
 
 use std::io::{IsTerminal, stderr, stdout};
 

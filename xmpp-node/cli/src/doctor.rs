@@ -1,7 +1,8 @@
 //! `xmpp doctor` finds faults in a deployment and tells how to fix them, see [`xmpp_doctor`].
 //!
-//! It asks the local node if there is one, and the other nodes that this one knows. From another machine a domain is
-//! enough. It changes nothing. Exit code 0: nothing but notices; 1: faults or warnings; 3: nothing could be reached.
+//! It asks the local node if there is one, and the other nodes that this one knows. From another
+//! machine a domain is enough. It changes nothing. Exit code 0: nothing but notices; 1: faults or
+//! warnings; 3: nothing could be reached.
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -25,30 +26,36 @@ use super::{Answer, Failure, Output};
 use xmpp_node::settings;
 use xmpp_node::tls::{PeerFiles, PeerIdentity, TlsClient, Trust};
 
-/// Finds faults and tells how to fix them. Exits with 1 if there is a fault or a warning, and with 3 if nothing could
-/// be reached.
+/// Finds faults and tells how to fix them. Exits with 1 if there is a fault or a warning, and with
+/// 3 if nothing could be reached.
 #[derive(Debug, Args)]
 pub(super) struct DoctorCommand {
-    /// XMPP domain to check [default: the node's domain]. To run the check from another machine, you need only this
-    /// option.
+    /// XMPP domain to check [default: the node's domain]. To run the check from another machine,
+    /// you need only this option.
     #[arg(long, value_name = "DOMAIN", value_parser = domain)]
     domain: Option<String>,
-    /// DNS name of the SRV records for bridges, as in `callbridge --srv` [default: `_xmpp-component._tcp.DOMAIN`].
+    /// DNS name of the SRV records for bridges, as in `callbridge --srv` [default:
+    /// `_xmpp-component._tcp.DOMAIN`].
     #[arg(long, value_name = "OWNER", value_parser = srv)]
     srv: Option<String>,
-    /// Configuration file of the node to check. The node's certificate is used to query the other members.
+    /// Configuration file of the node to check. The node's certificate is used to query the other
+    /// members.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// DNS server to query. Repeat the option to compare servers [default: the system's resolvers].
+    /// DNS server to query. Repeat the option to compare servers [default: the system's
+    /// resolvers].
     #[arg(long, value_name = "IP[:PORT]", value_parser = dns_server)]
     dns: Vec<SocketAddr>,
-    /// PEM file with the CAs that bridges and clients trust. If omitted, certificates are not verified against a CA.
+    /// PEM file with the CAs that bridges and clients trust. If omitted, certificates are not
+    /// verified against a CA.
     #[arg(long, value_name = "FILE")]
     trust: Option<PathBuf>,
-    /// Admin port of another node. Can be repeated. Requires either --config or all of --certificate, --key and --ca.
+    /// Admin port of another node. Can be repeated. Requires either --config or all of
+    /// --certificate, --key and --ca.
     #[arg(long, value_name = "HOST[:PORT]", value_parser = member)]
     member: Vec<HostPort>,
-    /// Test the handshake of this bridge without disturbing its current connection. Requires --secret-file and --trust.
+    /// Test the handshake of this bridge without disturbing its current connection. Requires
+    /// --secret-file and --trust.
     #[arg(long, value_name = "NAME", requires_all = ["secret_file", "trust"], value_parser = bridge)]
     bridge: Option<String>,
     /// File with the bridge's secret, or `-` for standard input.
@@ -57,7 +64,8 @@ pub(super) struct DoctorCommand {
     /// Server that the bridge connects to. Can be repeated [default: DNS discovery].
     #[arg(long, value_name = "HOST[:PORT]", requires = "bridge", value_parser = server)]
     server: Vec<HostPort>,
-    /// Test federation between --domain and this remote domain, in both directions. Requires access to a node.
+    /// Test federation between --domain and this remote domain, in both directions. Requires
+    /// access to a node.
     #[arg(long, value_name = "REMOTE")]
     federation: Option<String>,
 }
@@ -178,8 +186,8 @@ fn socket_path(config: &Config, base: &Path) -> PathBuf {
     named.unwrap_or_else(|| base.join(&config.node.dir).join("admin.sock"))
 }
 
-/// The certificate of a node is enough to read the status of other nodes. Faults of the certificate are found by
-/// another check.
+/// The certificate of a node is enough to read the status of other nodes. Faults of the certificate
+/// are found by another check.
 fn identity(config: &Config, base: &Path) -> Option<Arc<ClientConfig>> {
     let peer = &config.peer;
     let files = PeerFiles {

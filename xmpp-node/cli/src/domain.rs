@@ -1,4 +1,5 @@
-//! `xmpp domain list`, `add`, `set` and `remove`: the domains of users, and how clients log in at each.
+//! `xmpp domain list`, `add`, `set` and `remove`: the domains of users, and how clients log in at
+//! each.
 
 pub(super) mod directory;
 mod remove;
@@ -27,14 +28,16 @@ use super::target::Target;
 use super::{Answer, Failure, Output, done, managed, prompt, typed_name};
 
 /// Arguments of `xmpp domain`.
-// With `args_conflicts_with_subcommands`, `xmpp domain --node DIR list` would set the domain `list`.
+// With `args_conflicts_with_subcommands`, `xmpp domain --node DIR list` would set the domain
+// `list`.
 #[derive(Debug, Args)]
 #[command(
     subcommand_negates_reqs = true,
     override_usage = "xmpp domain [OPTIONS] <DOMAIN>\n       xmpp domain [OPTIONS] <COMMAND>"
 )]
 pub(super) struct DomainCommand {
-    /// First domain of a new node. Bridges use this domain, and it is the default domain for users.
+    /// First domain of a new node. Bridges use this domain, and it is the default domain for
+    /// users.
     #[arg(required = true, value_parser = typed_name)]
     domain: Option<String>,
     /// Name of this node, unique in the cluster [default: the current name, or the host name].
@@ -58,13 +61,14 @@ enum Further {
     Add(Box<Change>),
     /// Change a domain. Omitted options keep their values.
     Set(Box<Change>),
-    /// Remove a domain and end its sessions. The first domain cannot be removed, so the command resets it to the
-    /// settings in node.toml instead.
+    /// Remove a domain and end its sessions. The first domain cannot be removed, so the command
+    /// resets it to the settings in node.toml instead.
     Remove {
         /// Domain name.
         #[arg(value_parser = typed_name)]
         domain: String,
-        /// Also remove the domain's users with their contacts, archives and files, and its rooms in a wildcard service [default: fail if any exist].
+        /// Also remove the domain's users with their contacts, archives and files, and its rooms
+        /// in a wildcard service [default: fail if any exist].
         #[arg(long)]
         users: bool,
         /// Skip the confirmation prompt.
@@ -84,7 +88,8 @@ struct Change {
     /// Allow anonymous login, without a password or token.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     anonymous: Option<bool>,
-    /// Maximum number of concurrent sessions per user, or 0 to use the nodes' `clients.resources` setting.
+    /// Maximum number of concurrent sessions per user, or 0 to use the nodes' `clients.resources`
+    /// setting.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(0..=1000))]
     resources: Option<u32>,
     /// PEM file with the domain's server certificate, followed by any intermediates.
@@ -103,8 +108,8 @@ struct Change {
     /// Disable directory login. Existing users are kept.
     #[arg(long, conflicts_with_all = directory::GROUPS)]
     no_directory: bool,
-    /// Replace the token or directory settings instead of merging them. Applies only if you pass a token or directory
-    /// option.
+    /// Replace the token or directory settings instead of merging them. Applies only if you pass a
+    /// token or directory option.
     #[arg(long)]
     replace: bool,
     #[command(flatten)]

@@ -1,8 +1,8 @@
 //! `xmpp enable` and `xmpp disable` start and stop the node on this host.
 //!
-//! `xmpp enable` checks the configuration, starts the node, waits until it answers, and then runs the requests that
-//! were kept for this start. systemd runs the node where its unit is installed; elsewhere the node is a background
-//! process.
+//! `xmpp enable` checks the configuration, starts the node, waits until it answers, and then runs
+//! the requests that were kept for this start. systemd runs the node where its unit is installed;
+//! elsewhere the node is a background process.
 
 use serde_json::json;
 use xmpp_node_api::admin::{ErrorCode, Request};
@@ -66,7 +66,8 @@ pub(super) async fn stop(home: &Home) -> Result<bool, Failure> {
 
 /// Starts the node if it does not run, and waits until it answers.
 pub(super) async fn start(home: &Home, client: &AdminClient) -> Result<(), Failure> {
-    // A halted node restarts by itself if it learns that the step is skipped. Otherwise its answer has the fix.
+    // A halted node restarts by itself if it learns that the step is skipped. Otherwise its answer
+    // has the fix.
     let started = launch(home, client).await;
     if started.is_err()
         && let Err(refusal @ ClientError::Refused(_)) = client.status().await
@@ -164,7 +165,8 @@ async fn begin(
             return Ok(format!("the node is still joining cluster {cluster}"));
         }
         (None, Some(_)) => {
-            // The node has joined, perhaps after `cluster join` was interrupted. So it has the bridges of the cluster.
+            // The node has joined, perhaps after `cluster join` was interrupted. So it has the
+            // bridges of the cluster.
             home.remove(bridge_file::NAME)?;
             home.forget_former_state()?;
             0
@@ -195,8 +197,8 @@ pub(super) async fn votes(client: &AdminClient) -> bool {
     })
 }
 
-/// Creates the requested cluster and adds the kept bridges. Returns their number. The next `xmpp enable` continues
-/// after an interruption.
+/// Creates the requested cluster and adds the kept bridges. Returns their number. The next `xmpp
+/// enable` continues after an interruption.
 pub(super) async fn found(
     home: &Home,
     file: &mut ClusterFile,
@@ -212,7 +214,8 @@ pub(super) async fn found(
     Ok(given)
 }
 
-/// Initialises the cluster. An existing cluster is a success too, since the command may be a repetition.
+/// Initialises the cluster. An existing cluster is a success too, since the command may be a
+/// repetition.
 async fn initialize(client: &AdminClient, cluster_id: String) -> Result<(), Failure> {
     match client.call(&Request::Initialize { cluster_id }).await {
         Ok(_) => Ok(()),

@@ -1,4 +1,5 @@
-//! `xmpp erasure`: lists, cancels and completes the erasures that wait for the end of a grace period.
+//! `xmpp erasure`: lists, cancels and completes the erasures that wait for the end of a grace
+//! period.
 
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{ErasureTarget, MAX_ERASURE_TARGETS, PendingErasure, Request, call};
@@ -20,7 +21,8 @@ pub(super) enum ErasureCommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Cancel an erasure and restore the data that was scheduled for erasure. On Kubernetes, revert the manifest change instead.
+    /// Cancel an erasure and restore the data that was scheduled for erasure. On Kubernetes, revert
+    /// the manifest change instead.
     Cancel {
         #[command(flatten)]
         chosen: Chosen,
@@ -103,7 +105,8 @@ pub(super) async fn list(client: &AdminClient) -> Result<Vec<PendingErasure>, Fa
     Ok(client.request(call::ListErasures {}).await?)
 }
 
-/// Makes the former default room service the default again, unless there is another. `cancel_erasure` would leave it a further one.
+/// Makes the former default room service the default again, unless there is another.
+/// `cancel_erasure` would leave it a further one.
 async fn restore_default_service(
     client: &AdminClient,
     targets: &[ErasureTarget],

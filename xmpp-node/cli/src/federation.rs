@@ -1,4 +1,5 @@
-//! `xmpp federation`: configures federation with other servers, and shows its links, blocked domains and spam reports.
+//! `xmpp federation`: configures federation with other servers, and shows its links, blocked
+//! domains and spam reports.
 
 mod blocklist;
 mod options;
@@ -79,7 +80,8 @@ pub(super) struct Domains {
     /// Remote domains.
     #[arg(value_name = "DOMAIN", required_unless_present = "file", value_parser = blocklist::domain)]
     domains: Vec<String>,
-    /// File with domains, or `-` for standard input: plain text, CSV, a hosts file, or the list of Prosody or ejabberd.
+    /// File with domains, or `-` for standard input: plain text, CSV, a hosts file, or the list of
+    /// Prosody or ejabberd.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
 }

@@ -28,7 +28,8 @@ pub(super) enum GroupCommand {
         /// Member of the group. Can be repeated.
         #[arg(long, value_name = "USER")]
         member: Vec<String>,
-        /// Existing room that members can enter, and that their apps join automatically. Can be repeated.
+        /// Existing room that members can enter, and that their apps join automatically. Can be
+        /// repeated.
         #[arg(long, value_name = "ROOM")]
         room: Vec<String>,
     },

@@ -1,7 +1,8 @@
 //! Corrects guessed commands before they are parsed: plurals, synonyms, and a verb before its noun.
 //!
-//! A corrected command runs only if it lists, shows or adds. For any other, the error names the right command, so a guess
-//! never changes or deletes existing data. Errors repeat no argument, since an argument may be a secret.
+//! A corrected command runs only if it lists, shows or adds. For any other, the error names the
+//! right command, so a guess never changes or deletes existing data. Errors repeat no argument,
+//! since an argument may be a secret.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -11,7 +12,8 @@ use xmpp_node_client::nearest::is_typo;
 
 use crate::Failure;
 
-/// The arguments with the real names of commands. Unknown words are left to clap, which suggests similar ones.
+/// The arguments with the real names of commands. Unknown words are left to clap, which suggests
+/// similar ones.
 pub(crate) fn corrected(root: &Command, arguments: &[OsString]) -> Result<Vec<OsString>, Failure> {
     let mut line = arguments.to_vec();
     let mut places = leading_words(root, &line);
@@ -223,7 +225,8 @@ const SYNONYMS: &[(&str, &str)] = &[
 /// Typos of `list` and `show`, for commands where clap would accept them as a domain or file name.
 const MISSPELLED: &str = "lst lis lsit lits ilst lists shw sho shwo sohw";
 
-/// Guesses without an equivalent below the same command: that command, the guessed words, and the fix.
+/// Guesses without an equivalent below the same command: that command, the guessed words, and the
+/// fix.
 const HINTS: &[(&str, &str, &str)] = &[
     (
         "xmpp",

@@ -1,4 +1,5 @@
-//! The layout of `--help`: examples first, commands in groups, and connection options under their own heading.
+//! The layout of `--help`: examples first, commands in groups, and connection options under their
+//! own heading.
 
 use clap::Command;
 

@@ -1,4 +1,5 @@
-//! The directory of a node on a host without Kubernetes, with the files that the command line writes.
+//! The directory of a node on a host without Kubernetes, with the files that the command line
+//! writes.
 //!
 //! | File | Contains |
 //! |---|---|
@@ -10,8 +11,9 @@
 //! | `bridges.json` | bridges of a node without a cluster, see [`bridge_file`] |
 //! | `interfaces` | names of interfaces, see [`interfaces`] |
 //!
-//! Keys and certificates lie beside them. Files are replaced atomically, have mode 0600, and belong to the owner of the
-//! directory, who also runs the node. No file larger than [`MAX_BYTES`] is read.
+//! Keys and certificates lie beside them. Files are replaced atomically, have mode 0600, and belong
+//! to the owner of the directory, who also runs the node. No file larger than [`MAX_BYTES`] is
+//! read.
 
 pub(super) mod bridge_file;
 pub(super) mod cluster_file;
@@ -118,12 +120,14 @@ impl Home {
         Identity::wipe(&self.state()?).map_err(|error| Failure::Local(error.to_string()))
     }
 
-    /// Sets the state aside, which makes it an empty node until [`Self::take_state_back`]. The node must not run.
+    /// Sets the state aside, which makes it an empty node until [`Self::take_state_back`]. The node
+    /// must not run.
     pub(super) fn set_state_aside(&self) -> Result<(), Failure> {
         Identity::set_aside(&self.state()?).map_err(|error| Failure::Local(error.to_string()))
     }
 
-    /// Restores the state that was set aside, and returns whether there was one. The node must not run.
+    /// Restores the state that was set aside, and returns whether there was one. The node must not
+    /// run.
     pub(super) fn take_state_back(&self) -> Result<bool, Failure> {
         Identity::take_back(&self.state()?).map_err(|error| Failure::Local(error.to_string()))
     }
@@ -133,8 +137,8 @@ impl Home {
         Identity::forget_aside(&self.state()?).map_err(|error| Failure::Local(error.to_string()))
     }
 
-    /// Makes a file that an administrator put into this directory readable for the node. Targets of links are left
-    /// alone, since they lie elsewhere.
+    /// Makes a file that an administrator put into this directory readable for the node. Targets of
+    /// links are left alone, since they lie elsewhere.
     pub(super) fn adopt(&self, path: &Path) -> Result<(), Failure> {
         if path.parent() != Some(&self.dir) {
             return Ok(());
@@ -155,8 +159,9 @@ impl Home {
     }
 }
 
-/// Makes the owner of the directory the owner of a file in it. Only root can do that, and only root needs it. The file
-/// is open, since anyone who may write to the directory could replace a path at any time.
+/// Makes the owner of the directory the owner of a file in it. Only root can do that, and only root
+/// needs it. The file is open, since anyone who may write to the directory could replace a path at
+/// any time.
 pub(crate) fn give(dir: &Path, file: &fs::File) -> std::io::Result<()> {
     let (dir, found) = (fs::metadata(dir)?, file.metadata()?);
     if rustix::process::geteuid().is_root() && dir.uid() != found.uid() {

@@ -1,7 +1,9 @@
-//! `xmpp init`, `xmpp join` and `xmpp invite` set up a whole cluster with one command on each host. This file has what the first two
-//! share: they refuse a directory that has a node, write all files of a new one, and start it.
+//! `xmpp init`, `xmpp join` and `xmpp invite` set up a whole cluster with one command on each host.
+//! This file has what the first two share: they refuse a directory that has a node, write all files
+//! of a new one, and start it.
 //!
-//! `cluster.json` says which of them has begun and not finished. Only then may it run again, and it keeps what the node has by then.
+//! `cluster.json` says which of them has begun and not finished. Only then may it run again, and it
+//! keeps what the node has by then.
 
 pub(super) mod init;
 pub(super) mod invite;
@@ -30,8 +32,8 @@ struct Options {
     /// Name of this node, unique in the cluster [default: the host name].
     #[arg(long, value_parser = typed_name)]
     name: Option<String>,
-    /// Interface or IP address to listen on. By default, `xmpp init` uses the interface of the default route, and
-    /// `xmpp join` uses the interface that reaches the cluster.
+    /// Interface or IP address to listen on. By default, `xmpp init` uses the interface of the
+    /// default route, and `xmpp join` uses the interface that reaches the cluster.
     #[arg(long, value_name = "INTERFACE")]
     listen: Option<String>,
     /// Address that other hosts use to reach this node, if it differs from the listen address.

@@ -1,4 +1,5 @@
-//! `xmpp import` turns the output of a former server into a manifest, or into a script of `xmpp` commands.
+//! `xmpp import` turns the output of a former server into a manifest, or into a script of `xmpp`
+//! commands.
 //!
 //! The result contains secrets. The messages on standard error do not.
 
@@ -16,8 +17,8 @@ use crate::migration::{self, Bridge, Deployment, Input, MAX_BYTES, Options, writ
 
 #[derive(Debug, Args)]
 pub(super) struct ImportCommand {
-    /// Text files with the command output that you copied from the previous server, or `-` for standard input [default:
-    /// standard input].
+    /// Text files with the command output that you copied from the previous server, or `-` for
+    /// standard input [default: standard input].
     #[arg(value_name = "FILE")]
     inputs: Vec<PathBuf>,
     /// Kind of output to generate.

@@ -1,8 +1,8 @@
 //! `xmpp cluster join` makes this node a member of a cluster.
 //!
-//! The node sends its kept bridges, and the leader compares them: it refuses the node if the cluster lacks one of them
-//! or has another secret for it. A node that had begun a cluster by itself leaves that one first, and gets its state
-//! back if the new cluster refuses it.
+//! The node sends its kept bridges, and the leader compares them: it refuses the node if the
+//! cluster lacks one of them or has another secret for it. A node that had begun a cluster by
+//! itself leaves that one first, and gets its state back if the new cluster refuses it.
 
 use std::time::Duration;
 
@@ -103,7 +103,8 @@ pub(super) async fn through(
     Answer::of(output, &response, || format!("Success: {text}\n"))
 }
 
-/// Sends a request to join. An admitted node goes on by itself if the request fails or times out, so this then waits while it makes progress.
+/// Sends a request to join. An admitted node goes on by itself if the request fails or times out,
+/// so this then waits while it makes progress.
 pub(super) async fn until_voter(
     client: &AdminClient,
     request: &Request,
@@ -124,7 +125,8 @@ pub(super) async fn until_voter(
     }
 }
 
-/// Waits until the node votes. Returns false if it has stopped, was not admitted, or was never reached by the leader.
+/// Waits until the node votes. Returns false if it has stopped, was not admitted, or was never
+/// reached by the leader.
 async fn catch_up(
     status: impl AsyncFn() -> Result<NodeStatus, ClientError>,
     began: Instant,
@@ -180,8 +182,8 @@ async fn catch_up(
     }
 }
 
-/// Leaves the cluster that the node began by itself and keeps only its bridges. Refuses if users, persistent rooms or
-/// stanzas would be lost, unless `discard` allows it.
+/// Leaves the cluster that the node began by itself and keeps only its bridges. Refuses if users,
+/// persistent rooms or stanzas would be lost, unless `discard` allows it.
 async fn give_up(
     home: &Home,
     client: &AdminClient,
@@ -222,7 +224,8 @@ async fn give_up(
 mod tests {
     use super::*;
 
-    /// Joins with a snapshot of 1 GiB that arrives at 1 MiB in 5 s until `stalls`. Returns the result, and the time in minutes.
+    /// Joins with a snapshot of 1 GiB that arrives at 1 MiB in 5 s until `stalls`. Returns the
+    /// result, and the time in minutes.
     async fn joined(stalls: u64) -> (Result<bool, Failure>, u64) {
         let began = Instant::now();
         let status = async || {

@@ -1,5 +1,5 @@
-//! `xmpp cluster level`: which rules and formats are in force, the releases of the members, and what keeps the next level
-//! from coming into force.
+//! `xmpp cluster level`: which rules and formats are in force, the releases of the members, and
+//! what keeps the next level from coming into force.
 
 use std::fmt::Write as _;
 
@@ -14,7 +14,8 @@ use crate::managed;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum LevelCommand {
-    /// Raise the feature level to the highest that all members support. Members cannot be downgraded afterwards.
+    /// Raise the feature level to the highest that all members support. Members cannot be
+    /// downgraded afterwards.
     Raise {
         /// Skip the confirmation prompt.
         #[arg(long)]
@@ -64,7 +65,8 @@ impl<'a> Levels<'a> {
         Ok(Self { level, members })
     }
 
-    /// The newest level that all members support, if the cluster can rise; else the next one, if this release has one.
+    /// The newest level that all members support, if the cluster can rise; else the next one, if
+    /// this release has one.
     fn target(&self) -> Option<u16> {
         let next = self.level.next()?;
         let supported = |member: &Member<'_>| member.build.as_ref().map(|build| build.supported);

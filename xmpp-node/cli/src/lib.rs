@@ -1,8 +1,9 @@
-//! The `xmpp` command line, with one file for each group of commands. Commands for a running node use its admin API.
-//! Commands that configure, start or stop a node work on its directory ([`home`]).
+//! The `xmpp` command line, with one file for each group of commands. Commands for a running node
+//! use its admin API. Commands that configure, start or stop a node work on its directory
+//! ([`home`]).
 //!
-//! The result goes to standard output as text, or with `-o json` as the JSON of the admin API. Errors go to standard
-//! error in the same form, and so does progress.
+//! The result goes to standard output as text, or with `-o json` as the JSON of the admin API.
+//! Errors go to standard error in the same form, and so does progress.
 //!
 //! | Exit code | Means |
 //! |---|---|
@@ -282,7 +283,8 @@ pub(crate) fn parsed<T: Parser>(arguments: &[OsString]) -> Result<T, ExitCode> {
         .map_err(|error| unparsed(&error, arguments))
 }
 
-/// Prints the error of a command line that cannot be parsed, or the requested help. Returns the exit code.
+/// Prints the error of a command line that cannot be parsed, or the requested help. Returns the
+/// exit code.
 fn unparsed(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
     match (arguments::output(arguments), arguments::fault(error)) {
         (Some(output @ (Output::Json | Output::Yaml)), Some(fault)) => {

@@ -19,7 +19,8 @@ pub(super) fn write(dir: &Path) -> Result<Answer, Failure> {
     )))
 }
 
-/// Gives the previous names of commands their own pages, so that `man xmpp-room-destroy` keeps working.
+/// Gives the previous names of commands their own pages, so that `man xmpp-room-destroy` keeps
+/// working.
 fn with_previous_names(command: Command) -> Command {
     let mut command = command.mut_subcommands(|it| {
         let is_internal = it.get_name() == "man";

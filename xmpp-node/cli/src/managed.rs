@@ -1,6 +1,7 @@
 //! Recognises nodes that a Kubernetes operator manages, by the variable [`Platform::VARIABLE`].
 //!
-//! The command line does not change what the resource of the operator declares, since the operator would undo it.
+//! The command line does not change what the resource of the operator declares, since the operator
+//! would undo it.
 
 use super::Failure;
 use xmpp_doctor::{Fix, Platform};

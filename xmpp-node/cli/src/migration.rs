@@ -1,10 +1,12 @@
 //! Reads the pasted output of a former server: its bridges, its domain, and names of files.
 //!
-//! It does no I/O. In reading order: [`read`] does everything; `clean` removes what terminals add, `lines` knows the
-//! labels, `merge` refuses contradictions, and [`write`](mod@write) writes the result for Kubernetes or for a shell.
+//! It does no I/O. In reading order: [`read`] does everything; `clean` removes what terminals add,
+//! `lines` knows the labels, `merge` refuses contradictions, and [`write`](mod@write) writes the
+//! result for Kubernetes or for a shell.
 //!
-//! Bounds: [`MAX_BYTES`] for all inputs together, enforced by the caller. Secrets are wiped from memory when dropped.
-//! No message contains one, since skipped lines are named only by their number.
+//! Bounds: [`MAX_BYTES`] for all inputs together, enforced by the caller. Secrets are wiped from
+//! memory when dropped. No message contains one, since skipped lines are named only by their
+//! number.
 
 mod clean;
 mod lines;

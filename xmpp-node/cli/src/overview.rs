@@ -27,12 +27,14 @@ struct Overview {
     certificate: Option<String>,
     bundle: Option<String>,
     trust: Option<String>,
-    /// Number of bridges in the cluster, or of kept bridges without one; unknown while a member is disabled.
+    /// Number of bridges in the cluster, or of kept bridges without one; unknown while a member is
+    /// disabled.
     callbridges: Option<usize>,
     state: Option<String>,
 }
 
-/// Prints the settings from the node's directory. A node that was not configured there is asked for its status.
+/// Prints the settings from the node's directory. A node that was not configured there is asked for
+/// its status.
 pub(super) async fn overview(target: &Target, output: Output) -> Result<Answer, Failure> {
     let Some(home) = target.set_up() else {
         return match (

@@ -1,8 +1,9 @@
-//! The `pki` command line creates, shows and checks the certificates and keys of one node in its directory.
+//! The `pki` command line creates, shows and checks the certificates and keys of one node in its
+//! directory.
 //!
-//! Each command has a file of its own. No command needs a running node, uses the network, or prints a private key.
-//! Files are PEM, of at most 1 MiB. Output and exit codes are those of [`crate`]: 0 for success, 1 for a finding, 2 for
-//! a command line or file that cannot be used.
+//! Each command has a file of its own. No command needs a running node, uses the network, or prints
+//! a private key. Files are PEM, of at most 1 MiB. Output and exit codes are those of [`crate`]: 0
+//! for success, 1 for a finding, 2 for a command line or file that cannot be used.
 
 mod attributes;
 mod chain;
@@ -36,7 +37,8 @@ use crate::{Answer, Failure, Output, finish, parsed};
 #[derive(Debug, Parser)]
 #[command(name = "pki", version = xmpp_node_api::version::VERSION, disable_help_subcommand = true)]
 pub struct Cli {
-    /// Node directory that contains the files. File names with a slash are treated as paths instead.
+    /// Node directory that contains the files. File names with a slash are treated as paths
+    /// instead.
     #[arg(
         long,
         global = true,

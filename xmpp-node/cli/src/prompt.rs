@@ -1,7 +1,7 @@
 //! Prompts at the terminal: secrets, which are typed without an echo, and confirmations.
 //!
-//! A secret is never an argument, since every user of the machine can read those. It comes from a file, from standard
-//! input, or from the terminal.
+//! A secret is never an argument, since every user of the machine can read those. It comes from a
+//! file, from standard input, or from the terminal.
 
 use std::io::{BufRead as _, IsTerminal as _, Read as _};
 use std::path::Path;
@@ -24,8 +24,8 @@ const MAX_SECRET_BYTES: u64 = 4096;
 /// More than any file of keys, certificates or variables has.
 const MAX_TEXT_BYTES: u64 = 1 << 20;
 
-/// Reads a secret from a file, or from standard input if the file is `-`. Without a file it asks at the terminal, or
-/// reads standard input if that is no terminal.
+/// Reads a secret from a file, or from standard input if the file is `-`. Without a file it asks at
+/// the terminal, or reads standard input if that is no terminal.
 pub(super) fn secret(file: Option<&Path>, question: &str) -> Result<Secret, Failure> {
     match file {
         Some(file) => read_secret(file),
@@ -37,8 +37,8 @@ pub(super) fn secret(file: Option<&Path>, question: &str) -> Result<Secret, Fail
     }
 }
 
-/// Reads a secret from a file, or from standard input if the file is `-`. A final end of line does not belong to the
-/// secret. Several lines and invisible characters are refused.
+/// Reads a secret from a file, or from standard input if the file is `-`. A final end of line does
+/// not belong to the secret. Several lines and invisible characters are refused.
 pub(super) fn read_secret(path: &Path) -> Result<Secret, Failure> {
     read(path, |_, bytes| {
         Ok(Secret::new(text::value(bytes)?.to_string()))
@@ -122,7 +122,8 @@ pub(super) fn unseen(question: &str) -> Result<String, Failure> {
     let mut hidden = shown.clone();
     hidden.local_modes.remove(LocalModes::ECHO);
     restore_if_interrupted(&shown);
-    // This comes before the question, since a program may answer at once: its input must be neither shown nor lost.
+    // This comes before the question, since a program may answer at once: its input must be neither
+    // shown nor lost.
     tcsetattr(&terminal, OptionalActions::Flush, &hidden).map_err(|error| local(error.into()))?;
     say(question);
     let mut typed = Zeroizing::new(Vec::new());
@@ -140,7 +141,8 @@ pub(super) fn unseen(question: &str) -> Result<String, Failure> {
     }
 }
 
-/// Adds what waits at the terminal behind the line that was read, so that the first half of a pasted text is not taken for all.
+/// Adds what waits at the terminal behind the line that was read, so that the first half of a
+/// pasted text is not taken for all.
 fn pasted_with_it(settings: &Termios, typed: &mut Vec<u8>) -> std::io::Result<()> {
     let terminal = std::io::stdin();
     // Otherwise a last line without its end would not count.

@@ -1,4 +1,5 @@
-//! `xmpp reload` makes a node read its certificates again, and says which changed settings need a restart or have no effect.
+//! `xmpp reload` makes a node read its certificates again, and says which changed settings need a
+//! restart or have no effect.
 
 use xmpp_node_api::admin::{Reloaded, Request, Response};
 use xmpp_node_client::admin::AdminClient;

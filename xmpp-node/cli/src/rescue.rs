@@ -1,4 +1,5 @@
-//! `xmpp rescue` saves the stanzas that wait in a node's directory. It asks no node, and changes nothing there.
+//! `xmpp rescue` saves the stanzas that wait in a node's directory. It asks no node, and changes
+//! nothing there.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};

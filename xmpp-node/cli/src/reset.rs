@@ -16,7 +16,8 @@ pub(super) struct ResetCommand {
     /// Skip the confirmation prompt.
     #[arg(long)]
     yes: bool,
-    /// Reset the node even if it is a running member of a multi-node cluster, or has a message store.
+    /// Reset the node even if it is a running member of a multi-node cluster, or has a message
+    /// store.
     #[arg(long)]
     force: bool,
 }

@@ -31,8 +31,8 @@ pub(super) fn serve_advice() -> String {
 pub(super) enum RoomCommand {
     /// Enable or change the default room service. Omitted options keep their values.
     Serve {
-        /// Domain of the service [default: the current domain, or conference.DOMAIN]. Changing the domain removes the
-        /// service's existing rooms.
+        /// Domain of the service [default: the current domain, or conference.DOMAIN]. Changing the
+        /// domain removes the service's existing rooms.
         #[arg(value_parser = typed_name, conflicts_with = "off")]
         domain: Option<String>,
         /// Address that is allowed to create rooms. Can be repeated [default: anyone].
@@ -57,8 +57,8 @@ pub(super) enum RoomCommand {
     /// Create a persistent room.
     #[command(visible_alias = "create")]
     Add(Box<Change>),
-    /// Change the settings and affiliations of a room. Omitted options keep their values; `--OPTION=false` disables a
-    /// setting.
+    /// Change the settings and affiliations of a room. Omitted options keep their values;
+    /// `--OPTION=false` disables a setting.
     Set {
         #[command(flatten)]
         change: Box<Change>,

@@ -1,6 +1,7 @@
 //! `xmpp domain`, `xmpp listen`, `xmpp certs` and `xmpp cluster trust` configure a node.
 //!
-//! Each command checks its arguments and writes keys of `node.toml`. A running node reads them at its next start.
+//! Each command checks its arguments and writes keys of `node.toml`. A running node reads them at
+//! its next start.
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
@@ -38,8 +39,8 @@ pub(super) struct ListenCommand {
     /// Define a custom interface name for an address.
     #[arg(long = "interface", value_name = "NAME=ADDRESS", value_parser = interfaces::named)]
     named: Vec<Named>,
-    /// Address that other nodes use to reach this node [default: the configured DNS name if any, otherwise the
-    /// interface address].
+    /// Address that other nodes use to reach this node [default: the configured DNS name if any,
+    /// otherwise the interface address].
     #[arg(long, value_name = "HOST[:PORT]", value_parser = super::cluster::peer_address)]
     advertise: Option<HostPort>,
 }
@@ -54,7 +55,8 @@ pub(super) struct CertsCommand {
     /// PEM file with the certificate.
     #[arg(id = "own_certificate", value_name = "CERTIFICATE")]
     certificate: Option<PathBuf>,
-    /// PEM file with the CA chain: the issuing CA first, then any intermediates, and the root last.
+    /// PEM file with the CA chain: the issuing CA first, then any intermediates, and the root
+    /// last.
     bundle: Option<PathBuf>,
 }
 
@@ -124,7 +126,8 @@ impl ListenCommand {
         }
         let at = |port: u16| SocketAddr::new(address, port).to_string();
         let mut file = NodeFile::open_or_new(home)?;
-        // What `xmpp chat listen` and `xmpp jitsi listen` have opened beside the port for clients moves with it.
+        // What `xmpp chat listen` and `xmpp jitsi listen` have opened beside the port for clients
+        // moves with it.
         let socket =
             |file: &NodeFile, section, key| file.text(section, key)?.parse::<SocketAddr>().ok();
         let before = socket(&file, "clients", "listen").map(|it| it.ip());
@@ -171,7 +174,8 @@ impl ListenCommand {
                 file.set("xmpp", "also_at", list);
             }
         }
-        // Several nodes on one host have different loopback addresses, so the metrics port must use the node's own.
+        // Several nodes on one host have different loopback addresses, so the metrics port must use
+        // the node's own.
         if address.is_loopback() {
             let port = socket(&file, "metrics", "listen").map_or(9090, |it| it.port());
             file.set("metrics", "listen", at(port));
@@ -333,8 +337,8 @@ pub(super) fn trust(home: &Home, bundle: &Path, output: Output) -> Result<Answer
 /// How to fix files that do not belong together.
 const MEND: &str = "correct these files or specify others, and try again; nothing was changed";
 
-/// The path to write: relative for a file in the node's directory, absolute for any other. Links in it stay links, since
-/// ACME clients and Kubernetes renew certificates behind them.
+/// The path to write: relative for a file in the node's directory, absolute for any other. Links in
+/// it stay links, since ACME clients and Kubernetes renew certificates behind them.
 fn located(home: &Home, path: &Path) -> Result<PathBuf, Failure> {
     let absent = || {
         let text = format!(
@@ -357,7 +361,8 @@ fn located(home: &Home, path: &Path) -> Result<PathBuf, Failure> {
     Ok(inside.unwrap_or(whole))
 }
 
-/// The absolute form of a path. The system names the working directory without its links, and the shell with them.
+/// The absolute form of a path. The system names the working directory without its links, and the
+/// shell with them.
 fn absolute(path: &Path) -> std::io::Result<PathBuf> {
     let here = std::env::current_dir().ok();
     let shown = std::env::var_os("PWD").map(PathBuf::from);

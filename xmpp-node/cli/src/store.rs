@@ -1,4 +1,5 @@
-//! `xmpp store`: shows the store of messages, items of PEP and files, and moves it to another database.
+//! `xmpp store`: shows the store of messages, items of PEP and files, and moves it to another
+//! database.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -27,7 +28,8 @@ pub(super) enum StoreCommand {
     Usage,
     /// Move the store to another database while the cluster is running.
     ///
-    /// If no store exists, it is created in that database. To cancel a move, specify the current database.
+    /// If no store exists, it is created in that database. To cancel a move, specify the current
+    /// database.
     Move(Move),
     /// Accept the loss of records that are missing from all reachable members and databases.
     AcceptGap {
@@ -41,8 +43,8 @@ pub(super) enum StoreCommand {
 pub(super) struct Move {
     /// Target database.
     to: Database,
-    /// File with the connection URL, such as `postgresql://user:password@host/database`, or `-` for standard input
-    /// [default: a prompt].
+    /// File with the connection URL, such as `postgresql://user:password@host/database`, or `-`
+    /// for standard input [default: a prompt].
     #[arg(long, value_name = "FILE")]
     url_file: Option<PathBuf>,
     /// PEM file with the CA of the database server [default: the current CA].

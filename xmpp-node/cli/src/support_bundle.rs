@@ -1,8 +1,9 @@
-//! `xmpp support-bundle` writes one file with everything that a supporter needs, without secrets. See
-//! [`crate::bundle`].
+//! `xmpp support-bundle` writes one file with everything that a supporter needs, without secrets.
+//! See [`crate::bundle`].
 //!
-//! It works without a running node too: it collects the files on this machine, and lists what is missing. Bounds:
-//! [`REQUEST_TIMEOUT`] for each request, which all run at once, and [`MEMBERS`] other nodes.
+//! It works without a running node too: it collects the files on this machine, and lists what is
+//! missing. Bounds: [`REQUEST_TIMEOUT`] for each request, which all run at once, and [`MEMBERS`]
+//! other nodes.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -39,12 +40,12 @@ pub(super) struct BundleCommand {
     /// Configuration of the node [default: node.toml in its directory].
     #[arg(long, value_name = "FILE", env = "XMPP_CONFIG")]
     config: Option<PathBuf>,
-    /// Log file to include. Only its most recent lines are collected [default: the systemd journal, or
-    /// log/xmpp-node.log in the node's directory].
+    /// Log file to include. Only its most recent lines are collected [default: the systemd
+    /// journal, or log/xmpp-node.log in the node's directory].
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
-    /// Admin port of another node to query [default: port 8443 of each member, if --certificate, --key and --ca are
-    /// given].
+    /// Admin port of another node to query [default: port 8443 of each member, if --certificate,
+    /// --key and --ca are given].
     #[arg(long = "member", value_name = "HOST[:PORT]", value_parser = admin_address)]
     members: Vec<HostPort>,
 }

@@ -1,4 +1,5 @@
-//! The options that name the node to talk to: its unix socket, its directory, or its admin port with a certificate.
+//! The options that name the node to talk to: its unix socket, its directory, or its admin port
+//! with a certificate.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,7 +19,8 @@ pub(super) struct Target {
     /// Unix socket of the node.
     #[arg(long, global = true, value_name = "PATH", conflicts_with_all = ["node", "admin"])]
     socket: Option<PathBuf>,
-    /// Directory of the node, which holds its configuration and its socket [env: XMPP_NODE; default: /var/lib/xmpp].
+    /// Directory of the node, which holds its configuration and its socket [env: XMPP_NODE;
+    /// default: /var/lib/xmpp].
     #[arg(long, global = true, value_name = "DIR", conflicts_with = "admin")]
     node: Option<PathBuf>,
     /// Admin port of the node. Requires --certificate, --key and --ca.
@@ -79,8 +81,8 @@ impl Target {
         }
     }
 
-    /// The directory of the node, if the options name no port or socket and the node was configured there by `xmpp
-    /// domain` and the like.
+    /// The directory of the node, if the options name no port or socket and the node was configured
+    /// there by `xmpp domain` and the like.
     pub(super) fn set_up(&self) -> Option<Home> {
         self.is_local()
             .then(|| Home::new(self.dir()))

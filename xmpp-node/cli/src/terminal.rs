@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 
-/// Whether a terminal acts on a character: a control character, or one that changes the direction of text or ends a line.
+/// Whether a terminal acts on a character: a control character, or one that changes the direction
+/// of text or ends a line.
 fn steers(it: char) -> bool {
     it.is_control() || matches!(it, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
@@ -12,7 +13,8 @@ pub(crate) fn inline(text: &str) -> String {
     text.replace(steers, "\u{fffd}")
 }
 
-/// All that a command prints. In JSON and YAML such characters occur only inside quotes, where the escape means the same.
+/// All that a command prints. In JSON and YAML such characters occur only inside quotes, where the
+/// escape means the same.
 pub(crate) fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for it in text.chars() {

@@ -1,7 +1,7 @@
 //! `xmpp user`: the users, their passwords and their sessions.
 //!
-//! A password is never an argument, since every user of the machine can read those. It comes from a file, from standard
-//! input, or from the terminal without an echo.
+//! A password is never an argument, since every user of the machine can read those. It comes from a
+//! file, from standard input, or from the terminal without an echo.
 
 use std::borrow::Cow;
 use std::convert::Infallible;
@@ -44,7 +44,8 @@ pub(super) enum UserCommand {
         /// Name of the user, or the full address if the user is not in the first domain.
         #[arg(value_parser = typed_user)]
         name: String,
-        /// File with the password, or `-` for standard input [default: a prompt, or standard input].
+        /// File with the password, or `-` for standard input [default: a prompt, or standard
+        /// input].
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
@@ -60,12 +61,13 @@ pub(super) enum UserCommand {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
-        /// File with the password, or `-` for standard input [default: a prompt, or standard input].
+        /// File with the password, or `-` for standard input [default: a prompt, or standard
+        /// input].
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
-    /// Add users from a file of `name:password` or `name@domain:password` lines. If any line is invalid, nothing is
-    /// imported.
+    /// Add users from a file of `name:password` or `name@domain:password` lines. If any line is
+    /// invalid, nothing is imported.
     Import {
         /// File to import, or `-` for standard input.
         file: PathBuf,
@@ -81,7 +83,8 @@ pub(super) enum UserCommand {
         #[arg(value_parser = typed_user)]
         name: String,
     },
-    /// Set the display name or shared groups of a user. Members of a group appear in each other's contacts.
+    /// Set the display name or shared groups of a user. Members of a group appear in each other's
+    /// contacts.
     #[command(group = clap::ArgGroup::new("change").required(true).multiple(true))]
     Set {
         /// Name or address of the user.
@@ -111,7 +114,8 @@ pub(super) enum UserCommand {
         #[arg(value_parser = typed_user)]
         name: String,
     },
-    /// Confirm that an account belongs to the person who has its name in the directory. That person gets all its data.
+    /// Confirm that an account belongs to the person who has its name in the directory. That person
+    /// gets all its data.
     Link(Link),
     /// End one session of a user. The client can log in again.
     EndSession {
@@ -123,7 +127,8 @@ pub(super) enum UserCommand {
     },
     /// End the login tokens, the session and the push registration of one device.
     RevokeDevice(RevokeDevice),
-    /// Lock out a lost device: set a new password, and end all of the user's sessions and push registrations.
+    /// Lock out a lost device: set a new password, and end all of the user's sessions and push
+    /// registrations.
     LockOut(LockOut),
     /// Remove a user, and erase the user's contacts, archive and files.
     Remove {
@@ -242,7 +247,8 @@ impl UserCommand {
     }
 }
 
-/// Reads the name of a user, as it is in addresses: capitals make no other user. The node says what is wrong with a name.
+/// Reads the name of a user, as it is in addresses: capitals make no other user. The node says what
+/// is wrong with a name.
 fn typed_user(text: &str) -> Result<String, Infallible> {
     Ok(normal(text).unwrap_or_else(|| text.to_owned()))
 }

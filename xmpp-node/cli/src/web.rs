@@ -1,5 +1,5 @@
-//! `xmpp web` manages the users who may log in to the web pages of a node or a callbridge. It changes the cluster if it
-//! can. Otherwise it edits the password file, and says so.
+//! `xmpp web` manages the users who may log in to the web pages of a node or a callbridge. It
+//! changes the cluster if it can. Otherwise it edits the password file, and says so.
 
 use std::path::{Path, PathBuf};
 
@@ -73,8 +73,8 @@ pub(super) enum WebCommand {
 pub(super) struct Account {
     /// Account name: letters, digits, `.`, `-`, `_` and `@`.
     name: String,
-    /// Edit only this password file, which is created if it is missing [default: apply the change on all cluster
-    /// members].
+    /// Edit only this password file, which is created if it is missing [default: apply the change
+    /// on all cluster members].
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
     /// File with the password, or `-` for standard input [default: a prompt, or standard input].

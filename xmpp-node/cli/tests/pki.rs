@@ -1,4 +1,5 @@
-//! The `pki` command with openssl at the other end: it takes our requests, we take and judge its certificates.
+//! The `pki` command with openssl at the other end: it takes our requests, we take and judge its
+//! certificates.
 
 mod site;
 

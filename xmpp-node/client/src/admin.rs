@@ -1,4 +1,5 @@
-//! The client of the admin API. It opens a connection for each request, over the unix socket or mutual TLS.
+//! The client of the admin API. It opens a connection for each request, over the unix socket or
+//! mutual TLS.
 
 mod backup;
 mod watchdog;
@@ -159,8 +160,9 @@ impl AdminClient {
             Ok((ok, body.map_err(|e| self.unreachable(&e))?.to_bytes()))
         };
         let mut exchange = std::pin::pin!(exchange);
-        // The connection must be polled while we wait. If it ends first, the response may still have arrived. If not,
-        // one of the two has the reason: a node refuses our certificate only after the handshake.
+        // The connection must be polled while we wait. If it ends first, the response may still
+        // have arrived. If not, one of the two has the reason: a node refuses our
+        // certificate only after the handshake.
         let ended = tokio::select! {
             outcome = exchange.as_mut() => return outcome,
             ended = connection => ended,
@@ -253,7 +255,8 @@ impl Obstacle {
 /// Why a request failed.
 #[derive(Debug, Error)]
 pub enum ClientError {
-    /// The node was not reached, or the connection was lost. The node may have done the request all the same.
+    /// The node was not reached, or the connection was lost. The node may have done the request all
+    /// the same.
     #[error("{at}: {reason}")]
     Unreachable {
         /// The endpoint.
@@ -306,8 +309,8 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// The longest time for a connection and its handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The longest wait for a response. The node answers within [`REQUEST_TIMEOUT`], and the response has five more seconds
-/// to arrive.
+/// The longest wait for a response. The node answers within [`REQUEST_TIMEOUT`], and the response
+/// has five more seconds to arrive.
 const ANSWER_TIMEOUT: Duration = REQUEST_TIMEOUT.saturating_add(Duration::from_secs(5));
 
 /// The largest response, enough for a status with about ten thousand bridges.

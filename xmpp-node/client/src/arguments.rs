@@ -1,4 +1,5 @@
-//! Reports an invalid command line to programs: finds the requested output format and describes the fault in one line.
+//! Reports an invalid command line to programs: finds the requested output format and describes the
+//! fault in one line.
 //!
 //! People get the message of clap, with the usage.
 
@@ -47,8 +48,9 @@ pub fn fault(error: &clap::Error) -> Option<String> {
     Some(lines.join("; ").trim_start_matches("error: ").to_owned())
 }
 
-/// The fault, if a private key stands where the name of its file belongs: in an argument, or in a variable of the command.
-/// It must be found before anything else, since other messages quote what they refuse.
+/// The fault, if a private key stands where the name of its file belongs: in an argument, or in a
+/// variable of the command. It must be found before anything else, since other messages quote what
+/// they refuse.
 #[must_use]
 pub fn pasted_key(command: &clap::Command, arguments: &[OsString]) -> Option<String> {
     let is_key = |value: &OsString| pem::has_key(&value.to_string_lossy());

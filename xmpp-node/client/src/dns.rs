@@ -1,7 +1,8 @@
 //! A DNS resolver for programs that must see changed records at once.
 //!
-//! Like the resolver of the system, it asks its servers in order, and goes on to the next after any failure (RFC 1034, 5.3.3).
-//! hickory alone would stop at `REFUSED`, and would believe whichever server is fastest.
+//! Like the resolver of the system, it asks its servers in order, and goes on to the next after any
+//! failure (RFC 1034, 5.3.3). hickory alone would stop at `REFUSED`, and would believe whichever
+//! server is fastest.
 
 #[cfg(not(target_vendor = "apple"))]
 mod system;
@@ -28,7 +29,8 @@ use tokio::time::timeout;
 #[cfg(not(target_vendor = "apple"))]
 use self::system::read_system_conf;
 
-/// Looks up records, and caches none. A name without such records is an error for which `is_no_records_found` holds.
+/// Looks up records, and caches none. A name without such records is an error for which
+/// `is_no_records_found` holds.
 #[derive(Clone, Debug)]
 pub struct Resolver {
     servers: Vec<Arc<Server>>,
@@ -42,7 +44,8 @@ struct Server {
     is_silent: AtomicBool,
 }
 
-/// Makes a resolver that waits at most `timeout` for each query. Without a `server` it asks those of the system.
+/// Makes a resolver that waits at most `timeout` for each query. Without a `server` it asks those
+/// of the system.
 ///
 /// # Errors
 /// The DNS configuration of the system cannot be used.
@@ -128,7 +131,8 @@ impl Resolver {
         for (turn, server) in turns.enumerate() {
             let may_skip = turn + 1 < count && server.is_silent.load(Ordering::Relaxed);
             let patience = if may_skip { HEAD_START } else { self.timeout };
-            // The task outlives an impatient caller, so that the next lookup knows whether the server responds.
+            // The task outlives an impatient caller, so that the next lookup knows whether the
+            // server responds.
             let asking = query(server.client.clone());
             let (server, sender) = (Arc::clone(server), sender.clone());
             tokio::spawn(async move {
@@ -159,7 +163,8 @@ impl Resolver {
     }
 }
 
-/// Whether an error says that there are no such records. A server without recursion only refers to other servers (RFC 2308, 2.2).
+/// Whether an error says that there are no such records. A server without recursion only refers to
+/// other servers (RFC 2308, 2.2).
 fn is_answer(error: &NetError) -> bool {
     match error {
         NetError::Dns(DnsError::NoRecordsFound(it)) => {

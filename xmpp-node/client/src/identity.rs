@@ -1,7 +1,8 @@
 //! The identity of a peer on an internal connection: the role in the URI name of its certificate.
 //!
-//! Each certificate of the cluster's internal CA has exactly one of the names `xmpp-cluster:node/<name>`,
-//! `xmpp-cluster:operator`, `xmpp-cluster:admin` and `xmpp-cluster:backup`. Its DNS names and its common name do not matter here.
+//! Each certificate of the cluster's internal CA has exactly one of the names
+//! `xmpp-cluster:node/<name>`, `xmpp-cluster:operator`, `xmpp-cluster:admin` and
+//! `xmpp-cluster:backup`. Its DNS names and its common name do not matter here.
 
 use rustls::pki_types::CertificateDer;
 use thiserror::Error;
@@ -39,8 +40,8 @@ impl Role {
         )
     }
 
-    /// Whether the role may send requests that change something. The certificate of a node is for the peer port: if it is
-    /// stolen from a node, it must not give control over the cluster.
+    /// Whether the role may send requests that change something. The certificate of a node is for
+    /// the peer port: if it is stolen from a node, it must not give control over the cluster.
     #[must_use]
     pub const fn may_change(self) -> bool {
         matches!(self, Self::Operator | Self::Admin)
@@ -99,7 +100,8 @@ impl PeerIdentity {
     /// Reads the identity from the `peer_certificates()` of `rustls` after a handshake.
     ///
     /// # Errors
-    /// [`IdentityError`], as [`Self::of_certificate`]; without certificates [`IdentityError::NoRole`].
+    /// [`IdentityError`], as [`Self::of_certificate`]; without certificates
+    /// [`IdentityError::NoRole`].
     pub fn of_peer(certificates: Option<&[CertificateDer<'_>]>) -> Result<Self, IdentityError> {
         let first = certificates
             .and_then(<[_]>::first)

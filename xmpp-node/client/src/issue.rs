@@ -98,7 +98,8 @@ impl Authority {
         self.sign(&params)
     }
 
-    /// Issues the certificate of component ports, for these names and addresses. The first name is the domain.
+    /// Issues the certificate of component ports, for these names and addresses. The first name is
+    /// the domain.
     ///
     /// # Errors
     /// A name is not in ASCII, or the system gave no random numbers.
@@ -212,7 +213,8 @@ fn dated(name: &str, now: Timestamp, days: i64) -> Result<CertificateParams, rcg
     Ok(params)
 }
 
-/// Makes a certificate valid for that many days from today, and already since yesterday, since clocks differ.
+/// Makes a certificate valid for that many days from today, and already since yesterday, since
+/// clocks differ.
 pub fn set_validity(params: &mut CertificateParams, now: Timestamp, days: i64) {
     let today = now.to_zoned(TimeZone::UTC).date();
     let end = today.checked_add(jiff::Span::new().days(days.clamp(1, 36_500)));

@@ -1,5 +1,5 @@
-//! Progress messages on standard error. They are printed only to a terminal, so that programs find nothing but errors
-//! there.
+//! Progress messages on standard error. They are printed only to a terminal, so that programs find
+//! nothing but errors there.
 
 use std::fmt::Display;
 use std::io::{IsTerminal as _, Write as _};

@@ -5,7 +5,8 @@ use xmpp_node_api::admin::Secret;
 
 use crate::tls::provider;
 
-/// Creates a secret of letters and digits, since people type it and some components accept nothing else.
+/// Creates a secret of letters and digits, since people type it and some components accept nothing
+/// else.
 ///
 /// # Errors
 /// The system gave no random numbers.

@@ -1,4 +1,5 @@
-//! The text form of a status, for `xmpp status`, `xmpp cluster status`, support bundles and the demo.
+//! The text form of a status, for `xmpp status`, `xmpp cluster status`, support bundles and the
+//! demo.
 
 mod acme;
 mod capacity;
@@ -209,7 +210,8 @@ fn bridge_text(bridge: &BridgeStatus) -> String {
     )
 }
 
-/// `3 connections, at xmpp1, xmpp2, xmpp3`; connections that wait to be resumed are counted separately.
+/// `3 connections, at xmpp1, xmpp2, xmpp3`; connections that wait to be resumed are counted
+/// separately.
 fn shared_text(bridge: &BridgeStatus) -> String {
     let attached = bridge.connections.iter();
     let nodes: Vec<&str> = attached
@@ -227,8 +229,8 @@ fn shared_text(bridge: &BridgeStatus) -> String {
     text
 }
 
-/// The text uses the words that the bridge's own log has, such as `authentication failure`, so that a search finds
-/// both.
+/// The text uses the words that the bridge's own log has, such as `authentication failure`, so that
+/// a search finds both.
 fn refusal_text(refusal: &RefusalStatus) -> String {
     let reason = match refusal.reason {
         RefusalReason::WrongSecret => "authentication failure: its secret is wrong",
@@ -241,12 +243,12 @@ fn refusal_text(refusal: &RefusalStatus) -> String {
     format!("{reason} (from {from}, {count} times, last at {at})")
 }
 
-/// The status of the cluster in a form that scripts of administrators read: peers first, the node itself last, times in
-/// UTC.
+/// The status of the cluster in a form that scripts of administrators read: peers first, the node
+/// itself last, times in UTC.
 ///
-/// Peers are printed with the client port. If the quorum is lost, more lines follow: the missing leader, the missing
-/// votes and since when, and the state of each member. So does a line for each voter that cannot serve, and for each
-/// member that is too far away.
+/// Peers are printed with the client port. If the quorum is lost, more lines follow: the missing
+/// leader, the missing votes and since when, and the state of each member. So does a line for each
+/// voter that cannot serve, and for each member that is too far away.
 #[must_use]
 pub fn cluster_status(status: &NodeStatus) -> String {
     let mut text = format!("State: {}\nList of peers\n", status.role.shown());
@@ -308,8 +310,9 @@ pub fn cluster_status(status: &NodeStatus) -> String {
     text
 }
 
-/// The port at which this node serves clients, or else bridges; it stands for members that do not tell theirs. None if the members
-/// have different peer ports, as on one host: then the list has those.
+/// The port at which this node serves clients, or else bridges; it stands for members that do not
+/// tell theirs. None if the members have different peer ports, as on one host: then the list has
+/// those.
 fn served_port(status: &NodeStatus) -> Option<u16> {
     let mut peers = status.peers.iter();
     let alike = peers.all(|peer| peer.address.port() == status.address.port());
@@ -317,8 +320,8 @@ fn served_port(status: &NodeStatus) -> Option<u16> {
     Some(serves.client.unwrap_or(serves.component).port())
 }
 
-/// Adds what a node knows of a cluster without a quorum: the votes, since when they are missing, and the state of each
-/// member. The node knows the members from its log, even if it starts alone.
+/// Adds what a node knows of a cluster without a quorum: the votes, since when they are missing,
+/// and the state of each member. The node knows the members from its log, even if it starts alone.
 fn failed(status: &NodeStatus, text: &mut String) {
     if status.role == NodeRole::Uninitialized {
         return;

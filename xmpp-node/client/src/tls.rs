@@ -1,9 +1,10 @@
 //! TLS connections to the internal ports of a node, whose identity is the role in its certificate.
 //!
-//! Neither side checks DNS names or addresses. The name in the certificate (`node/<name>`, issued by a CA for this
-//! purpose alone) identifies a node, not its address: pods change their address, and clusters may be joined by IP
-//! address. webpki checks the chain, the validity, the key usage and the handshake signature as usual. Only TLS 1.3 is
-//! used, without session resumption, so that a replaced CA is effective at once.
+//! Neither side checks DNS names or addresses. The name in the certificate (`node/<name>`, issued
+//! by a CA for this purpose alone) identifies a node, not its address: pods change their address,
+//! and clusters may be joined by IP address. webpki checks the chain, the validity, the key usage
+//! and the handshake signature as usual. Only TLS 1.3 is used, without session resumption, so that
+//! a replaced CA is effective at once.
 
 mod judge;
 mod leaf;
@@ -34,13 +35,15 @@ pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
-/// Makes [`provider`] the default for libraries. Each `main` calls it first; further calls have no effect.
+/// Makes [`provider`] the default for libraries. Each `main` calls it first; further calls have no
+/// effect.
 pub fn install_provider() {
     // The error means that a default is installed already, and only this function installs one.
     let _ = Arc::unwrap_or_clone(provider()).install_default();
 }
 
-/// The place of the certificate to which a key belongs, counted from 1, if it is in the chain but not its first one.
+/// The place of the certificate to which a key belongs, counted from 1, if it is in the chain but
+/// not its first one.
 #[must_use]
 pub fn misplaced(chain: &[CertificateDer<'static>], key: &PrivateKeyDer<'static>) -> Option<usize> {
     let provider = provider();
@@ -63,8 +66,8 @@ pub fn misplaced_text(place: usize) -> String {
 /// The end of that text.
 pub const MISPLACED: &str = "but must be first: put it before the certificates of its issuers";
 
-/// A placeholder for the server name that rustls asks for. It is neither sent nor checked, since the role identifies a
-/// node.
+/// A placeholder for the server name that rustls asks for. It is neither sent nor checked, since
+/// the role identifies a node.
 #[must_use]
 pub fn unchecked_name() -> ServerName<'static> {
     IpAddr::V4(Ipv4Addr::UNSPECIFIED).into()

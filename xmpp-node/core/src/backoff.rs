@@ -1,4 +1,5 @@
-//! Exponential back-off, for every part that retries. Callers count the failures and add any jitter.
+//! Exponential back-off, for every part that retries. Callers count the failures and add any
+//! jitter.
 //!
 //! Routes store the result in the replicated state, so it must never change.
 

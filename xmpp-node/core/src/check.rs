@@ -144,7 +144,8 @@ impl Checker {
         std::mem::take(&mut self.outline)
     }
 
-    /// Reports that the element exceeds a limit. On a server stream, that is only recorded in its outline.
+    /// Reports that the element exceeds a limit. On a server stream, that is only recorded in its
+    /// outline.
     pub(crate) fn exceeds(&mut self, error: FrameError) -> Result<(), FrameError> {
         if !self.is_server {
             return Err(error);
@@ -153,7 +154,8 @@ impl Checker {
         Ok(())
     }
 
-    /// Checks a count whose cost grows faster than the input, so that a server stream tolerates only a multiple of its limit.
+    /// Checks a count whose cost grows faster than the input, so that a server stream tolerates
+    /// only a multiple of its limit.
     fn check_count(
         &mut self,
         count: usize,

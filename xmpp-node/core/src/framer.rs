@@ -100,10 +100,12 @@ impl Framer {
         }
     }
 
-    /// A framer for a stream from a remote server, whose stanzas come from many users and have passed other limits than ours.
+    /// A framer for a stream from a remote server, whose stanzas come from many users and have
+    /// passed other limits than ours.
     ///
-    /// One user must not be able to end that stream. So an element that is nested too deeply, has too many elements or attributes,
-    /// or has a name that is too long or not [portable](Self::portable) is returned with its [`Element::excess`]. A child of the stream
+    /// One user must not be able to end that stream. So an element that is nested too deeply, has
+    /// too many elements or attributes, or has a name that is too long or not
+    /// [portable](Self::portable) is returned with its [`Element::excess`]. A child of the stream
     /// may use the header's prefix for dialback.
     pub fn for_server(limits: Limits) -> Self {
         let mut framer = Self::new(limits).portable();
@@ -112,15 +114,17 @@ impl Framer {
         framer
     }
 
-    /// Refuses the names that only the fifth edition of XML 1.0 allows. This is for what is passed on to parsers of others.
+    /// Refuses the names that only the fifth edition of XML 1.0 allows. This is for what is passed
+    /// on to parsers of others.
     #[must_use]
     pub fn portable(mut self) -> Self {
         self.checker.is_portable = true;
         self
     }
 
-    /// Limits the elements of a stanza to 8192, or to one for each 32 bytes of [`Limits::max_stanza_bytes`] if that is more. Modules
-    /// parse a stanza several times, and that cost follows its elements rather than its bytes.
+    /// Limits the elements of a stanza to 8192, or to one for each 32 bytes of
+    /// [`Limits::max_stanza_bytes`] if that is more. Modules parse a stanza several times, and
+    /// that cost follows its elements rather than its bytes.
     pub fn limit_elements(&mut self) {
         self.elements.get_or_insert(0);
     }

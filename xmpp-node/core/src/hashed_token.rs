@@ -1,6 +1,8 @@
-//! The server's side of the SASL mechanisms `HT-SHA-256-*` (draft-schmaus-kitten-sasl-ht), by which FAST (XEP-0484) proves a token.
+//! The server's side of the SASL mechanisms `HT-SHA-256-*` (draft-schmaus-kitten-sasl-ht), by which
+//! FAST (XEP-0484) proves a token.
 //!
-//! The client sends its name and an HMAC of the channel binding, with the token as the key. The server answers with another HMAC.
+//! The client sends its name and an HMAC of the channel binding, with the token as the key. The
+//! server answers with another HMAC.
 
 use std::fmt;
 
@@ -47,7 +49,8 @@ impl Mechanism {
     }
 }
 
-/// The message of a client. Without channel binding it can be replayed, so it is as secret as the token.
+/// The message of a client. Without channel binding it can be replayed, so it is as secret as the
+/// token.
 pub(crate) struct Proof {
     pub(crate) mechanism: Mechanism,
     hash: Zeroizing<Vec<u8>>,
@@ -61,7 +64,8 @@ impl Proof {
         Some((str::from_utf8(name).ok()?, Self { mechanism, hash }))
     }
 
-    /// The server's own proof, if the client has proved this token. The comparison takes constant time.
+    /// The server's own proof, if the client has proved this token. The comparison takes constant
+    /// time.
     pub(crate) fn verify(&self, token: &str, channel: &Channel) -> Option<hmac::Tag> {
         let binding = self.mechanism.binding(channel)?;
         let key = hmac::Key::new(hmac::HMAC_SHA256, token.as_bytes());

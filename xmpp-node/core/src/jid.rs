@@ -62,7 +62,8 @@ impl Jid {
         Self::parse_for(text, |_| false)
     }
 
-    /// [`Self::parse`] for an address at a domain that `is_own` accepts, and [`Self::parse_foreign`] for any other.
+    /// [`Self::parse`] for an address at a domain that `is_own` accepts, and
+    /// [`Self::parse_foreign`] for any other.
     ///
     /// # Errors
     /// [`JidError`] names the part that is not valid.

@@ -1,8 +1,9 @@
 //! What a feature provides to the kernel. CONTRIBUTING.md has an example under "Adding an XEP".
 //!
-//! A module declares up to three kinds of state: one for the cluster, one for each user, and one for each session. The kernel
-//! holds them, and takes care of snapshots, digests, budgets and removal. Only a value of the module's own type opens them, and only
-//! the module can make that value. All else that a module changes goes through [`Effects`].
+//! A module declares up to three kinds of state: one for the cluster, one for each user, and one
+//! for each session. The kernel holds them, and takes care of snapshots, digests, budgets and
+//! removal. Only a value of the module's own type opens them, and only the module can make that
+//! value. All else that a module changes goes through [`Effects`].
 
 mod events;
 mod list;
@@ -28,8 +29,8 @@ use crate::router::{
 use crate::stanza::RoutedStanza;
 use crate::xml::Xml;
 
-/// A feature. The kernel calls each hook in the order of [`crate::modules`], and only from level [`Self::SINCE`] on. Of the hooks
-/// that return an [`Option`], the first `Some` decides.
+/// A feature. The kernel calls each hook in the order of [`crate::modules`], and only from level
+/// [`Self::SINCE`] on. Of the hooks that return an [`Option`], the first `Some` decides.
 #[expect(unused_variables, reason = "the default hooks do nothing")]
 pub(crate) trait Module: Copy {
     /// The level from which the module is in force.
@@ -83,7 +84,8 @@ pub(crate) trait Module: Copy {
         None
     }
 
-    /// A message is about to be delivered. Returns the id under which the module will store it, or the outcome that rejects it.
+    /// A message is about to be delivered. Returns the id under which the module will store it, or
+    /// the outcome that rejects it.
     fn message_arriving(
         cx: &mut Effects<'_>,
         message: Message<'_>,
@@ -97,10 +99,12 @@ pub(crate) trait Module: Copy {
     /// A message was queued for a user, or broadcast in a room.
     fn message_delivered(cx: &mut Effects<'_>, message: Message<'_>) {}
 
-    /// The message of a session was queued for a user, a bridge or another server, and archived for its sender.
+    /// The message of a session was queued for a user, a bridge or another server, and archived for
+    /// its sender.
     fn message_sent(cx: &mut Effects<'_>, message: &RoutedStanza) {}
 
-    /// The `stanza-id` for a client's copy of the current message, if not the default one. `sent` is whether its user is the sender.
+    /// The `stanza-id` for a client's copy of the current message, if not the default one. `sent`
+    /// is whether its user is the sender.
     fn copy_id(cx: &Effects<'_>, to: SessionId, message: &RoutedStanza, sent: bool) -> Option<Xml> {
         None
     }
@@ -110,7 +114,8 @@ pub(crate) trait Module: Copy {
         None
     }
 
-    /// Whether a fact is true in this module. Mark it `#[inline]`, so that only the module that owns the fact costs time.
+    /// Whether a fact is true in this module. Mark it `#[inline]`, so that only the module that
+    /// owns the fact costs time.
     fn holds(router: &Router, fact: Fact<'_>) -> bool {
         false
     }
@@ -118,10 +123,12 @@ pub(crate) trait Module: Copy {
     /// Reacts to an event.
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {}
 
-    /// Takes the accepted stanzas that a user's ended session has not confirmed. Those that stay in `items` are bounced.
+    /// Takes the accepted stanzas that a user's ended session has not confirmed. Those that stay in
+    /// `items` are bounced.
     fn redeliver(cx: &mut Effects<'_>, user: BareJid<'_>, items: &mut Vec<Item>) {}
 
-    /// Takes an error for a JID at a domain that a module [serves](Self::serves), and returns whether it has reached anybody.
+    /// Takes an error for a JID at a domain that a module [serves](Self::serves), and returns
+    /// whether it has reached anybody.
     fn return_error(cx: &mut Effects<'_>, error: &RoutedStanza) -> Option<bool> {
         None
     }
@@ -158,7 +165,8 @@ pub(crate) trait Module: Copy {
         None
     }
 
-    /// Updates what it has about a renamed user, whose own state has already moved. Both JIDs are in one domain.
+    /// Updates what it has about a renamed user, whose own state has already moved. Both JIDs are
+    /// in one domain.
     fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {}
 
     /// The old JID of a renamed user, until all users have got [`Event::Renamed`].
@@ -169,7 +177,8 @@ pub(crate) trait Module: Copy {
     /// Converts its state after the level has risen by one.
     fn level_raised(cx: &mut Effects<'_>) {}
 
-    /// Counts who holds its state for the cluster, after a snapshot was read. See [`Effects::attribute`].
+    /// Counts who holds its state for the cluster, after a snapshot was read. See
+    /// [`Effects::attribute`].
     fn holders(router: &Router) -> Tally {
         Tally::default()
     }
@@ -197,20 +206,24 @@ pub(crate) trait Module: Copy {
     /// Adds to the description of an entity in service discovery.
     fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {}
 
-    /// Adds its collections in the store. **A module that creates collections must implement this**, or a gap erases their rows.
+    /// Adds its collections in the store. **A module that creates collections must implement
+    /// this**, or a gap erases their rows.
     fn collections(router: &Router, owners: &mut Owners) {}
 
-    /// The part of a page that it needs to queue a [`Deferred`] reply to its lookup. Without that, the rows go through the log.
+    /// The part of a page that it needs to queue a [`Deferred`] reply to its lookup. Without that,
+    /// the rows go through the log.
     fn outline(lookup: &Lookup, page: &Page) -> Option<Page> {
         None
     }
 
-    /// Completes a reply that it has deferred. It must not need a query whose answer it has just got.
+    /// Completes a reply that it has deferred. It must not need a query whose answer it has just
+    /// got.
     fn complete(router: &Router, item: &Deferred, rows: Rows<'_>) -> Option<Completion> {
         None
     }
 
-    /// The contact that is charged for a remote JID, unless that JID is a stranger to this user or room.
+    /// The contact that is charged for a remote JID, unless that JID is a stranger to this user or
+    /// room.
     fn remote_contact(router: &Router, local: BareJid<'_>, remote: &Jid) -> Option<Jid> {
         None
     }
@@ -230,7 +243,8 @@ pub(crate) trait Module: Copy {
         Vec::new()
     }
 
-    /// Is called before an occupant gets its own available presence, and returns elements for that presence.
+    /// Is called before an occupant gets its own available presence, and returns elements for that
+    /// presence.
     fn own_presence(cx: &mut Effects<'_>, presence: &OwnPresence<'_>) -> Option<Xml> {
         None
     }
@@ -249,10 +263,12 @@ pub(crate) trait Module: Copy {
 pub(crate) trait Stored:
     Debug + Default + Clone + Eq + Serialize + DeserializeOwned
 {
-    /// The bytes that count towards the module's budget. The kernel asks before and after each change.
+    /// The bytes that count towards the module's budget. The kernel asks before and after each
+    /// change.
     fn size(&self) -> u64;
 
-    /// Stands for the value in digests; 0 for the default. The kernel asks often, so a large value keeps its checksum up to date.
+    /// Stands for the value in digests; 0 for the default. The kernel asks often, so a large value
+    /// keeps its checksum up to date.
     fn checksum(&self) -> u64;
 }
 
@@ -359,7 +375,8 @@ impl Iq<'_> {
         self.stanza.result_reply(payload).map(Outcome::Reply)
     }
 
-    /// An error that the ledger counts as an answer: the request was served, and what it asks for does not exist.
+    /// An error that the ledger counts as an answer: the request was served, and what it asks for
+    /// does not exist.
     pub(crate) fn not_found(&self) -> Option<Outcome> {
         self.stanza
             .error_reply(StanzaCondition::ItemNotFound, None)

@@ -7,8 +7,9 @@
 //! the entry with index i therefore have the same state at i, and [`Router::digest`] lets anybody
 //! check that.
 //!
-//! This module is the *kernel*. It owns sessions, queues, the ledger and the quotas, and knows no feature: those are in
-//! [`crate::modules`], and cannot see the fields of [`Router`]. In reading order:
+//! This module is the *kernel*. It owns sessions, queues, the ledger and the quotas, and knows no
+//! feature: those are in [`crate::modules`], and cannot see the fields of [`Router`]. In reading
+//! order:
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -40,8 +41,8 @@
 //!    stream still had under way are skipped. Their sender sends again whatever `h` does not cover.
 //! 3. Every accepted stanza is counted once in the [`Ledger`]: as delivered, bounced, expired or
 //!    discarded, or it still waits in a queue.
-//! 4. At most one session serves a name, unless the name is that of a shared bridge. A remote domain
-//!    has one for each local domain. At most one stream serves a session.
+//! 4. At most one session serves a name, unless the name is that of a shared bridge. A remote
+//!    domain has one for each local domain. At most one stream serves a session.
 //! 5. Stanzas from one sender to one recipient are delivered in the order of the log. At a shared
 //!    bridge this holds for each conversation.
 //! 6. Nothing in the state grows without bound: see [`Limits`].
@@ -127,8 +128,8 @@ pub(crate) type Position = (u64, u32);
 
 /// Bounds of the replicated state.
 ///
-/// The limits are part of the state, because every node must decide alike. They come from the first node's configuration, and
-/// [`Command::SetLimits`] changes them.
+/// The limits are part of the state, because every node must decide alike. They come from the first
+/// node's configuration, and [`Command::SetLimits`] changes them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limits {
     /// Stanzas that may wait for one session, at least 1. If the queue is full, the sender gets
@@ -165,13 +166,14 @@ pub struct NodeRecord {
 
 /// The replicated state. See the module documentation.
 ///
-/// A clone is cheap, because it shares users, sessions and rooms with the original until they change. Work that visits all of them
-/// can therefore use a clone on another thread.
+/// A clone is cheap, because it shares users, sessions and rooms with the original until they
+/// change. Work that visits all of them can therefore use a clone on another thread.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Router {
     level: Level,
     cluster: String,
-    /// The clusters from which this one was restored, oldest first: the id of each, and an index above all of its entries.
+    /// The clusters from which this one was restored, oldest first: the id of each, and an index
+    /// above all of its entries.
     former: Vec<(String, u64)>,
     domain: String,
     domains: BTreeMap<String, Domain>,
@@ -260,8 +262,8 @@ impl Router {
             .map(|(domain, bridge)| (domain.as_str(), bridge))
     }
 
-    /// Sessions of clients and bridges that wait for a stream, with their epochs. The leader expires them after
-    /// `timing.detach_timeout`, or after [`Session::detach_seconds`].
+    /// Sessions of clients and bridges that wait for a stream, with their epochs. The leader
+    /// expires them after `timing.detach_timeout`, or after [`Session::detach_seconds`].
     pub fn detached(&self) -> impl Iterator<Item = (SessionId, u32)> {
         self.detached
             .iter()
@@ -296,14 +298,15 @@ impl Router {
         self.users.totals()
     }
 
-    /// Bytes that wait in all queues together, as [`Limits::state_bytes`] counts them. What a room told all of its occupants
-    /// counts once.
+    /// Bytes that wait in all queues together, as [`Limits::state_bytes`] counts them. What a room
+    /// told all of its occupants counts once.
     #[must_use]
     pub fn queued_bytes(&self) -> u64 {
         self.queued_bytes
     }
 
-    /// Bytes that modules store, and of requests whose answers shared bridges await. See [`Self::budgets`].
+    /// Bytes that modules store, and of requests whose answers shared bridges await. See
+    /// [`Self::budgets`].
     #[must_use]
     pub fn persistent_bytes(&self) -> u64 {
         self.persistent_bytes

@@ -196,8 +196,8 @@ impl std::fmt::Debug for Exchange {
 impl Exchange {
     /// Begins an exchange, and returns the server-first-message with it.
     ///
-    /// `channel` is what was offered for channel binding. `known` says whether the keys belong to a user who exists. `nonce`
-    /// must be unpredictable.
+    /// `channel` is what was offered for channel binding. `known` says whether the keys belong to a
+    /// user who exists. `nonce` must be unpredictable.
     ///
     /// # Errors
     /// [`ScramError::Binding`] and [`ScramError::UnknownBinding`].
@@ -239,8 +239,9 @@ impl Exchange {
         Ok((exchange, challenge))
     }
 
-    /// Adds a hash of the offered mechanisms and types of channel binding to the server-first-message, and returns that message. The
-    /// client's proof covers it, so nobody can remove an offer unnoticed (XEP-0474).
+    /// Adds a hash of the offered mechanisms and types of channel binding to the
+    /// server-first-message, and returns that message. The client's proof covers it, so nobody
+    /// can remove an offer unnoticed (XEP-0474).
     pub(crate) fn protect(&mut self, mut mechanisms: Vec<&str>, channel: &Channel) -> String {
         let mut types: Vec<&str> = channel.bindings().map(|(name, _)| name).collect();
         mechanisms.sort_unstable();

@@ -1,7 +1,8 @@
 //! An ordered map with cheap clones, for the parts of the state that grow with the cluster.
 //!
-//! Clones share the entries in copy-on-write shards of at most [`SHARD`] entries. A clone copies one key and one pointer per shard,
-//! and the first change of a shared shard copies only that shard.
+//! Clones share the entries in copy-on-write shards of at most [`SHARD`] entries. A clone copies
+//! one key and one pointer per shard, and the first change of a shared shard copies only that
+//! shard.
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, btree_map};

@@ -100,7 +100,8 @@ pub struct Stanza {
     pub to: Option<Jid>,
     /// Why `from` is not a valid address; `from` is then the [valid part](Jid::parse_valid) of it.
     pub from_fault: Option<JidError>,
-    /// Why `to` is not a valid address; `to` is then `None`, or the room of [a nick](Self::normalise_for_rooms).
+    /// Why `to` is not a valid address; `to` is then `None`, or the room of [a
+    /// nick](Self::normalise_for_rooms).
     pub to_fault: Option<JidError>,
     /// The start tag as it was sent.
     tag: Bytes,
@@ -209,7 +210,8 @@ impl Stanza {
         }
     }
 
-    /// The address in an attribute, if the rules for other servers may give another result than RFC 7622 has given.
+    /// The address in an attribute, if the rules for other servers may give another result than RFC
+    /// 7622 has given.
     fn foreign(
         &self,
         name: &str,
@@ -314,8 +316,8 @@ impl Stanza {
         Ok(())
     }
 
-    /// Copies the content without children `<stanza-id/>` that claim to be from our own domain or an
-    /// address at it.
+    /// Copies the content without children `<stanza-id/>` that claim to be from our own domain or
+    /// an address at it.
     fn drop_stanza_ids(&mut self, element: &Element, by: &str) {
         let claims = |span: &&Span| {
             let child = checked(span.of(element.bytes()));

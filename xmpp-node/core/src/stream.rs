@@ -47,7 +47,8 @@ pub enum Input {
     Credentials(Box<FoundUser>),
     /// A password was compared: it matched the credentials of this generation, or it was wrong.
     PasswordChecked(Option<u32>),
-    /// Like [`Self::Credentials`], for a user who is disabled. The client learns that only after its proof.
+    /// Like [`Self::Credentials`], for a user who is disabled. The client learns that only after
+    /// its proof.
     Disabled(Box<FoundUser>),
     /// A password or a bearer token was checked. It says more than [`Self::PasswordChecked`].
     LoginChecked(Login),
@@ -140,7 +141,8 @@ pub enum Action {
     },
     /// Check a bearer token (OAUTHBEARER, RFC 7628), then pass [`Input::LoginChecked`].
     CheckBearer {
-        /// The name of the user, as in [`Self::CheckPassword`]. Its localpart is empty if the client leaves that to the token.
+        /// The name of the user, as in [`Self::CheckPassword`]. Its localpart is empty if the
+        /// client leaves that to the token.
         user: String,
         /// The token.
         token: Password,
@@ -185,17 +187,20 @@ pub enum Action {
         user: String,
         /// The generation of the credentials that were proved.
         generation: u32,
-        /// The requested resource, normalised; empty if the client leaves the choice to the server.
+        /// The requested resource, normalised; empty if the client leaves the choice to the
+        /// server.
         resource: String,
     },
-    /// Propose an anonymous user with a new session, then pass [`Input::Bound`] or [`Input::Refused`].
+    /// Propose an anonymous user with a new session, then pass [`Input::Bound`] or
+    /// [`Input::Refused`].
     BindTemporary {
         /// The name of the user, which nobody can guess.
         user: String,
     },
     /// Propose to resume a session, then pass [`Input::Bound`] or [`Input::Refused`].
     Resume {
-        /// The domain of the bridge, or the bare address of the user; empty if the client has proved nothing.
+        /// The domain of the bridge, or the bare address of the user; empty if the client has
+        /// proved nothing.
         name: String,
         /// The generation of the secret that was proved; 0 if the client has proved nothing.
         generation: u32,
@@ -251,8 +256,9 @@ pub enum Anonymous {
 pub struct TokenRefusal {
     /// The reason, for people.
     pub text: String,
-    /// Whether the failure has the only form in which Jitsi's clients show the reason: the condition `not-allowed`, which others take
-    /// for `not-authorized` (RFC 6120, 6.5), and a text without a language.
+    /// Whether the failure has the only form in which Jitsi's clients show the reason: the
+    /// condition `not-allowed`, which others take for `not-authorized` (RFC 6120, 6.5), and a
+    /// text without a language.
     pub for_jitsi: bool,
 }
 
@@ -293,8 +299,8 @@ pub struct Host {
 pub struct Server {
     /// The first XMPP domain.
     pub domain: String,
-    /// The value of `max` in `<enabled/>` for components: how long a session waits to be resumed, in
-    /// seconds.
+    /// The value of `max` in `<enabled/>` for components: how long a session waits to be resumed,
+    /// in seconds.
     pub resume_seconds: u64,
     /// The longest stanza that is accepted, in bytes (XEP-0478).
     pub max_stanza_bytes: usize,
@@ -312,7 +318,8 @@ pub struct Server {
     pub capabilities: String,
 }
 
-/// The number and the name of each XEP that streams and the kernel implement. [`crate::modules`] has the others.
+/// The number and the name of each XEP that streams and the kernel implement. [`crate::modules`]
+/// has the others.
 pub const XEPS: &[(u16, &str)] = &[
     (114, "Jabber Component Protocol"),
     (124, "Bidirectional-streams Over Synchronous HTTP (BOSH)"),

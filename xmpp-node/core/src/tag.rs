@@ -1,4 +1,5 @@
-//! Reads start tags attribute by attribute. What elements contain is read by quick-xml, in [`content`].
+//! Reads start tags attribute by attribute. What elements contain is read by quick-xml, in
+//! [`content`].
 //!
 //! This code runs twice on each tag: when the bytes of a peer are checked, and later when a checked
 //! stanza is read. It knows names as written, but no namespaces.
@@ -208,8 +209,8 @@ pub(crate) fn end_of_tag(bytes: &[u8]) -> Option<usize> {
     }
 }
 
-/// The value as written of the attribute with this name and no prefix, in a checked tag. Each node asks that several times of each
-/// stanza, so nothing is checked again.
+/// The value as written of the attribute with this name and no prefix, in a checked tag. Each node
+/// asks that several times of each stanza, so nothing is checked again.
 pub(crate) fn raw_attribute<'a>(mut tag: &'a [u8], name: &str) -> Option<&'a [u8]> {
     loop {
         let open = tag.iter().position(|it| matches!(it, b'\'' | b'"'))?;

@@ -23,7 +23,8 @@ pub struct UserAgent {
     pub name: String,
 }
 
-/// A keyed hash of a user and the id that its client has chosen. It can be part of a resource, since it does not reveal that id.
+/// A keyed hash of a user and the id that its client has chosen. It can be part of a resource,
+/// since it does not reveal that id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeviceId(pub(crate) u64);
 

@@ -1,6 +1,7 @@
 //! The limits that the lists of a user share: the roster, shared groups and the blocklist.
 
-/// The maximum size of a list, which clients get in one stanza. This is half of the default limit for the stanza of a client.
+/// The maximum size of a list, which clients get in one stanza. This is half of the default limit
+/// for the stanza of a client.
 pub(crate) const LIST_BYTES: u64 = 128 << 10;
 /// The longest name of a contact or group, in bytes (RFC 6121, 2.1.2.3, 2.1.2.6).
 pub(crate) const TEXT_BYTES: usize = 1023;

@@ -1,7 +1,9 @@
-//! Writes XML. Values and texts are escaped, and names are constants, so no user's text can become markup.
+//! Writes XML. Values and texts are escaped, and names are constants, so no user's text can become
+//! markup.
 //!
-//! Queued stanzas are part of the replicated state. The form of the output is therefore fixed: attributes in the given order and in
-//! single quotes, and `<a/>` only from [`Element::empty`]. A library could change these bytes from one version to the next.
+//! Queued stanzas are part of the replicated state. The form of the output is therefore fixed:
+//! attributes in the given order and in single quotes, and `<a/>` only from [`Element::empty`]. A
+//! library could change these bytes from one version to the next.
 
 use std::fmt::{self, Display, Write as _};
 use std::ops::{Add, AddAssign, Deref};

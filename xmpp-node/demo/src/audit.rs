@@ -1,4 +1,5 @@
-//! Compares the bridges' delivery log with the ledgers of the nodes, once everything sent is received or answered.
+//! Compares the bridges' delivery log with the ledgers of the nodes, once everything sent is
+//! received or answered.
 //!
 //! The queues are empty then, and the ledger of every node that answers must have these values:
 //!
@@ -11,8 +12,9 @@
 //! | `bounced + expired` | messages that were answered by an error |
 //! | `discarded` | 0 |
 //!
-//! All nodes must agree on these fields and, at equal `applied`, on the digest of the state. Other users of the cluster (`spare1`,
-//! `spare2`, clients) appear in the ledgers too: then the fields may be larger, and `queued` and `discarded` are not compared.
+//! All nodes must agree on these fields and, at equal `applied`, on the digest of the state. Other
+//! users of the cluster (`spare1`, `spare2`, clients) appear in the ledgers too: then the fields
+//! may be larger, and `queued` and `discarded` are not compared.
 
 use std::time::Duration;
 
@@ -23,9 +25,9 @@ use super::cluster::Cluster;
 use super::delivery_log::Totals;
 use super::traffic::Run;
 
-/// Compares until delivery log and ledgers agree, for some seconds at most, and returns a description of each difference.
-/// `totals` must come from drained traffic whose bridges still run. `shared` tells whether anyone else used the
-/// cluster.
+/// Compares until delivery log and ledgers agree, for some seconds at most, and returns a
+/// description of each difference. `totals` must come from drained traffic whose bridges still run.
+/// `shared` tells whether anyone else used the cluster.
 pub async fn audit(
     cluster: &Cluster,
     run: &Run,
@@ -64,7 +66,8 @@ pub struct Expected {
     pub shared: bool,
 }
 
-/// Describes each difference between delivery log and ledgers. `statuses` are those of the nodes that answer.
+/// Describes each difference between delivery log and ledgers. `statuses` are those of the nodes
+/// that answer.
 #[must_use]
 pub fn disagreements(expected: &Expected, statuses: &[NodeStatus]) -> Vec<String> {
     let mut found = Vec::new();

@@ -1,4 +1,5 @@
-//! Gives the cluster of a demo users, rooms and the services for chat, for the web client and for somebody's own.
+//! Gives the cluster of a demo users, rooms and the services for chat, for the web client and for
+//! somebody's own.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -13,7 +14,8 @@ use super::error::DemoError;
 use super::pki::write_private;
 use super::site::DOMAIN;
 
-/// Switches everything on, writes the passwords to `users.json`, and returns what a client needs as text.
+/// Switches everything on, writes the passwords to `users.json`, and returns what a client needs as
+/// text.
 pub(super) async fn serve(cluster: &Cluster) -> Result<String, DemoError> {
     let first = cluster.sites()[0].addresses;
     let upload = Upload {

@@ -1,9 +1,9 @@
-//! A cluster of real `xmpp-node` processes on loopback, set up as an administrator would do it by hand: certificates, a
-//! configuration file for each node, `initialize` on the first node, the others join through it, and bridges are added
-//! by the admin API.
+//! A cluster of real `xmpp-node` processes on loopback, set up as an administrator would do it by
+//! hand: certificates, a configuration file for each node, `initialize` on the first node, the
+//! others join through it, and bridges are added by the admin API.
 //!
-//! The demo uses it, and so do tests and benchmarks that kill nodes. All files are below one directory, see
-//! [`super::site`]. Dropping the value ends the processes.
+//! The demo uses it, and so do tests and benchmarks that kill nodes. All files are below one
+//! directory, see [`super::site`]. Dropping the value ends the processes.
 //!
 //! Length: one handle with many short methods.
 
@@ -86,7 +86,8 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Sets up the cluster and returns once all nodes vote and all bridges are added. Calls `progress` for each step.
+    /// Sets up the cluster and returns once all nodes vote and all bridges are added. Calls
+    /// `progress` for each step.
     ///
     /// # Errors
     /// [`DemoError`] names the cause. All started processes are ended.
@@ -195,8 +196,8 @@ impl Cluster {
         &self.pki
     }
 
-    /// The configuration with which a bridge of this name finds and trusts the cluster. Its secret is empty if the
-    /// cluster has no such bridge.
+    /// The configuration with which a bridge of this name finds and trusts the cluster. Its secret
+    /// is empty if the cluster has no such bridge.
     #[must_use]
     pub fn bridge_config(&self, name: &str) -> callbridge::Config {
         let known = self.bridges.iter().find(|bridge| bridge.name == name);
@@ -300,7 +301,8 @@ fn lock<T>(value: &Mutex<T>) -> MutexGuard<'_, T> {
     value.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The longest wait for a whole cluster. It takes seconds on an idle machine, but much longer beside a build.
+/// The longest wait for a whole cluster. It takes seconds on an idle machine, but much longer
+/// beside a build.
 const FORM: Duration = Duration::from_secs(60);
 
 /// Pause between two checks of an awaited state.

@@ -13,8 +13,8 @@ use xmpp_node_api::time::parse_duration;
 
 use crate::{DemoError, Fault, Options, Outcome, Plan, View, files, scenario};
 
-/// Exits with status 0 if every message was delivered or bounced exactly once and in order, and the counts of all
-/// nodes match.
+/// Exits with status 0 if every message was delivered or bounced exactly once and in order, and the
+/// counts of all nodes match.
 #[derive(Debug, Args)]
 pub struct DemoCommand {
     /// How long to send messages, such as `30s` [default: until Ctrl-C].
@@ -26,18 +26,20 @@ pub struct DemoCommand {
     /// Node to kill periodically with SIGKILL. The node is restarted two seconds later.
     #[arg(long, value_enum, default_value = "none")]
     fault: Fault,
-    /// Test a rolling upgrade from the `xmpp-node` binary in this directory. The demo upgrades each node to the
-    /// current build under traffic, rolls back, upgrades again, and exits. `--for` is ignored.
+    /// Test a rolling upgrade from the `xmpp-node` binary in this directory. The demo upgrades
+    /// each node to the current build under traffic, rolls back, upgrades again, and exits.
+    /// `--for` is ignored.
     #[arg(long, value_name = "DIR", conflicts_with = "fault")]
     upgrade_from: Option<PathBuf>,
-    /// Also set up chat for your own XMPP client, with two users, rooms, history, encryption and file uploads.
+    /// Also set up chat for your own XMPP client, with two users, rooms, history, encryption and
+    /// file uploads.
     #[arg(long, conflicts_with = "upgrade_from")]
     chat: bool,
     /// Interval between faults. The next fault is delayed until all nodes have recovered.
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration)]
     every: Duration,
-    /// Directory for configuration, certificates, state, logs and demo.json. It must be empty, and is not deleted
-    /// afterwards [default: a temporary directory, kept only after a failure].
+    /// Directory for configuration, certificates, state, logs and demo.json. It must be empty, and
+    /// is not deleted afterwards [default: a temporary directory, kept only after a failure].
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     /// Number added to every port, so that several demos can run at once.

@@ -1,8 +1,10 @@
-//! The delivery log of the bridges: every message that was submitted, received or answered with an error, and the totals.
+//! The delivery log of the bridges: every message that was submitted, received or answered with an
+//! error, and the totals.
 //!
-//! Messages of each ordered pair (sender, recipient) are numbered from 1. A number is *open* from its submission until
-//! its message is delivered or answered by an error. So every pair has `sent = delivered + errors + open` at all times.
-//! Numbers that are still open at the end are `unaccounted`.
+//! Messages of each ordered pair (sender, recipient) are numbered from 1. A number is *open* from
+//! its submission until its message is delivered or answered by an error. So every pair has `sent =
+//! delivered + errors + open` at all times. Numbers that are still open at the end are
+//! `unaccounted`.
 //!
 //! | What arrives | Counts as |
 //! |---|---|
@@ -11,8 +13,8 @@
 //! | an error that answers an open number | error |
 //! | anything else: a number delivered, answered, or never sent | duplicate |
 //!
-//! Only open numbers take memory, and the bridges' windows and the cluster's queues bound these. The module has no
-//! clock: callers pass the time since a common start.
+//! Only open numbers take memory, and the bridges' windows and the cluster's queues bound these.
+//! The module has no clock: callers pass the time since a common start.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -68,7 +70,8 @@ pub struct Totals {
     pub duplicates: u64,
     /// Messages received after a later one of their pair.
     pub out_of_order: u64,
-    /// Messages neither received nor answered. They are on their way, or lost if the traffic has ended.
+    /// Messages neither received nor answered. They are on their way, or lost if the traffic has
+    /// ended.
     pub unaccounted: u64,
     /// Longest gap of any pair, see [`super::gaps`].
     pub longest_gap: Duration,

@@ -8,9 +8,9 @@
 //! _xmpp-component._tcp.cb1.example.test.  86400 IN SRV 0 0 5223 xmpp1.example.test.     home of cb1
 //! _xmpp-component._tcp.cb1.example.test.  86400 IN SRV 1 0 5223 xmpp2.example.test.     all other nodes
 //! ```
-//! With the records of the domain alone, all three bridges would start on the same node in one of nine runs. So each
-//! bridge of the demo has an owner name of its own whose priorities prefer another node: bridge `n` starts on node `n`,
-//! and moves to any other node when that one fails.
+//! With the records of the domain alone, all three bridges would start on the same node in one of
+//! nine runs. So each bridge of the demo has an owner name of its own whose priorities prefer
+//! another node: bridge `n` starts on node `n`, and moves to any other node when that one fails.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Errors of the demo. Their messages name the port, file or node, and quote the end of that node's log.
+//! Errors of the demo. Their messages name the port, file or node, and quote the end of that node's
+//! log.
 
 use std::io;
 use std::net::SocketAddr;

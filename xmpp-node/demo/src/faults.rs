@@ -1,13 +1,13 @@
-//! Decides when a node is killed, which one, and when it is started again. It knows no clock and no process: callers
-//! pass the time and the state.
+//! Decides when a node is killed, which one, and when it is started again. It knows no clock and no
+//! process: callers pass the time and the state.
 //!
 //! ```text
 //! whole ──every──► kill ──2 s──► restart ──► returning ──all caught up, all bridges registered──► whole
 //!   ▲  someone else killed a node ─┘                │ not within 60 s: error
 //!   └───────────────────────────────────────────────┘
 //! ```
-//! So no fault hits a cluster that has not recovered from the last one. A node that somebody else killed is started
-//! again too.
+//! So no fault hits a cluster that has not recovered from the last one. A node that somebody else
+//! killed is started again too.
 
 use std::time::Duration;
 

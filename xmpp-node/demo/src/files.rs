@@ -1,4 +1,5 @@
-//! The files of a demo: its directory, the server's binary, the certificates, and a configuration for each node.
+//! The files of a demo: its directory, the server's binary, the certificates, and a configuration
+//! for each node.
 
 use std::net::IpAddr;
 use std::os::unix::fs::PermissionsExt;
@@ -13,8 +14,8 @@ use super::error::DemoError;
 use super::pki::{Pki, make_private_dir, write_private};
 use super::site::{DOMAIN, Site};
 
-/// Finds the server's binary: the given one, else that in `XMPP_NODE_BIN`, else `xmpp-node` beside this program or one
-/// directory above it, where tests find it.
+/// Finds the server's binary: the given one, else that in `XMPP_NODE_BIN`, else `xmpp-node` beside
+/// this program or one directory above it, where tests find it.
 ///
 /// # Errors
 /// [`DemoError::Binary`] if it is not there or cannot be run.
@@ -56,7 +57,8 @@ pub(super) fn claim_dir(dir: &Path) -> Result<(), DemoError> {
     }
 }
 
-/// Issues all certificates: one for the component port of all nodes, one for each node, one for administrators.
+/// Issues all certificates: one for the component port of all nodes, one for each node, one for
+/// administrators.
 pub(super) fn issue(pki: &Pki, sites: &[Site]) -> Result<(), DemoError> {
     let hosts = sites.iter().map(|site| site.host.clone());
     let names: Vec<String> = std::iter::once(DOMAIN.to_owned()).chain(hosts).collect();
@@ -146,7 +148,8 @@ pub(super) fn config(site: &Site, seeds: &[&Site], pki: &Pki) -> Result<Config, 
 pub(super) fn write_config(config: &Config, sections: &str, path: &Path) -> Result<(), DemoError> {
     let failed = |error| DemoError::System(format!("{}: {error}", path.display()));
     let mut all = toml::Table::try_from(config).map_err(failed)?;
-    // A node would take the key for a time that somebody has set, which also holds after a node has failed.
+    // A node would take the key for a time that somebody has set, which also holds after a node has
+    // failed.
     if config.timing.detach_timeout == Timing::default().detach_timeout
         && let Some(toml::Value::Table(timing)) = all.get_mut("timing")
     {

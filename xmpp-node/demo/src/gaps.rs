@@ -1,9 +1,10 @@
 //! The gaps in the deliveries to a pair of bridges, each attributed to a fault.
 //!
-//! A gap is the time between two deliveries of one ordered pair, or from its first message to its first delivery, while
-//! messages are submitted or open. So it includes the pace of the traffic itself: 6 pairs at 200/s have a delivery
-//! every 30 ms. A gap counts for every fault within it. A gap without a fault counts for the last fault before it until
-//! that one is over, since the return of a node may disturb the traffic too.
+//! A gap is the time between two deliveries of one ordered pair, or from its first message to its
+//! first delivery, while messages are submitted or open. So it includes the pace of the traffic
+//! itself: 6 pairs at 200/s have a delivery every 30 ms. A gap counts for every fault within it. A
+//! gap without a fault counts for the last fault before it until that one is over, since the return
+//! of a node may disturb the traffic too.
 
 use std::time::Duration;
 

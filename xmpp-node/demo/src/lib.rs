@@ -1,8 +1,10 @@
-//! `xmpp demo`: a whole deployment on one machine, with real processes, real certificates, real DNS and real bridges.
+//! `xmpp demo`: a whole deployment on one machine, with real processes, real certificates, real DNS
+//! and real bridges.
 //!
-//! Each of the three nodes has its own loopback address, as on three machines. Three bridges in this process send
-//! numbered messages to each other and record each one in their delivery log. Options make the demo kill nodes. At the end no
-//! message may be missing from the delivery log, and the ledger of every node must agree with it.
+//! Each of the three nodes has its own loopback address, as on three machines. Three bridges in
+//! this process send numbered messages to each other and record each one in their delivery log.
+//! Options make the demo kill nodes. At the end no message may be missing from the delivery log,
+//! and the ledger of every node must agree with it.
 //!
 //! In reading order:
 //!

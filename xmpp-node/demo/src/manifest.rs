@@ -1,7 +1,7 @@
 //! `demo.json` tells other programs the addresses, files and secrets of a running demo.
 //!
-//! The file is replaced atomically whenever a node restarts, ends or becomes leader, so readers always see complete
-//! JSON. Only its owner may read it.
+//! The file is replaced atomically whenever a node restarts, ends or becomes leader, so readers
+//! always see complete JSON. Only its owner may read it.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -35,8 +35,8 @@ pub struct ManifestNode {
     pub name: String,
     /// Process id; while `role` is `down`, that of the last process.
     pub pid: u32,
-    /// `leader`, `follower`, `candidate`, `learner`, `uninitialized`; `down` while there is no process, `silent`
-    /// while it does not answer.
+    /// `leader`, `follower`, `candidate`, `learner`, `uninitialized`; `down` while there is no
+    /// process, `silent` while it does not answer.
     pub role: String,
     /// State directory.
     pub dir: PathBuf,

@@ -3,8 +3,9 @@
 //! ```xml
 //! <message from='cb1.example.test' to='cb2.example.test' id='17' type='chat'><body>17 2350017</body></message>
 //! ```
-//! The body holds the number of the message in its pair and the time of its submission, in microseconds of the clock
-//! that all bridges share. An error has the same `id`, but no body, and comes from the recipient's address.
+//! The body holds the number of the message in its pair and the time of its submission, in
+//! microseconds of the clock that all bridges share. An error has the same `id`, but no body, and
+//! comes from the recipient's address.
 
 use std::time::Duration;
 

@@ -1,7 +1,9 @@
-//! The certificates of the demo: an internal CA for peer and admin ports, and a "public" CA for the component port.
+//! The certificates of the demo: an internal CA for peer and admin ports, and a "public" CA for the
+//! component port.
 //!
-//! As in a real deployment, the two CAs are independent. Their keys stay in memory. Every file has mode 0600 and is
-//! replaced atomically, so a node that reloads its certificates never sees half a file.
+//! As in a real deployment, the two CAs are independent. Their keys stay in memory. Every file has
+//! mode 0600 and is replaced atomically, so a node that reloads its certificates never sees half a
+//! file.
 
 use std::io::Write;
 use std::net::IpAddr;
@@ -22,7 +24,8 @@ pub struct Pki {
 }
 
 impl Pki {
-    /// Creates both CAs and the directory, which must not exist, and writes `ca.crt` (internal) and `public-ca.crt`.
+    /// Creates both CAs and the directory, which must not exist, and writes `ca.crt` (internal) and
+    /// `public-ca.crt`.
     ///
     /// # Errors
     /// [`DemoError::File`], [`DemoError::Certificate`].
@@ -70,8 +73,8 @@ impl Pki {
         self.issue_internal("admin", &admin)
     }
 
-    /// Issues `component.crt` and `component.key`, by the public CA, for these names and addresses; the first name is
-    /// the domain. A second call replaces the files, as a renewal does.
+    /// Issues `component.crt` and `component.key`, by the public CA, for these names and addresses;
+    /// the first name is the domain. A second call replaces the files, as a renewal does.
     ///
     /// # Errors
     /// [`DemoError::File`], [`DemoError::Certificate`].
@@ -82,7 +85,8 @@ impl Pki {
         self.write("component", &issued)
     }
 
-    /// Issues a certificate for a further domain by the public CA, and returns it and its key in PEM.
+    /// Issues a certificate for a further domain by the public CA, and returns it and its key in
+    /// PEM.
     ///
     /// # Errors
     /// [`DemoError::Certificate`].

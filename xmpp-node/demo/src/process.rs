@@ -1,7 +1,7 @@
 //! A child process that ends with its handle.
 //!
-//! One task owns the child. Only this task collects the exit status and sends signals, so a signal never reaches
-//! another process that got the same process id.
+//! One task owns the child. Only this task collects the exit status and sends signals, so a signal
+//! never reaches another process that got the same process id.
 
 use std::fs::OpenOptions;
 use std::io::{Read, Seek, SeekFrom};
@@ -27,10 +27,10 @@ pub struct Process {
 }
 
 impl Process {
-    /// Runs `binary --config <config> --exit-with-parent` and appends its output to `log`. The child has its own
-    /// process group, so that Ctrl-C on the terminal reaches only the demo. Dropping the handle kills the child. It
-    /// also stops when the demo ends without dropping anything, even after a SIGSTOP, since the system continues
-    /// orphaned process groups.
+    /// Runs `binary --config <config> --exit-with-parent` and appends its output to `log`. The
+    /// child has its own process group, so that Ctrl-C on the terminal reaches only the demo.
+    /// Dropping the handle kills the child. It also stops when the demo ends without dropping
+    /// anything, even after a SIGSTOP, since the system continues orphaned process groups.
     ///
     /// # Errors
     /// [`DemoError::File`] for the log, [`DemoError::Binary`].

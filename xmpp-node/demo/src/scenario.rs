@@ -1,4 +1,5 @@
-//! Runs one demo: starts cluster and traffic, causes faults, and checks the delivery log at the end.
+//! Runs one demo: starts cluster and traffic, causes faults, and checks the delivery log at the
+//! end.
 //!
 //! Length: a demo is read from start to end.
 
@@ -36,7 +37,8 @@ pub struct Options {
     pub fault: Fault,
     /// Time between two faults.
     pub every: Duration,
-    /// With [`Fault::Upgrade`]: the binary to which nodes are upgraded, and from which they go back to that of the plan.
+    /// With [`Fault::Upgrade`]: the binary to which nodes are upgraded, and from which they go
+    /// back to that of the plan.
     pub upgrade_to: Option<PathBuf>,
     /// Whether the cluster gets users and the services for chat.
     pub chat: bool,
@@ -51,11 +53,12 @@ pub struct Outcome {
     pub complaints: Vec<String>,
 }
 
-/// Runs a demo until its time is over or `stop` is cancelled. Calls `claimed` once the cluster is up, when files may be
-/// added to the directory.
+/// Runs a demo until its time is over or `stop` is cancelled. Calls `claimed` once the cluster is
+/// up, when files may be added to the directory.
 ///
 /// # Errors
-/// [`DemoError`] if the cluster does not start, a node crashes, or the cluster does not recover from a fault.
+/// [`DemoError`] if the cluster does not start, a node crashes, or the cluster does not recover
+/// from a fault.
 pub async fn run(
     options: Options,
     view: &mut View,

@@ -1,9 +1,10 @@
-//! Whether a cluster is whole: one node leads, all others vote and hold the log, and all accept stanzas.
+//! Whether a cluster is whole: one node leads, all others vote and hold the log, and all accept
+//! stanzas.
 
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus};
 
-/// The index of the leader if the cluster is whole. `statuses` has one entry for each node, `None` if it does not
-/// answer.
+/// The index of the leader if the cluster is whole. `statuses` has one entry for each node, `None`
+/// if it does not answer.
 ///
 /// # Errors
 /// A description of what is missing.

@@ -1,7 +1,7 @@
 //! The addresses, ports and files of a demo.
 //!
-//! Node `n` is `xmpp<n>` on `127.0.0.<n>`, so all nodes use the same ports, as on three machines. An offset moves all
-//! ports, so that several demos can run at once. DNS is on `127.0.0.1:5300`.
+//! Node `n` is `xmpp<n>` on `127.0.0.<n>`, so all nodes use the same ports, as on three machines.
+//! An offset moves all ports, so that several demos can run at once. DNS is on `127.0.0.1:5300`.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
@@ -204,13 +204,15 @@ pub fn check_free(dns: SocketAddr, sites: &[Site]) -> Result<(), DemoError> {
     Ok(())
 }
 
-/// Offsets of which no two share a port. All ports stay below 32768, from where Linux takes those of outgoing connections.
+/// Offsets of which no two share a port. All ports stay below 32768, from where Linux takes those
+/// of outgoing connections.
 fn offsets() -> impl ExactSizeIterator<Item = u16> + Clone {
     (500..23_000).step_by(61)
 }
 
-/// Finds an offset at which all ports of `nodes` nodes are free, for tests that run at the same time. Another process
-/// may still take a port first, so each call begins its search at a random offset.
+/// Finds an offset at which all ports of `nodes` nodes are free, for tests that run at the same
+/// time. Another process may still take a port first, so each call begins its search at a random
+/// offset.
 ///
 /// # Errors
 /// [`DemoError::System`] if there is none.

@@ -1,8 +1,10 @@
-//! Real bridges (the `callbridge` library) in this process that send each other numbered messages at a steady rate.
+//! Real bridges (the `callbridge` library) in this process that send each other numbered messages
+//! at a steady rate.
 //!
-//! Every bridge sends to its partners in turn, by default to all others, so that all ordered pairs carry the same load.
-//! Each bridge has one task that submits, which keeps the numbers in order, and one that receives. The submitting task
-//! waits while the window of its bridge is full, and catches up with at most [`ARREARS`] of its schedule afterwards.
+//! Every bridge sends to its partners in turn, by default to all others, so that all ordered pairs
+//! carry the same load. Each bridge has one task that submits, which keeps the numbers in order,
+//! and one that receives. The submitting task waits while the window of its bridge is full, and
+//! catches up with at most [`ARREARS`] of its schedule afterwards.
 
 mod tasks;
 
@@ -42,8 +44,8 @@ struct Inner {
 }
 
 impl Run {
-    /// Starts the bridges, waits until all are registered, and then sends `rate` messages per second in total. With a
-    /// rate of 0 nothing is sent until [`offer`](Self::offer).
+    /// Starts the bridges, waits until all are registered, and then sends `rate` messages per
+    /// second in total. With a rate of 0 nothing is sent until [`offer`](Self::offer).
     ///
     /// # Errors
     /// [`DemoError::Bridge`]; [`DemoError::Unregistered`] after `patience`.
@@ -70,13 +72,15 @@ impl Run {
         Self::between(configs, (0..bridges).map(others).collect(), patience).await
     }
 
-    /// Does the same with given partners: each bridge will only send to those in its entry of `partners`.
+    /// Does the same with given partners: each bridge will only send to those in its entry of
+    /// `partners`.
     ///
     /// # Errors
     /// As [`start`](Self::start).
     ///
     /// # Panics
-    /// If `partners` does not have one entry for each bridge, or an entry contains that bridge itself.
+    /// If `partners` does not have one entry for each bridge, or an entry contains that bridge
+    /// itself.
     pub async fn between(
         configs: Vec<callbridge::Config>,
         partners: Vec<Vec<usize>>,
@@ -213,7 +217,8 @@ impl Run {
         self.inner.bridges.iter().all(registered)
     }
 
-    /// The sums of the counters of all bridges. They count every stanza, including answers to requests of others.
+    /// The sums of the counters of all bridges. They count every stanza, including answers to
+    /// requests of others.
     #[must_use]
     pub fn counters(&self) -> Counters {
         let mut sum = Counters::default();
@@ -238,8 +243,8 @@ impl Run {
         *lock(&self.inner.foreign)
     }
 
-    /// Stops sending, waits at most `patience` until every message is received or answered, then a little longer for
-    /// duplicates, and closes the delivery log.
+    /// Stops sending, waits at most `patience` until every message is received or answered, then a
+    /// little longer for duplicates, and closes the delivery log.
     pub async fn drain(&self, patience: Duration) -> Totals {
         let inner = &self.inner;
         inner.stop.cancel();

@@ -1,7 +1,7 @@
 //! The display of a running demo: on a terminal a picture that is redrawn, elsewhere plain lines.
 //!
-//! Permanent lines (progress, faults, changes of leadership) scroll above the picture. The module knows neither
-//! clusters nor bridges: a [`Picture`] has all content.
+//! Permanent lines (progress, faults, changes of leadership) scroll above the picture. The module
+//! knows neither clusters nor bridges: a [`Picture`] has all content.
 
 use std::io::Write;
 use std::time::Duration;
@@ -265,7 +265,8 @@ fn ledger_line(ledger: &Ledger) -> String {
     )
 }
 
-/// Makes the terminal cut long lines instead of wrapping them, so that the picture keeps its height.
+/// Makes the terminal cut long lines instead of wrapping them, so that the picture keeps its
+/// height.
 const CUT: &str = "\x1b[?7l";
 
 /// Makes the terminal wrap lines again.

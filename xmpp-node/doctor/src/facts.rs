@@ -1,5 +1,5 @@
-//! The observed facts as plain values. [`crate::observe`] collects them, and [`crate::checks`] derives findings from
-//! them.
+//! The observed facts as plain values. [`crate::observe`] collects them, and [`crate::checks`]
+//! derives findings from them.
 //!
 //! Bounds are those of [`crate::observe`].
 
@@ -23,7 +23,8 @@ pub struct Facts {
     /// Owner name of the bridges' SRV records, if it is not the default.
     pub srv: Option<String>,
     /// The facts are from a member's pod, which cannot judge the access from outside Kubernetes:
-    /// it does not know whether the cluster is exposed, and its NetworkPolicy limits what it reaches.
+    /// it does not know whether the cluster is exposed, and its NetworkPolicy limits what it
+    /// reaches.
     pub is_pod_view: bool,
     /// The DNS servers with their answers.
     pub resolvers: Vec<Resolver>,
@@ -96,7 +97,8 @@ impl Facts {
         self.nodes.iter().filter_map(|node| node.said.as_ref().ok())
     }
 
-    /// Whether the service is that of bridges, in a cluster that is known to have none, and nobody has named its record.
+    /// Whether the service is that of bridges, in a cluster that is known to have none, and nobody
+    /// has named its record.
     #[must_use]
     pub fn is_unused(&self, service: Service) -> bool {
         let mut members = self
@@ -351,7 +353,8 @@ pub struct KeyFiles {
     pub trust: Option<Result<(), Distrust>>,
     /// The name for which the certificate must be valid.
     pub name: String,
-    /// Whether the peers pin this certificate (`peer.trust`), so that its issuer and names do not matter.
+    /// Whether the peers pin this certificate (`peer.trust`), so that its issuer and names do not
+    /// matter.
     pub pinned: bool,
 }
 

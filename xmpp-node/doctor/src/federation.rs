@@ -1,4 +1,5 @@
-//! Findings about federation that need no I/O: from a node's status, and from the trial of a remote domain.
+//! Findings about federation that need no I/O: from a node's status, and from the trial of a remote
+//! domain.
 
 use xmpp_node_api::admin::{FederationMode, FederationTrial, TrialStep};
 use xmpp_node_api::status::{

@@ -16,7 +16,8 @@ pub struct Finding<F = Fix> {
     pub severity: Severity,
     /// The fault in one sentence.
     pub what: String,
-    /// The faulty object, such as `node xmpp2`, `bridge cb1` or `record _xmpp-component._tcp.example.test SRV`.
+    /// The faulty object, such as `node xmpp2`, `bridge cb1` or `record
+    /// _xmpp-component._tcp.example.test SRV`.
     pub object: String,
     /// The observed facts, one for each line, without secrets.
     pub evidence: Vec<String>,

@@ -1,7 +1,9 @@
-//! Finds faults in a deployment. Each finding names the cause, the object, the evidence and the command that fixes it.
+//! Finds faults in a deployment. Each finding names the cause, the object, the evidence and the
+//! command that fixes it.
 //!
-//! [`observe`] collects [`facts`], [`checks`] derive [`finding`]s from them, and [`report`] prints these. The crate
-//! serves `xmpp doctor`, the status page and the kubectl plugin. It changes nothing.
+//! [`observe`] collects [`facts`], [`checks`] derive [`finding`]s from them, and [`report`] prints
+//! these. The crate serves `xmpp doctor`, the status page and the kubectl plugin. It changes
+//! nothing.
 
 pub mod archive;
 pub mod certificate;

@@ -1,8 +1,10 @@
-//! When the end of a certificate is near. The thresholds are shares of its lifetime, because CAs issue ever shorter certificates.
+//! When the end of a certificate is near. The thresholds are shares of its lifetime, because CAs
+//! issue ever shorter certificates.
 
 use xmpp_node_api::time::Timestamp;
 
-/// The time that a certificate has left, and its whole lifetime, which nodes before release 0.5 do not report.
+/// The time that a certificate has left, and its whole lifetime, which nodes before release 0.5 do
+/// not report.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lifetime {
     pub(crate) left_ms: u64,
@@ -15,7 +17,8 @@ impl Lifetime {
         Self { left_ms, seconds }
     }
 
-    /// Whether a renewal is overdue. certbot and cert-manager renew when a third is left, and three weeks suffice to do it by hand.
+    /// Whether a renewal is overdue. certbot and cert-manager renew when a third is left, and three
+    /// weeks suffice to do it by hand.
     pub(crate) fn ends_soon(self) -> bool {
         self.is_within(4, 21)
     }

@@ -1,9 +1,10 @@
-//! Collects the facts: asks nodes and DNS servers, tests ports, reads files, and tries the handshake of a bridge if
-//! requested.
+//! Collects the facts: asks nodes and DNS servers, tests ports, reads files, and tries the
+//! handshake of a bridge if requested.
 //!
-//! The requests of a stage run in parallel, so a stage takes as long as its slowest response. Each response has a
-//! timeout of a few seconds (see the constants in the modules), and a timeout is a fact too. Bounds: [`MAX_NODES`]
-//! nodes, [`MAX_PORTS`] ports, [`MAX_RESOLVERS`] DNS servers, and 32 records and targets for each service.
+//! The requests of a stage run in parallel, so a stage takes as long as its slowest response. Each
+//! response has a timeout of a few seconds (see the constants in the modules), and a timeout is a
+//! fact too. Bounds: [`MAX_NODES`] nodes, [`MAX_PORTS`] ports, [`MAX_RESOLVERS`] DNS servers, and
+//! 32 records and targets for each service.
 
 mod directories;
 mod dns;
@@ -46,7 +47,8 @@ pub const MAX_RESOLVERS: usize = 8;
 const AT_ONCE: usize = 64;
 /// The longest wait for the status of a node.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
-/// Time after which an election or a pause of a busy machine should be over, so that the state counts as a fault.
+/// Time after which an election or a pause of a busy machine should be over, so that the state
+/// counts as a fault.
 const SETTLING: Duration = Duration::from_secs(2);
 /// Time between two requests meanwhile.
 const LOOK: Duration = Duration::from_millis(200);
@@ -209,7 +211,8 @@ async fn ask_again(scope: &Scope, facts: &mut Facts) {
     }
 }
 
-/// Asks a node for its status. If it is a member that is not ready, repeats this for at most [`SETTLING`].
+/// Asks a node for its status. If it is a member that is not ready, repeats this for at most
+/// [`SETTLING`].
 async fn ask(endpoint: Endpoint, named: bool) -> Node {
     let began = Instant::now();
     loop {

@@ -149,7 +149,8 @@ fn unreachable(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     })
 }
 
-/// How bad it is that a node does not reach a member. Its stanzas are accepted only if it reaches the leader.
+/// How bad it is that a node does not reach a member. Its stanzas are accepted only if it reaches
+/// the leader.
 pub(crate) const fn without_link(to_the_leader: bool) -> Severity {
     match to_the_leader {
         true => Severity::Fault,

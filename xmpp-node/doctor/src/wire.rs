@@ -1,4 +1,5 @@
-//! A minimal XMPP stream for tests of a server: headers, elements and stream errors, but no stanzas.
+//! A minimal XMPP stream for tests of a server: headers, elements and stream errors, but no
+//! stanzas.
 //!
 //! Bounds: elements of at most 256 KiB (`xmpp_core::framer::Limits`). Callers set the timeouts.
 
@@ -170,9 +171,9 @@ pub(crate) async fn secure(
 /// The longest chain that is read.
 const MAX_CHAIN: usize = 16;
 
-/// Accepts every certificate whose key the server has, since the doctor must be able to report faulty ones. The only
-/// secret on such a connection is the digest of a bridge's secret. It is valid for this one stream, and sent only after
-/// a check of the chain.
+/// Accepts every certificate whose key the server has, since the doctor must be able to report
+/// faulty ones. The only secret on such a connection is the digest of a bridge's secret. It is
+/// valid for this one stream, and sent only after a check of the chain.
 #[derive(Debug)]
 struct Anybody;
 

@@ -1,5 +1,6 @@
-//! Reads the files that people bring: text as their editors save it ([`text`]), secrets ([`secret`]), and certificates
-//! and keys ([`pem`]). [`watched`] loads them again when they change.
+//! Reads the files that people bring: text as their editors save it ([`text`]), secrets
+//! ([`secret`]), and certificates and keys ([`pem`]). [`watched`] loads them again when they
+//! change.
 //!
 //! Reading a file gives either its correct content or a fault that names the cause. A fault never
 //! quotes the content, since that may be secret.

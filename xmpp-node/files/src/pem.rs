@@ -4,9 +4,10 @@
 //! directly after the block before, when a file without a last line end was joined with another
 //! one. Line ends may be of any kind, missing, or written as `\n`, as in environment variables and
 //! JSON. Parts of a file may be in UTF-16, which PowerShell appends to any file. Blocks that are
-//! commented out by `#` or `;` are skipped, and so is text that only mentions one. A block that a node cannot use is never skipped silently: it
-//! causes a [`Fault`] with its line and the command that converts it. That is an error, unless the file can be read
-//! strictly ([`Reading`]): then it is one of its [`warnings`].
+//! commented out by `#` or `;` are skipped, and so is text that only mentions one. A block that a
+//! node cannot use is never skipped silently: it causes a [`Fault`] with its line and the command
+//! that converts it. That is an error, unless the file can be read strictly ([`Reading`]): then it
+//! is one of its [`warnings`].
 
 mod fault;
 mod reading;
@@ -57,7 +58,8 @@ pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, Fault> {
     Reading::Tolerant.key(bytes)
 }
 
-/// Whether this text has a private key in it, where the name of a file was expected. Messages must not quote such a name.
+/// Whether this text has a private key in it, where the name of a file was expected. Messages must
+/// not quote such a name.
 #[must_use]
 pub fn has_key(text: &str) -> bool {
     let is_key = |block: &str| {
@@ -74,8 +76,8 @@ impl Blocks {
     #[must_use]
     pub fn read(bytes: &[u8]) -> Self {
         let mut blocks = Self::default();
-        // PEM is ASCII, so what is left of UTF-16 without its zeros is the same text. Text around blocks may be in any
-        // encoding.
+        // PEM is ASCII, so what is left of UTF-16 without its zeros is the same text. Text around
+        // blocks may be in any encoding.
         let ascii: Zeroizing<Vec<u8>> =
             Zeroizing::new(bytes.iter().copied().filter(|byte| *byte != 0).collect());
         let text = Zeroizing::new(String::from_utf8_lossy(&ascii).into_owned());
@@ -122,8 +124,8 @@ impl Blocks {
         blocks
     }
 
-    /// Finds lines that were meant to begin a block, in text without blocks that begins in `line`. Word processors make
-    /// dashes of hyphens, and people do not always copy all five.
+    /// Finds lines that were meant to begin a block, in text without blocks that begins in `line`.
+    /// Word processors make dashes of hyphens, and people do not always copy all five.
     fn misspelled(&mut self, text: &str, line: usize) {
         let lines = text.lines().enumerate();
         let lines = lines.filter(|(_, text)| !text.trim().is_empty());
@@ -246,7 +248,8 @@ fn single_blanks(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Whether what looks like the beginning of a block is only text: a comment, or a mention. `before` is the start of its line.
+/// Whether what looks like the beginning of a block is only text: a comment, or a mention. `before`
+/// is the start of its line.
 fn is_text(before: &str, after: &str) -> bool {
     let content = after.split(DASHES).next().unwrap_or_default();
     let has_words = before.contains(char::is_alphanumeric);
@@ -288,7 +291,8 @@ fn unframed(text: &str) -> Option<Problem> {
     (text.len() > 64 && text.starts_with("MI") && text.chars().all(inside)).then_some(Problem::Bare)
 }
 
-/// The format of a file without any block, if it is a common one. Most of them are a sequence in DER.
+/// The format of a file without any block, if it is a common one. Most of them are a sequence in
+/// DER.
 fn binary(bytes: &[u8]) -> Option<Problem> {
     if bytes.starts_with(&[0xfe, 0xed, 0xfe, 0xed]) {
         return Some(Problem::Java);

@@ -1,8 +1,9 @@
 //! A secret in a file, in each of the ways in which releases have read it.
 //!
-//! Release 0.1.0 took any UTF-8 up to the line ends at its end. Since 0.2.0 a file is decoded first, so a byte order mark
-//! is no part of the secret. Clusters hold secrets of both kinds, and the file does not tell which release has stored
-//! it. So whoever proves or compares a secret tries all readings, and whoever stores one takes the first.
+//! Release 0.1.0 took any UTF-8 up to the line ends at its end. Since 0.2.0 a file is decoded
+//! first, so a byte order mark is no part of the secret. Clusters hold secrets of both kinds, and
+//! the file does not tell which release has stored it. So whoever proves or compares a secret tries
+//! all readings, and whoever stores one takes the first.
 
 use std::fmt::{self, Display};
 
@@ -20,7 +21,8 @@ pub struct Readings {
     pub doubt: Option<Doubt>,
 }
 
-/// What a secret has that its owner probably did not intend. Its text is a warning, which follows the name of the file.
+/// What a secret has that its owner probably did not intend. Its text is a warning, which follows
+/// the name of the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Doubt {
     /// The file has a byte order mark, or is in UTF-16.

@@ -1,6 +1,8 @@
-//! Text in the encodings in which editors save it: UTF-8 and UTF-16, with or without a byte order mark.
+//! Text in the encodings in which editors save it: UTF-8 and UTF-16, with or without a byte order
+//! mark.
 //!
-//! Other encodings cannot be told from one another, and a guess would change a password. They are refused.
+//! Other encodings cannot be told from one another, and a guess would change a password. They are
+//! refused.
 
 use thiserror::Error;
 use zeroize::Zeroizing;
@@ -22,7 +24,8 @@ pub enum TextFault {
     /// A value has more than one line.
     #[error("has {0} lines, but the value must be a single line")]
     Lines(usize),
-    /// A value has a character that cannot be seen, such as one that a terminal or a web page added.
+    /// A value has a character that cannot be seen, such as one that a terminal or a web page
+    /// added.
     #[error(
         "has an invisible character (U+{0:04X}): retype the value, or copy only the visible text"
     )]
@@ -69,7 +72,8 @@ pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, TextFault> {
     Ok(text)
 }
 
-/// Reads a file that has one value, such as a secret. The line break at its end does not belong to the value.
+/// Reads a file that has one value, such as a secret. The line break at its end does not belong to
+/// the value.
 ///
 /// # Errors
 /// [`TextFault`].
@@ -87,8 +91,8 @@ pub fn value(bytes: &[u8]) -> Result<Zeroizing<String>, TextFault> {
     }
 }
 
-/// The lines of a text, with line ends of any system. Files that were joined have byte order marks in between, which are
-/// left out.
+/// The lines of a text, with line ends of any system. Files that were joined have byte order marks
+/// in between, which are left out.
 pub fn lines(text: &str) -> impl Iterator<Item = &str> {
     // Old Macs, and some spreadsheets today, end a line by a carriage return alone.
     let end = if text.contains('\n') { '\n' } else { '\r' };
@@ -96,8 +100,9 @@ pub fn lines(text: &str) -> impl Iterator<Item = &str> {
     lines.map(|line| line.trim_end_matches('\r').trim_start_matches(MARK))
 }
 
-/// Whether a character can neither be seen nor be meant: what controls terminals and the direction of text, blanks
-/// without width, and marks. Joiners are not among them, since emoji and some scripts need them.
+/// Whether a character can neither be seen nor be meant: what controls terminals and the direction
+/// of text, blanks without width, and marks. Joiners are not among them, since emoji and some
+/// scripts need them.
 #[must_use]
 pub fn is_unseen(c: char) -> bool {
     let invisible = matches!(

@@ -1,7 +1,7 @@
 //! Values that are loaded from files, and loaded again when the files change.
 //!
-//! Changes are found by polling, not by file events: the kubelet replaces a symbolic link, and a watch of the file itself
-//! does not notice that. If loading fails, the old value stays in force.
+//! Changes are found by polling, not by file events: the kubelet replaces a symbolic link, and a
+//! watch of the file itself does not notice that. If loading fails, the old value stays in force.
 
 use std::hash::{BuildHasher as _, Hash as _, Hasher as _, RandomState};
 use std::path::{Path, PathBuf};
@@ -30,7 +30,8 @@ pub enum Compare {
 }
 
 impl WatchedFile {
-    /// Records the present version of the files. Load them after this call, so that no change in between is missed.
+    /// Records the present version of the files. Load them after this call, so that no change in
+    /// between is missed.
     #[must_use]
     pub fn new(paths: impl IntoIterator<Item = impl Into<PathBuf>>, compare: Compare) -> Self {
         let mut watched = Self {
@@ -72,7 +73,8 @@ impl<T> WatchedFile<T> {
         self.update(load, false)
     }
 
-    /// Like [`Self::refresh`], but loads faulty files again at each call: a certificate may become valid with time.
+    /// Like [`Self::refresh`], but loads faulty files again at each call: a certificate may become
+    /// valid with time.
     ///
     /// # Errors
     /// The error of `load`, as long as the files differ from those of the value in force.

@@ -1,4 +1,5 @@
-//! Reads a `.env` file as Docker Compose does, so that the cluster gets the values that Jitsi's containers get.
+//! Reads a `.env` file as Docker Compose does, so that the cluster gets the values that Jitsi's
+//! containers get.
 //!
 //! | Value | Read as |
 //! |---|---|
@@ -6,10 +7,12 @@
 //! | in `"` | with `\n` and the like, and with `$NAME`; it may have several lines |
 //! | in `'` | as it is, but for `\'` |
 //!
-//! Compose lets the variables of its shell win over the file. That shell is on another host, so here the file wins, and the
-//! environment only supplies what the file refers to and does not define. No message shows a value or a part of one.
+//! Compose lets the variables of its shell win over the file. That shell is on another host, so
+//! here the file wins, and the environment only supplies what the file refers to and does not
+//! define. No message shows a value or a part of one.
 //!
-//! The crate dotenvy has other rules for blanks, backslashes and defaults, which would change passwords.
+//! The crate dotenvy has other rules for blanks, backslashes and defaults, which would change
+//! passwords.
 
 use xmpp_files::text::lines;
 
@@ -64,7 +67,8 @@ pub fn parse(text: &str, environment: Environment<'_>) -> Result<Variables, Stri
     }
 }
 
-/// Splits off one assignment: its name, its value with `$$` for each literal `$`, and the text after it.
+/// Splits off one assignment: its name, its value with `$$` for each literal `$`, and the text
+/// after it.
 fn statement(text: &str) -> Result<(&str, String, &str), String> {
     let exported = text
         .strip_prefix("export")
@@ -167,7 +171,8 @@ impl Expansion<'_> {
         Ok(value + rest)
     }
 
-    /// The value of `NAME`, `NAME:-default`, `NAME:+other` or `NAME:?message`, each also without the colon.
+    /// The value of `NAME`, `NAME:-default`, `NAME:+other` or `NAME:?message`, each also without
+    /// the colon.
     fn braced(&mut self, inner: &str, depth: usize) -> Result<String, &'static str> {
         let (name, rule) = inner.split_at(name_length(inner));
         if name.is_empty() {

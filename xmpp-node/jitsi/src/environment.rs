@@ -51,7 +51,8 @@ pub struct Refusal {
 }
 
 impl Variable {
-    /// Whether it has a value, or may have one in the container. As in Jitsi's images, an empty variable counts as missing.
+    /// Whether it has a value, or may have one in the container. As in Jitsi's images, an empty
+    /// variable counts as missing.
     #[must_use]
     pub fn is_set(&self) -> bool {
         !self.value.is_empty() || self.origin == Origin::Undefined

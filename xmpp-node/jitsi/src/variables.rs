@@ -1,8 +1,9 @@
-//! Turns the variables of docker-jitsi-meet into the settings of the cluster, and says what became of each.
+//! Turns the variables of docker-jitsi-meet into the settings of the cluster, and says what became
+//! of each.
 //!
-//! A variable of the Prosody container is taken over, has no effect for a stated reason, or is refused. Whatever could keep
-//! somebody out of a conference and has no counterpart here is refused. Defaults are those of the images, in which no domain
-//! follows from another.
+//! A variable of the Prosody container is taken over, has no effect for a stated reason, or is
+//! refused. Whatever could keep somebody out of a conference and has no counterpart here is
+//! refused. Defaults are those of the images, in which no domain follows from another.
 
 pub(crate) mod ldap;
 mod lua;

@@ -1,4 +1,5 @@
-//! Makes the records of each user and room of its sorted pieces. A list is cut after about [`RECORD_BYTES`].
+//! Makes the records of each user and room of its sorted pieces. A list is cut after about
+//! [`RECORD_BYTES`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
@@ -57,7 +58,8 @@ struct Assembler<'a> {
     head: Option<Head>,
     has_owner: bool,
     messages: Messages,
-    /// The domains in which somebody has keys only for SHA-1, and the users who have them only for SHA-256.
+    /// The domains in which somebody has keys only for SHA-1, and the users who have them only for
+    /// SHA-256.
     only_sha_1: BTreeSet<String>,
     only_sha_256: Vec<String>,
 }
@@ -149,7 +151,8 @@ impl Assembler<'_> {
                 &self.owner,
             );
         }
-        // An archive is in the order of its milliseconds, and Prosody knows only seconds. The ids of this server begin with their times.
+        // An archive is in the order of its milliseconds, and Prosody knows only seconds. The ids
+        // of this server begin with their times.
         let is_fixed =
             given < *last_given || id.len() == 28 && id.starts_with(&format!("{given:012x}"));
         let time = if is_fixed {

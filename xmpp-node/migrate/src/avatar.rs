@@ -1,7 +1,8 @@
 //! Keeps the photo of a vCard public.
 //!
-//! Everybody may read a vCard, but ejabberd also has its photo in PEP nodes that only contacts may read. This server stores the picture
-//! once, and the access model of those nodes also applies to the vCard (XEP-0398).
+//! Everybody may read a vCard, but ejabberd also has its photo in PEP nodes that only contacts may
+//! read. This server stores the picture once, and the access model of those nodes also applies to
+//! the vCard (XEP-0398).
 
 use std::collections::BTreeMap;
 
@@ -16,8 +17,8 @@ const DATA: &str = "urn:xmpp:avatar:data";
 const METADATA: &str = "urn:xmpp:avatar:metadata";
 const ACCESS: &str = "pubsub#access_model";
 
-/// Opens the nodes of the avatar unless they have a picture that the vCard lacks. Returns whether strangers will see a photo if the
-/// vCard has one.
+/// Opens the nodes of the avatar unless they have a picture that the vCard lacks. Returns whether
+/// strangers will see a photo if the vCard has one.
 pub(crate) fn keep_public(card: &str, nodes: &mut BTreeMap<String, PepNode>) -> bool {
     let Some(data) = nodes.get(DATA) else {
         return true;

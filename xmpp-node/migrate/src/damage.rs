@@ -1,4 +1,5 @@
-//! Skips a file, a row or an element that cannot be read, so that the rest of the source is still imported.
+//! Skips a file, a row or an element that cannot be read, so that the rest of the source is still
+//! imported.
 //!
 //! A fatal error still ends the read: it affects the whole source, or the administrator can fix it.
 
@@ -9,7 +10,8 @@ const INCOMPLETE: &str = "users and rooms with damaged data in the source: their
      addresses or settings may be missing";
 
 impl Collector {
-    /// Reports the error of reading `what`, which has no effect on anybody's rights. `owner` is empty if it is not known.
+    /// Reports the error of reading `what`, which has no effect on anybody's rights. `owner` is
+    /// empty if it is not known.
     pub(crate) fn skip(
         &mut self,
         what: &str,
@@ -28,7 +30,8 @@ impl Collector {
         }
     }
 
-    /// The same for an account, a list or settings. The owner is reported by name, and its data does not count as deleted.
+    /// The same for an account, a list or settings. The owner is reported by name, and its data
+    /// does not count as deleted.
     pub(crate) fn skip_state(
         &mut self,
         what: &str,

@@ -1,6 +1,7 @@
 //! Recognises the format of a file or a folder by its content, and lets its reader read it.
 //!
-//! Standard input, gzip and tar are first unpacked into a temporary folder that only its owner can open.
+//! Standard input, gzip and tar are first unpacked into a temporary folder that only its owner can
+//! open.
 
 use std::fs::{File, Permissions};
 use std::io::{self, BufRead as _, Read};
@@ -157,7 +158,8 @@ fn folder(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
         }
         return Documents::new(path, out).read_all(documents).map(|()| PIE);
     }
-    // Jitsi has Prosody's data in a folder `data`, and an archive has the folders that lead to what was packed.
+    // Jitsi has Prosody's data in a folder `data`, and an archive has the folders that lead to what
+    // was packed.
     let is_real = |it: &&PathBuf| !it.is_symlink();
     match (
         others

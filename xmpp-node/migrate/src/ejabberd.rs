@@ -109,7 +109,8 @@ impl<'a> Rows<'a> {
     /// Skips a row that could not be read. `owner` is empty if it is not known.
     fn checked(&mut self, table: &str, owner: &str, read: Result<(), Error>) -> Result<(), Error> {
         let what = format!("rows of ejabberd's table `{table}`");
-        // The owner of a pubsub row is not known, and the row cannot hide a user, a contact or a ban.
+        // The owner of a pubsub row is not known, and the row cannot hide a user, a contact or a
+        // ban.
         let is_content = [
             "archive",
             "archive_msg",
@@ -286,7 +287,8 @@ impl<'a> Rows<'a> {
             .add_at(room, time, Piece::Archived(id.to_owned(), message.xml()))
     }
 
-    /// Members see the groups that are displayed to theirs. Here they see their own, so only such a group is taken.
+    /// Members see the groups that are displayed to theirs. Here they see their own, so only such a
+    /// group is taken.
     fn group(&mut self, name: &str, host: &str, options: &Term) -> Result<(), Error> {
         let (key, shown) = (
             format!("{name}@{host}"),

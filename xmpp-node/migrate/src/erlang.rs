@@ -1,6 +1,7 @@
 //! Reads terms of Erlang as ejabberd prints them, one at a time.
 //!
-//! The libraries for them read the binary format, or need the whole text in memory and as UTF-8. A dump is large, and is Latin-1.
+//! The libraries for them read the binary format, or need the whole text in memory and as UTF-8. A
+//! dump is large, and is Latin-1.
 
 use std::io::BufRead;
 

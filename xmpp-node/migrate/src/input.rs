@@ -1,4 +1,5 @@
-//! A file that is read byte by byte, and knows its line. One element, table or row may have [`UNIT_BYTES`], and [`DEPTH`] levels.
+//! A file that is read byte by byte, and knows its line. One element, table or row may have
+//! [`UNIT_BYTES`], and [`DEPTH`] levels.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
@@ -74,7 +75,8 @@ impl<R: BufRead> Input<R> {
         (self.unit_start, self.allocated) = (self.offset, 0);
     }
 
-    /// Counts memory for a value of this unit. Tiny values take many times the bytes that they have in the file.
+    /// Counts memory for a value of this unit. Tiny values take many times the bytes that they have
+    /// in the file.
     pub(crate) fn allocate(&mut self, bytes: usize) -> Result<(), Error> {
         self.allocated += bytes;
         match self.allocated {

@@ -11,7 +11,8 @@ use crate::piece::{Collector, Piece};
 /// Salt, `StoredKey` and `ServerKey`.
 pub(crate) type Keys = [Vec<u8>; 3];
 
-/// Decodes them from Base64. Some releases of ejabberd export them encoded twice, which the length of a key shows.
+/// Decodes them from Base64. Some releases of ejabberd export them encoded twice, which the length
+/// of a key shows.
 pub(crate) fn from_base64(texts: [&str; 3]) -> Option<Keys> {
     let decode = |[salt, stored, server]: [&[u8]; 3]| {
         let one = |it: &[u8]| BASE64_STANDARD.decode(it.trim_ascii()).ok();
@@ -33,7 +34,8 @@ pub(crate) fn from_hex(text: &str) -> Option<Vec<u8>> {
 }
 
 impl Collector {
-    /// Adds a user with keys, which are `None` if they cannot be decoded. Their length tells the hash function.
+    /// Adds a user with keys, which are `None` if they cannot be decoded. Their length tells the
+    /// hash function.
     pub(crate) fn keys(
         &mut self,
         owner: &str,

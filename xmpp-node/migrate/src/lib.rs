@@ -1,10 +1,12 @@
-//! Reads what Prosody and ejabberd store or export, as records for an import, and writes records as XEP-0227.
+//! Reads what Prosody and ejabberd store or export, as records for an import, and writes records as
+//! XEP-0227.
 //!
-//! `detect` chooses a reader. Each reader turns its format into `piece`s, in whatever order it has them. They are sorted in a temporary
-//! file, and `assemble` makes the records of each user and room of them. So a source is read once, and wholly before anything is imported.
+//! `detect` chooses a reader. Each reader turns its format into `piece`s, in whatever order it has
+//! them. They are sorted in a temporary file, and `assemble` makes the records of each user and
+//! room of them. So a source is read once, and wholly before anything is imported.
 //!
-//! Files are data: nothing in them is run, and no path in them leaves their folder. Memory is bounded by the sorter's buffer, and by what
-//! one user has apart from messages.
+//! Files are data: nothing in them is run, and no path in them leaves their folder. Memory is
+//! bounded by the sorter's buffer, and by what one user has apart from messages.
 
 mod assemble;
 mod avatar;
@@ -51,7 +53,8 @@ pub struct Options {
     pub domains: BTreeSet<String>,
     /// The domain of the users in a database of ejabberd whose schema has no column for it.
     pub database_domain: Option<String>,
-    /// The new bare address of a user or room, by its old one in lower case. Both have the same domain.
+    /// The new bare address of a user or room, by its old one in lower case. Both have the same
+    /// domain.
     pub renames: BTreeMap<String, String>,
     /// Counts what has been read, for another thread that shows the progress.
     pub progress: Arc<AtomicU64>,
@@ -127,7 +130,8 @@ impl Source {
         &self.collector.push_services
     }
 
-    /// Gives all records to `take` in the order of an import, until it returns false. Returns what has become no record.
+    /// Gives all records to `take` in the order of an import, until it returns false. Returns what
+    /// has become no record.
     ///
     /// # Errors
     /// The temporary file cannot be read.

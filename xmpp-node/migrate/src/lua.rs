@@ -1,6 +1,7 @@
 //! Reads the values that Prosody writes as Lua: constants and tables, and nothing that computes.
 //!
-//! The libraries for Lua either run it or hold the syntax tree of a whole file, and an archive is one file.
+//! The libraries for Lua either run it or hold the syntax tree of a whole file, and an archive is
+//! one file.
 
 use std::io::BufRead;
 
@@ -115,7 +116,8 @@ pub(crate) fn item(input: &mut Input<impl BufRead>) -> Result<Option<Value>, Err
     Ok(Some(value))
 }
 
-/// After an error in a file `.list`, skips to the next line that may begin an item. The other lines of an item are indented.
+/// After an error in a file `.list`, skips to the next line that may begin an item. The other lines
+/// of an item are indented.
 pub(crate) fn skip_item(input: &mut Input<impl BufRead>) -> Result<(), Error> {
     loop {
         input.begin_unit();

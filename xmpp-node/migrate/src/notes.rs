@@ -55,7 +55,8 @@ impl Names {
     }
 }
 
-/// Notes by their texts. The texts are JSON keys of the import and export reports, so they must not be reworded.
+/// Notes by their texts. The texts are JSON keys of the import and export reports, so they must not
+/// be reworded.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Notes(pub BTreeMap<String, Note>);
 

@@ -1,4 +1,5 @@
-//! Finds the addresses in a record whose domains must be reachable: those of contacts, bookmarked rooms and room members.
+//! Finds the addresses in a record whose domains must be reachable: those of contacts, bookmarked
+//! rooms and room members.
 
 use xmpp_node_api::admin::AffiliationName;
 use xmpp_node_api::admin::transfer::RecordData;
@@ -9,7 +10,8 @@ use crate::xml::Element;
 const BOOKMARKS: &str = "bookmarks";
 const LEGACY_BOOKMARKS: &str = "storage:bookmarks";
 
-/// What a record has addresses of, and these addresses. The names are JSON keys of the import report.
+/// What a record has addresses of, and these addresses. The names are JSON keys of the import
+/// report.
 #[must_use]
 pub fn peers(data: &RecordData) -> (&'static str, Vec<String>) {
     match data {

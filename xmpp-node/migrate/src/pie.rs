@@ -1,4 +1,5 @@
-//! Reads XEP-0227 as Prosody, ejabberd and [`Writer`] write it. An include must stay in the folder of the document.
+//! Reads XEP-0227 as Prosody, ejabberd and [`Writer`] write it. An include must stay in the folder
+//! of the document.
 
 mod account;
 mod for_ejabberd;
@@ -54,7 +55,8 @@ pub(crate) struct Documents<'a> {
     out: &'a mut Collector,
     /// The files that are open, of which each includes the next.
     open: Vec<PathBuf>,
-    /// The files that were included. Each may be so once, or a few files could make the work endless.
+    /// The files that were included. Each may be so once, or a few files could make the work
+    /// endless.
     included: BTreeSet<PathBuf>,
 }
 
@@ -93,7 +95,8 @@ impl<'a> Documents<'a> {
         })
     }
 
-    /// Skips the rest of a damaged file `USER@DOMAIN.xml`. Any other file may have all users, so its error ends the read.
+    /// Skips the rest of a damaged file `USER@DOMAIN.xml`. Any other file may have all users, so
+    /// its error ends the read.
     fn checked(&mut self, path: &Path, read: Result<(), Error>) -> Result<(), Error> {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         match name.strip_suffix(".xml").filter(|it| it.contains('@')) {
@@ -210,7 +213,8 @@ impl<'a> Documents<'a> {
         Ok(())
     }
 
-    /// When the open file was written, in microseconds. Unlike the present time, that is the same in each run.
+    /// When the open file was written, in microseconds. Unlike the present time, that is the same
+    /// in each run.
     fn written(&self) -> u64 {
         let since = || {
             self.open

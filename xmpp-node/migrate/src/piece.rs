@@ -20,15 +20,18 @@ pub(crate) const NOT_PERSISTENT: &str =
 /// A part of what a user or a room has.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Piece {
-    /// Tells whose the other pieces with the same number of a row are: the owner, and the name of its node or list.
+    /// Tells whose the other pieces with the same number of a row are: the owner, and the name of
+    /// its node or list.
     Link(String, String),
     /// Anything but messages. Several of one user, contact or node are merged.
     Data(Box<RecordData>),
     /// A contact, and one of its groups.
     RosterGroup(String, String),
-    /// The key of a [`SharedGroup`] that the user is in, and the name under which the others see it.
+    /// The key of a [`SharedGroup`] that the user is in, and the name under which the others see
+    /// it.
     Member(String, String),
-    /// The name of a privacy list, and for one of its rules the address that it blocks, if it does only that.
+    /// The name of a privacy list, and for one of its rules the address that it blocks, if it does
+    /// only that.
     Rule(String, Option<String>),
     /// The name of the privacy list that applies by default.
     DefaultList(String),
@@ -84,7 +87,8 @@ impl Piece {
         Self::data(RecordData::ArchivePreferences(prefs.xml()))
     }
 
-    /// A message that has waited since the stamp that its server has added, or else since `time`. That stamp is added anew on delivery.
+    /// A message that has waited since the stamp that its server has added, or else since `time`.
+    /// That stamp is added anew on delivery.
     pub(crate) fn waiting(mut message: Element, domain: &str, time: u64) -> Self {
         let is_stamp = |it: &Element| is_stamp(it, domain);
         let stamp = message
@@ -177,7 +181,8 @@ pub(crate) struct Collector {
     pub(crate) groups: BTreeMap<String, SharedGroup>,
     /// The owners and domains of which something could not be read. An empty text stands for all.
     pub(crate) damaged: BTreeSet<String>,
-    /// The users whose PEP settings could not be read, so that their nodes must not get the default access model.
+    /// The users whose PEP settings could not be read, so that their nodes must not get the
+    /// default access model.
     pub(crate) unknown_access: BTreeSet<String>,
     pub(crate) push_services: BTreeMap<String, u64>,
     pub(crate) renames: Renames,
@@ -244,7 +249,8 @@ impl Collector {
         }
     }
 
-    /// Counts something that `owner`, an address or a domain, will not have here. The owner is empty if it is not known.
+    /// Counts something that `owner`, an address or a domain, will not have here. The owner is
+    /// empty if it is not known.
     pub(crate) fn leave_out(&mut self, what: &str, owner: &str) {
         if owner.is_empty() || self.wants(domain_of(owner)) {
             self.remarks.left_out.add(what, owner);
@@ -258,7 +264,8 @@ impl Collector {
         }
     }
 
-    /// Notes that something of `owner`, an address or a domain, could not be read, so that it does not count as deleted.
+    /// Notes that something of `owner`, an address or a domain, could not be read, so that it does
+    /// not count as deleted.
     pub(crate) fn damaged(&mut self, owner: &str) {
         self.damaged.insert(owner.to_lowercase());
     }

@@ -1,6 +1,8 @@
-//! Reads the data folder of Prosody's storage `internal`: `HOST/STORE/USER.dat` for a value, and `.list` for a list of stanzas.
+//! Reads the data folder of Prosody's storage `internal`: `HOST/STORE/USER.dat` for a value, and
+//! `.list` for a list of stanzas.
 //!
-//! A damaged file, or a damaged item of a list, is skipped and reported. No link that leaves the folder is followed.
+//! A damaged file, or a damaged item of a list, is skipped and reported. No link that leaves the
+//! folder is followed.
 
 mod groups;
 mod nodes;
@@ -62,7 +64,8 @@ pub(crate) fn read(root: &Path, out: &mut Collector) -> Result<(), Error> {
     each(root, &mut |path, host| {
         // Modules have folders here too. Their names have an `_`, which few domains have.
         let is_other = host.contains(['_', '+']) || host.starts_with('.') || is_stray(root, &path);
-        // Prosody encodes the dots in the name of a host. Such a link may be broken because a disk is not mounted.
+        // Prosody encodes the dots in the name of a host. Such a link may be broken because a disk
+        // is not mounted.
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let is_missing = name.contains("%2e") && !path.exists();
         if is_missing || path.is_dir() && (!is_other || is_host(&path)) {
@@ -80,7 +83,8 @@ pub(crate) fn read(root: &Path, out: &mut Collector) -> Result<(), Error> {
     })
 }
 
-/// A whole host or store is too much to skip, so a link to one is an error if it is broken or leaves the folder.
+/// A whole host or store is too much to skip, so a link to one is an error if it is broken or
+/// leaves the folder.
 fn read_host(root: &Path, folder: &Path, host: &str, out: &mut Collector) -> Result<(), Error> {
     if !out.wants(host) {
         return Ok(());
@@ -207,7 +211,8 @@ fn read_file(
     out.skip_state(FILES, (owner, &place), read)
 }
 
-/// Reads a file `.list`. Prosody appends to it after a crash, so whole items may follow a truncated one.
+/// Reads a file `.list`. Prosody appends to it after a crash, so whole items may follow a truncated
+/// one.
 fn list(
     input: &mut Input,
     (owner, place): (&str, &str),

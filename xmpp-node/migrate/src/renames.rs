@@ -29,7 +29,8 @@ impl Renames {
         }
     }
 
-    /// The address under which the data of this user or room is imported. Fails if two owners would be merged.
+    /// The address under which the data of this user or room is imported. Fails if two owners would
+    /// be merged.
     pub(crate) fn owner<'a>(&mut self, owner: &'a str) -> Result<Cow<'a, str>, Error> {
         if self.new_names.is_empty() {
             return Ok(owner.into());

@@ -1,6 +1,8 @@
-//! Sorts pieces by owner, rank and time, in a temporary file that has no name. Equal ones keep their order.
+//! Sorts pieces by owner, rank and time, in a temporary file that has no name. Equal ones keep
+//! their order.
 //!
-//! It holds [`RUN_BYTES`] in memory while it is filled, and a small buffer for each run while it is read.
+//! It holds [`RUN_BYTES`] in memory while it is filled, and a small buffer for each run while it is
+//! read.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -19,7 +21,8 @@ const KEY_END: usize = 10;
 pub(crate) struct Sorter {
     file: File,
     runs: Vec<Range<u64>>,
-    /// Keys and values of the next run, and where each key begins, where its value begins, and where that ends.
+    /// Keys and values of the next run, and where each key begins, where its value begins, and
+    /// where that ends.
     bytes: Vec<u8>,
     entries: Vec<[usize; 3]>,
 }

@@ -1,4 +1,5 @@
-//! Reads the rows of an SQL database: the file of SQLite, or the text that `pg_dump` or `mysqldump` writes. No statement is run.
+//! Reads the rows of an SQL database: the file of SQLite, or the text that `pg_dump` or `mysqldump`
+//! writes. No statement is run.
 //!
 //! A dump is one consistent state, and can be carried to a node that cannot reach the database.
 

@@ -22,7 +22,8 @@ const INVALID_PHOTO: &str =
 const LARGE_FIELD: &str = "vCard photos and fields that are too large (the other fields are imported): the maximum is 1 MiB per \
      vCard, or 128 KiB without its photo";
 
-/// Repairs or removes fields, and returns the reason for each one that was removed. A valid vCard keeps its text.
+/// Repairs or removes fields, and returns the reason for each one that was removed. A valid vCard
+/// keeps its text.
 pub(crate) fn repair(text: &mut String, is_room: bool) -> Vec<&'static str> {
     let mut removed = Vec::new();
     let is_suspect = text.len() > FIELDS_BYTES || text.contains("BINVAL");
@@ -83,7 +84,8 @@ fn base64_of(photo: &Element) -> String {
     photo.text_of("BINVAL").split_ascii_whitespace().collect()
 }
 
-/// The photo in canonical Base64. Clients also write it without padding, in the alphabet for URLs, or as a `data:` URL.
+/// The photo in canonical Base64. Clients also write it without padding, in the alphabet for URLs,
+/// or as a `data:` URL.
 fn reencoded(mut photo: Element) -> Option<Element> {
     let given = base64_of(&photo);
     let data = given.split_once(";base64,").map_or(&*given, |it| it.1);

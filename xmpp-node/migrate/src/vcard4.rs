@@ -1,4 +1,5 @@
-//! Makes a vCard of XEP-0054 of one of XEP-0292, which is all that Prosody keeps. That one is imported too, so nothing is lost here.
+//! Makes a vCard of XEP-0054 of one of XEP-0292, which is all that Prosody keeps. That one is
+//! imported too, so nothing is lost here.
 
 use crate::xml::Element;
 

@@ -1,8 +1,8 @@
 //! The routes for backups, whose bodies are not JSON: a backup is as large as the state of the
 //! cluster, so it is streamed in pieces.
 //!
-//! Bounds: a few pieces of [`PIECE_BYTES`] in memory, and [`IDLE_TIMEOUT`] or [`RESTORE_IDLE_TIMEOUT`] for each. The whole
-//! transfer has no deadline.
+//! Bounds: a few pieces of [`PIECE_BYTES`] in memory, and [`IDLE_TIMEOUT`] or
+//! [`RESTORE_IDLE_TIMEOUT`] for each. The whole transfer has no deadline.
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::sync::Arc;
@@ -33,7 +33,8 @@ const PIECES: usize = 4;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The caller of a restore may be retrying a request to its bucket.
 const RESTORE_IDLE_TIMEOUT: Duration = Duration::from_secs(300);
-/// How long a refusal waits for the rest of the body. Some callers read the answer only after they have sent it all.
+/// How long a refusal waits for the rest of the body. Some callers read the answer only after they
+/// have sent it all.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 type Piece = io::Result<Bytes>;
@@ -45,7 +46,8 @@ pub(super) struct BackupOptions {
     after: Option<String>,
 }
 
-/// Answers with a backup. If it cannot be finished, the connection ends without the end of the body.
+/// Answers with a backup. If it cannot be finished, the connection ends without the end of the
+/// body.
 pub(super) async fn backup(
     State(control): State<Arc<dyn Control>>,
     Extension(caller): Extension<Caller>,

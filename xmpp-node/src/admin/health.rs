@@ -1,7 +1,9 @@
-//! The metrics port: plain HTTP for probes and for Prometheus. It shows no secret and changes nothing.
+//! The metrics port: plain HTTP for probes and for Prometheus. It shows no secret and changes
+//! nothing.
 //!
-//! `/livez` answers as long as the process runs its tasks. `/readyz` says whether the node accepts stanzas; if it does
-//! not, the answer has the status 503 and the reason. `/metrics` is OpenMetrics text.
+//! `/livez` answers as long as the process runs its tasks. `/readyz` says whether the node accepts
+//! stanzas; if it does not, the answer has the status 503 and the reason. `/metrics` is OpenMetrics
+//! text.
 
 use std::fmt;
 use std::sync::Arc;

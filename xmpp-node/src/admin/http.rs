@@ -28,7 +28,8 @@ pub use xmpp_web::server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
 
 use crate::security::tls::{PeerIdentity, Tls};
 
-/// Connections of one listener at the same time. The operator, the command line and Prometheus need only a few.
+/// Connections of one listener at the same time. The operator, the command line and Prometheus need
+/// only a few.
 pub const MAX_CONNECTIONS: usize = 256;
 
 /// Largest body of a request, in bytes.

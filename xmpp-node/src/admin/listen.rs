@@ -24,12 +24,12 @@ pub async fn tcp(address: SocketAddr) -> io::Result<impl Listener<Addr = SocketA
     }))
 }
 
-/// Listens on a unix socket that only the node's own user may open. It replaces a socket that a dead process left
-/// behind. Its directory must exist.
+/// Listens on a unix socket that only the node's own user may open. It replaces a socket that a
+/// dead process left behind. Its directory must exist.
 ///
 /// # Errors
-/// [`io::ErrorKind::AddrInUse`] if a process listens there, or if the path is another kind of file; otherwise the
-/// system's error.
+/// [`io::ErrorKind::AddrInUse`] if a process listens there, or if the path is another kind of file;
+/// otherwise the system's error.
 pub async fn socket(path: &Path) -> io::Result<UnixListener> {
     match std::fs::symlink_metadata(path) {
         Ok(found) => {

@@ -1,7 +1,7 @@
 //! Fulfils the requests of the admin API ([`xmpp_node_api::admin`]) on this node.
 //!
-//! Any node takes any request. Changes of bridges and users go through the log; `forwarding` sends changes of
-//! membership to the leader.
+//! Any node takes any request. Changes of bridges and users go through the log; `forwarding` sends
+//! changes of membership to the leader.
 //!
 //! Length: one `match` leads each request to what fulfils it.
 
@@ -78,7 +78,8 @@ impl Control for Node {
     }
 }
 
-/// An exhaustive `match` in which each arm must evaluate to the declared response type of its request.
+/// An exhaustive `match` in which each arm must evaluate to the declared response type of its
+/// request.
 macro_rules! dispatch {
     ($request:ident: $($variant:ident $fields:tt => $handler:expr,)*) => {
         #[allow(clippy::unit_arg, reason = "a handler without a result evaluates to `()`")]

@@ -1,5 +1,5 @@
-//! The HTTP routes of the admin API: reads requests, checks the caller's role, passes them to [`Control`], and writes
-//! the answers.
+//! The HTTP routes of the admin API: reads requests, checks the caller's role, passes them to
+//! [`Control`], and writes the answers.
 
 use std::sync::Arc;
 
@@ -220,8 +220,8 @@ pub fn parse(name: &str, body: &[u8]) -> Result<Request, AdminError> {
     )
 }
 
-/// The text for a wrong field, which begins with its name. `path` leads to the field, or to the object that should have
-/// it.
+/// The text for a wrong field, which begins with its name. `path` leads to the field, or to the
+/// object that should have it.
 fn field_fault(path: &str, error: &str) -> String {
     let error = error.split(" at line ").next().unwrap_or(error);
     let in_object = |field: &str, what: &str| match path {

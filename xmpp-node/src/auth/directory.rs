@@ -1,9 +1,11 @@
 //! Log-in by the directory of a company: LDAP, OpenID Connect, or a hook.
 //!
-//! A node asks the directory, and proposes only the result: see [`xmpp_core::modules::accounts`]. No password is stored, cached or logged.
+//! A node asks the directory, and proposes only the result: see [`xmpp_core::modules::accounts`].
+//! No password is stored, cached or logged.
 //!
-//! Bounds: a node has [`CALLS`] log-ins under way at the directory of a domain. Further ones wait for [`QUEUE_TIMEOUT`], and then fail as
-//! temporary. Each kind of directory limits the time of a call.
+//! Bounds: a node has [`CALLS`] log-ins under way at the directory of a domain. Further ones wait
+//! for [`QUEUE_TIMEOUT`], and then fail as temporary. Each kind of directory limits the time of a
+//! call.
 
 mod comparison;
 mod conflicts;
@@ -156,8 +158,8 @@ impl Directory {
         status
     }
 
-    /// Asks the directory, and adds or enables the user that it accepts. `local` is empty if a token is to name the user.
-    /// `report` gets the cause of a refused token.
+    /// Asks the directory, and adds or enables the user that it accepts. `local` is empty if a
+    /// token is to name the user. `report` gets the cause of a refused token.
     pub(crate) async fn log_in(
         &self,
         users: Users<'_>,

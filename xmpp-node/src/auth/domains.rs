@@ -1,8 +1,10 @@
-//! The domains of users as this node serves them: their ways to log in, their certificates and their relays.
+//! The domains of users as this node serves them: their ways to log in, their certificates and
+//! their relays.
 //!
-//! The replicated state has the settings of a domain as sealed JSON. A node opens them when a client first needs them, and again
-//! after each change. The first domain has the settings of the node's file, unless the state has some. Even then, anonymous
-//! login and its tokens stay with the file until a request names them.
+//! The replicated state has the settings of a domain as sealed JSON. A node opens them when a
+//! client first needs them, and again after each change. The first domain has the settings of the
+//! node's file, unless the state has some. Even then, anonymous login and its tokens stay with the
+//! file until a request names them.
 
 pub(crate) mod certificates;
 mod shared_certificate;
@@ -59,7 +61,8 @@ pub(crate) struct Served {
     pub(crate) certificate: Option<(Arc<Shown>, Timestamp)>,
     /// Its own relays.
     pub(crate) relays: Option<Relays>,
-    /// [`DomainStatus::without_offer`], and how many users lacked the keys when these were looked for.
+    /// [`DomainStatus::without_offer`], and how many users lacked the keys when these were looked
+    /// for.
     without_offer: Mutex<(u64, Vec<String>)>,
 }
 
@@ -219,7 +222,8 @@ impl Served {
         })
     }
 
-    /// Whether a client may log in without a secret. Where tokens are optional, one that is shown must still be valid.
+    /// Whether a client may log in without a secret. Where tokens are optional, one that is shown
+    /// must still be valid.
     pub(crate) fn anonymous(&self, has_token: bool) -> Anonymous {
         match (self.settings.anonymous, &self.tokens) {
             (false, None) => Anonymous::Off,
@@ -236,7 +240,8 @@ impl Served {
             .unwrap_or_default()
     }
 
-    /// Whether somebody may be logged in without a password who could not log in with the `other` settings. New keys end no session.
+    /// Whether somebody may be logged in without a password who could not log in with the `other`
+    /// settings. New keys end no session.
     pub(crate) fn admits_more_than(&self, other: &Self) -> bool {
         !other.settings.anonymous
             && (self.settings.anonymous || self.tokens.is_some() && other.tokens.is_none())

@@ -1,7 +1,9 @@
-//! External Service Discovery (XEP-0215): the configured STUN and TURN servers (*relays*), and credentials for them.
+//! External Service Discovery (XEP-0215): the configured STUN and TURN servers (*relays*), and
+//! credentials for them.
 //!
-//! A TURN server shares a secret with the node. The TURN username consists of the time of expiry and the user, and the
-//! password is the HMAC-SHA-1 of that username (`use-auth-secret` of coturn). So the TURN server needs no list of users.
+//! A TURN server shares a secret with the node. The TURN username consists of the time of expiry
+//! and the user, and the password is the HMAC-SHA-1 of that username (`use-auth-secret` of coturn).
+//! So the TURN server needs no list of users.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime};

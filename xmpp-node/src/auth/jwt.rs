@@ -1,4 +1,5 @@
-//! Verifies the JSON Web Tokens (RFC 7519) of clients without a password, as Jitsi Meet issues them.
+//! Verifies the JSON Web Tokens (RFC 7519) of clients without a password, as Jitsi Meet issues
+//! them.
 //!
 //! | Claim | |
 //! |---|---|
@@ -9,11 +10,13 @@
 //! | `user_id` | the id of that user, if there is no `context` |
 //! | `sub`, `context.features`, `context.user.moderator`, `context.user.affiliation`, the claims about the lobby | are handed to the modules of the router |
 //!
-//! Bounds: a token has at most [`MAX_BYTES`], and what it says of the user takes [`IDENTITY_BYTES`] at most.
+//! Bounds: a token has at most [`MAX_BYTES`], and what it says of the user takes [`IDENTITY_BYTES`]
+//! at most.
 //!
 //! # Why not a library
-//! `jsonwebtoken` 10 and later needs a second cryptographic library beside ring, or an adapter for ring that is nearly as much work as
-//! this module. Its earlier releases ignore a time (`exp`, `nbf`) of the wrong type.
+//! `jsonwebtoken` 10 and later needs a second cryptographic library beside ring, or an adapter for
+//! ring that is nearly as much work as this module. Its earlier releases ignore a time (`exp`,
+//! `nbf`) of the wrong type.
 
 mod fetching;
 mod keys;
@@ -292,7 +295,8 @@ impl Tokens {
         let now = now.duration_since(SystemTime::UNIX_EPOCH);
         let now = now.unwrap_or_default().as_secs_f64();
         let leeway = LEEWAY.as_secs_f64();
-        // JavaScript writes `null` for a time that it could not compute. That must not count as no time at all.
+        // JavaScript writes `null` for a time that it could not compute. That must not count as no
+        // time at all.
         let time = |name, fault| {
             claims
                 .get(name)

@@ -1,5 +1,5 @@
-//! Files with keys, which are checked for changes at each use. If a new content cannot be used, the old one stays in force,
-//! and the log says why.
+//! Files with keys, which are checked for changes at each use. If a new content cannot be used, the
+//! old one stays in force, and the log says why.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Prepares passwords before they are hashed, in the same way as clients do (RFC 5802, 2.2; RFC 4013).
+//! Prepares passwords before they are hashed, in the same way as clients do (RFC 5802, 2.2; RFC
+//! 4013).
 
 use std::borrow::Cow;
 
@@ -7,7 +8,8 @@ use xmpp_core::scram::Password;
 use xmpp_core::stream::client::registration::Refusal;
 use xmpp_node_api::admin::MAX_SECRET_BYTES;
 
-/// The prepared password; `None` if it has characters that no password may have, or if nothing is left of it.
+/// The prepared password; `None` if it has characters that no password may have, or if nothing is
+/// left of it.
 #[must_use]
 pub fn prepared(text: &str) -> Option<Cow<'_, str>> {
     // ASCII text without control characters needs no preparation.

@@ -1,8 +1,8 @@
-//! Delays attempts to authenticate after repeated failures. Failures are counted for each address, for each name, and
-//! for each pair of both. A name is that of a bridge, or the address of a user.
+//! Delays attempts to authenticate after repeated failures. Failures are counted for each address,
+//! for each name, and for each pair of both. A name is that of a bridge, or the address of a user.
 //!
-//! This module knows no socket, clock or stream: addresses, names and times are arguments. A *source* is what counts as
-//! one address, see [`crate::runtime::admission::Source`].
+//! This module knows no socket, clock or stream: addresses, names and times are arguments. A
+//! *source* is what counts as one address, see [`crate::runtime::admission::Source`].
 //!
 //! | Failures of | Effect above the limit | Setting |
 //! |---|---|---|
@@ -11,29 +11,33 @@
 //! | a name from all sources | the name must wait at each source after the first failure there | `limits.failed_handshakes_per_bridge` |
 //!
 //! # An address waits, never a name
-//! If wrong secrets locked a name, anybody who knows the name of a bridge could keep it away. Therefore:
+//! If wrong secrets locked a name, anybody who knows the name of a bridge could keep it away.
+//! Therefore:
 //! - An attempt is refused only because of failures from its *own source*. Failures of the same
 //!   name from other sources only make the delay begin after the first failure. That does not
 //!   affect a peer that knows the secret: its first attempt from any address is checked, however
 //!   many others failed.
-//! - Many bridges may share an address (NAT, an IPv6 network). A bridge that fails for ever adds to the count of its
-//!   source only until it must wait itself. It costs its neighbours `failed_handshakes` of that count, and no more.
-//! - A name that has authenticated from a source before is not refused because of its neighbours. It waits at most
-//!   `handshake_backoff` because of failures under its own name there.
+//! - Many bridges may share an address (NAT, an IPv6 network). A bridge that fails for ever adds to
+//!   the count of its source only until it must wait itself. It costs its neighbours
+//!   `failed_handshakes` of that count, and no more.
+//! - A name that has authenticated from a source before is not refused because of its neighbours.
+//!   It waits at most `handshake_backoff` because of failures under its own name there.
 //! - An attempt that comes too early gets `policy-violation`. It is neither compared nor counted,
 //!   so further attempts do not make the wait longer.
 //!
-//! One case is left: a bridge that connects from an address for the first time must wait as long as others behind this
-//! address try many names, or its own.
+//! One case is left: a bridge that connects from an address for the first time must wait as long as
+//! others behind this address try many names, or its own.
 //!
 //! # What an attacker learns
-//! A refusal depends on failures alone, never on whether the name exists or the secret is right, so it tells neither.
-//! Each guess costs a handshake and then a wait. Each node counts for itself, and an attacker with many addresses gets
-//! correspondingly many guesses: about one from each address in each `handshake_backoff_max`.
+//! A refusal depends on failures alone, never on whether the name exists or the secret is right, so
+//! it tells neither. Each guess costs a handshake and then a wait. Each node counts for itself, and
+//! an attacker with many addresses gets correspondingly many guesses: about one from each address
+//! in each `handshake_backoff_max`.
 //!
 //! # Bounds
-//! Each of four tables has [`ENTRIES`] entries. They are 64-bit keyed hashes, so long names need no more memory. A full
-//! table forgets the entry that would matter for the shortest time. The tables end with the process.
+//! Each of four tables has [`ENTRIES`] entries. They are 64-bit keyed hashes, so long names need no
+//! more memory. A full table forgets the entry that would matter for the shortest time. The tables
+//! end with the process.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
@@ -45,8 +49,8 @@ use xmpp_web::expiring::{Expires, Table};
 use crate::runtime::admission::Source;
 use crate::runtime::token_bucket::TokenBucket;
 
-/// Entries of each table. If a table is full, a failure costs a pass over it: some microseconds, besides a TLS
-/// handshake.
+/// Entries of each table. If a table is full, a failure costs a pass over it: some microseconds,
+/// besides a TLS handshake.
 pub const ENTRIES: usize = 4096;
 
 /// The limits.
@@ -58,7 +62,8 @@ pub struct Policy {
     pub per_source: u32,
     /// Failures of a name from all sources.
     pub per_name: u32,
-    /// The first wait, above 0; also the time after which a source, and a name, have one failure less.
+    /// The first wait, above 0; also the time after which a source, and a name, have one failure
+    /// less.
     pub first: Duration,
     /// The longest wait, at least `first`.
     pub longest: Duration,

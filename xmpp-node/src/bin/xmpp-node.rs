@@ -1,4 +1,5 @@
-//! The server process: its arguments, settings, signals and exit code. Everything else is in the library.
+//! The server process: its arguments, settings, signals and exit code. Everything else is in the
+//! library.
 //!
 //! | Exit code | Meaning |
 //! |---|---|
@@ -37,12 +38,13 @@ struct Arguments {
     /// Validate the configuration and the files that it references, then exit.
     #[arg(long)]
     check: bool,
-    /// Shut down gracefully when standard input is closed. Use this with a pipe to stop the node when its parent
-    /// process exits.
+    /// Shut down gracefully when standard input is closed. Use this with a pipe to stop the node
+    /// when its parent process exits.
     #[arg(long)]
     exit_with_parent: bool,
-    /// Number of connection threads to run in addition to the consensus thread, or 0 for none. By default, the threads
-    /// are used only under load [default: the number of cores minus one, or 0 on a host with two cores].
+    /// Number of connection threads to run in addition to the consensus thread, or 0 for none. By
+    /// default, the threads are used only under load [default: the number of cores minus one,
+    /// or 0 on a host with two cores].
     #[arg(long, value_name = "N", env = "XMPP_NODE_THREADS", value_parser = clap::value_parser!(u8))]
     threads: Option<u8>,
     /// Halt the node if applying one step of the Raft log takes longer than this timeout.
@@ -51,14 +53,15 @@ struct Arguments {
     /// Set by the operator: accept a volume that was copied from this XmppCluster.
     #[arg(long, value_name = "NAMESPACE/NAME")]
     copy_of: Option<String>,
-    /// Set by the operator: do not connect to PostgreSQL, the bucket for files, an ACME CA or remote XMPP servers.
+    /// Set by the operator: do not connect to PostgreSQL, the bucket for files, an ACME CA or
+    /// remote XMPP servers.
     #[arg(long)]
     isolated: bool,
     /// Log filter, such as `info` or `warn,xmpp_node=debug`.
     #[arg(long, value_name = "FILTER", env = "XMPP_LOG", default_value = "info,openraft=error,rustls::common_state=error", value_parser = filter)]
     log_filter: String,
-    /// Path of the log file, if you redirect standard error to one. The node reopens the file on SIGHUP and rotates it
-    /// at 16 MiB.
+    /// Path of the log file, if you redirect standard error to one. The node reopens the file on
+    /// SIGHUP and rotates it at 16 MiB.
     #[arg(long, value_name = "FILE", env = "XMPP_LOG_FILE")]
     log_file: Option<PathBuf>,
     /// Format of the log on standard error.
@@ -94,14 +97,16 @@ fn main() -> ExitCode {
     xmpp_node::tls::install_provider();
     let arguments = Arguments::parse();
     let started = Instant::now();
-    // The first process of a container would not hear a signal to stop, and is started again when it ends.
+    // The first process of a container would not hear a signal to stop, and is started again when
+    // it ends.
     let alone = arguments.exit_with_parent || std::process::id() == 1;
     let waits = !arguments.check && !alone;
     let (mut told, mut renewed) = (false, false);
     let settings = loop {
         match Settings::load(&arguments.config) {
             Ok(settings) => break settings,
-            // Some hosts start with a wrong clock, and get the time from the network a little later.
+            // Some hosts start with a wrong clock, and get the time from the network a little
+            // later.
             Err(error) if waits && error.passes() && started.elapsed() < CLOCK_TIMEOUT => {
                 if !told {
                     let now = Timestamp::now();
@@ -192,7 +197,8 @@ fn main() -> ExitCode {
 }
 
 /// Starts a thread that returns memory to the system once it has been free for a second. By itself,
-/// the allocator waits four seconds, and then for further allocations, of which an idle node has few.
+/// the allocator waits four seconds, and then for further allocations, of which an idle node has
+/// few.
 fn return_free_memory() -> std::io::Result<()> {
     mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_mult, 1);
 

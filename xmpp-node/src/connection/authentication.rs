@@ -1,13 +1,15 @@
 //! Authentication: whether a peer has proved who it is, and what follows for its stream.
 //!
-//! Another node may have accepted a new secret, user or password a moment ago, so this node's state may be too old for
-//! an answer. Before it refuses a component, and before it looks a user up, it therefore asks the leader for a read
-//! index and waits until its state has reached it. The secret of a component that this node knows already is accepted
-//! at once, so that a bridge which reconnects loses no time: the generation of the secret is checked again when the
-//! session is bound.
+//! Another node may have accepted a new secret, user or password a moment ago, so this node's state
+//! may be too old for an answer. Before it refuses a component, and before it looks a user up, it
+//! therefore asks the leader for a read index and waits until its state has reached it. The secret
+//! of a component that this node knows already is accepted at once, so that a bridge which
+//! reconnects loses no time: the generation of the secret is checked again when the session is
+//! bound.
 //!
-//! Bounds: a stream waits for one thing at a time, and is not read meanwhile. After [`CATCH_UP_TIMEOUT`]
-//! the node decides by the state that it has, since without a quorum it will get no newer one.
+//! Bounds: a stream waits for one thing at a time, and is not read meanwhile. After
+//! [`CATCH_UP_TIMEOUT`] the node decides by the state that it has, since without a quorum it will
+//! get no newer one.
 
 pub(super) mod anonymous;
 mod credentials;
@@ -41,13 +43,15 @@ use handshake::{Handshake, Proof};
 
 /// Longer than an election, and shorter than peers wait for an answer.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a password or a token may wait for a worker. The queue is bounded, so it takes much less.
+/// How long a password or a token may wait for a worker. The queue is bounded, so it takes much
+/// less.
 const QUEUED: Duration = Duration::from_secs(600);
 
 /// A question that a state must answer which is as new as the question.
 #[derive(Debug)]
 pub(super) enum Question {
-    /// Whether a handshake has a secret of this bridge. When it came, this node knew no such secret.
+    /// Whether a handshake has a secret of this bridge. When it came, this node knew no such
+    /// secret.
     Secret {
         /// The bridge's domain.
         domain: String,
@@ -117,7 +121,8 @@ impl Pending {
 }
 
 impl Connection {
-    /// Tells the stream of a client which domain it is for, and how one logs in there. The stream itself refuses an unknown one.
+    /// Tells the stream of a client which domain it is for, and how one logs in there. The stream
+    /// itself refuses an unknown one.
     pub(super) fn choose_host(&mut self, asked: Option<&str>, from: Option<&str>) {
         let (Machine::Client(stream), router) = (&mut self.machine, self.context.applied.router())
         else {
@@ -191,7 +196,8 @@ impl Connection {
         }
     }
 
-    /// Checks the handshake of a component. `caught_up` says that the state is as new as the handshake.
+    /// Checks the handshake of a component. `caught_up` says that the state is as new as the
+    /// handshake.
     pub(super) fn verify(&mut self, domain: String, presented: String, caught_up: bool) {
         let handshake = Handshake {
             source: self.source,
@@ -241,7 +247,8 @@ impl Connection {
         }
     }
 
-    /// The client has proved to be a disabled user. Like a success, that is not told while its address has to wait.
+    /// The client has proved to be a disabled user. Like a success, that is not told while its
+    /// address has to wait.
     pub(super) fn refused_disabled(&mut self, user: &str) {
         match credentials::allowed(&self.context, self.source, user) {
             Ok(()) => {

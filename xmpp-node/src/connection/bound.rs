@@ -1,4 +1,5 @@
-//! A bound session: proposes the stanzas that its stream reads. [`writing`](super::writing) has the other direction.
+//! A bound session: proposes the stanzas that its stream reads. [`writing`](super::writing) has the
+//! other direction.
 
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -50,7 +51,8 @@ pub(super) struct Bound {
     pub(super) confirmation: Confirmation,
     pub(super) window: Window,
     pub(super) rate_limit: RateLimit,
-    /// Limits what is neither a stanza nor a confirmation. That never reaches the log, so the meter does not see it.
+    /// Limits what is neither a stanza nor a confirmation. That never reaches the log, so the
+    /// meter does not see it.
     pub(super) overhead: RateLimit,
     pub(super) account: Arc<Account>,
     pub(super) flood: Flood,
@@ -62,7 +64,8 @@ pub(super) struct Bound {
     pub(super) scratch: String,
     /// Exists while deferred replies are being delivered.
     pub(super) completer: Option<Box<Completer>>,
-    /// Where our last question to the peer ends, in bytes of the stream, until the socket has taken it.
+    /// Where our last question to the peer ends, in bytes of the stream, until the socket has
+    /// taken it.
     pub(super) question_end: Option<u64>,
     /// Position up to which the peer confirmed delivery, if that is not proposed yet.
     pub(super) acknowledge: Option<u64>,
@@ -86,7 +89,8 @@ pub(super) struct Bound {
     pub(super) enabling: bool,
     /// What may wait until somebody looks at the client.
     pub(super) client_state: ClientState,
-    /// Number of the last request to remove outdated presences from the queue. Nothing is written until that is decided.
+    /// Number of the last request to remove outdated presences from the queue. Nothing is written
+    /// until that is decided.
     pub(super) condensing: u64,
     /// The peer has an id by which it can resume the session (XEP-0198).
     pub(super) resumable: bool,
@@ -134,7 +138,8 @@ impl Bound {
         let enabled = self.enabling && session.managed;
         let resume_seconds = match session.detach_seconds {
             0 => u32::try_from(context.server.resume_seconds).unwrap_or(u32::MAX),
-            // Smack does not try to resume after the announced time, so these programs are told the longer one.
+            // Smack does not try to resume after the announced time, so these programs are told the
+            // longer one.
             seconds if self.client_kind == ClientKind::JitsiProgram => seconds,
             seconds => context.detach_times(self.client_kind).detached(seconds),
         };
@@ -161,7 +166,8 @@ impl Bound {
         news.then_some(Input::Accepted(accepted))
     }
 
-    /// Reads the addresses of a stanza that may be other servers', and returns its error. The stream machines know no domains.
+    /// Reads the addresses of a stanza that may be other servers', and returns its error. The
+    /// stream machines know no domains.
     fn read_addresses(
         &self,
         router: &Router,
@@ -180,7 +186,8 @@ impl Bound {
         }
     }
 
-    /// Takes a stanza that was read, for the domain `to`. It is answered by an error if there is a `reject`.
+    /// Takes a stanza that was read, for the domain `to`. It is answered by an error if there is a
+    /// `reject`.
     pub(super) fn push(
         &mut self,
         context: &StreamContext,
@@ -252,7 +259,8 @@ impl Bound {
         let to = stanza.to.as_ref().map_or(to, Jid::domain);
         let before = self.packer.len();
         self.packer.push(&stanza, to, reject);
-        // Its bytes on the stream were counted when they were read. A short stanza from a long address is long in the log.
+        // Its bytes on the stream were counted when they were read. A short stanza from a long
+        // address is long in the log.
         let grown = (self.packer.len() - before).saturating_sub(stanza.sent_len() + FREE_BYTES);
         self.rate_limit.read(grown);
         self.rate_limit.took_stanza();
@@ -287,7 +295,8 @@ impl Bound {
                 upto,
             };
             let stanzas = upto - std::mem::replace(&mut self.acknowledged, upto).min(upto);
-            // A peer that resumes its session says again what it has, so it sees nothing twice if this node fails meanwhile.
+            // A peer that resumes its session says again what it has, so it sees nothing twice if
+            // this node fails meanwhile.
             match self.has_long_queue
                 && self.confirmation.mode() == Mode::Managed
                 && stanzas < FEW_STANZAS
@@ -312,8 +321,8 @@ impl Bound {
         }
     }
 
-    /// Proposes XEP-0198 for the session. What was read before is proposed first, and nothing is written until the
-    /// decision: so both ends begin to count at the same stanza.
+    /// Proposes XEP-0198 for the session. What was read before is proposed first, and nothing is
+    /// written until the decision: so both ends begin to count at the same stanza.
     pub(super) fn enable(&mut self, proposals: &Proposals) {
         self.submit(proposals);
         self.enabling = true;
@@ -324,7 +333,8 @@ impl Bound {
         });
     }
 
-    /// Waits for the turn of the last commands of a stream: if its session ends with it, all its rooms are told.
+    /// Waits for the turn of the last commands of a stream: if its session ends with it, all its
+    /// rooms are told.
     pub(super) async fn last_turn(&mut self, context: &StreamContext, closed: bool) -> Permits {
         let lasts = !closed && self.can_resume();
         let turns = async {

@@ -1,8 +1,9 @@
 //! Completes the [deferred replies](Deferred) in a session's queue with rows of the store.
 //!
-//! Normally this node has just read the rows for the lookup. After a resumption on another node, or if a PEP item was replaced meanwhile,
-//! the rows are read again, and later stanzas wait for that. If no store answers, all replies that are queued at that time fail together,
-//! so the stream waits for one timeout only.
+//! Normally this node has just read the rows for the lookup. After a resumption on another node, or
+//! if a PEP item was replaced meanwhile, the rows are read again, and later stanzas wait for that.
+//! If no store answers, all replies that are queued at that time fail together, so the stream waits
+//! for one timeout only.
 //!
 //! Bounds: one page and one query for each stream.
 

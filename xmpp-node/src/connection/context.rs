@@ -27,8 +27,8 @@ use crate::replication::proposals::Proposals;
 use crate::runtime::admission::Source;
 use crate::security::sealing::SealingKey;
 
-/// Bytes of one element before the peer has authenticated. No step of authentication needs more, and there may be many
-/// such peers.
+/// Bytes of one element before the peer has authenticated. No step of authentication needs more,
+/// and there may be many such peers.
 pub(super) const UNAUTHENTICATED_BYTES: usize = 64 << 10;
 
 /// Bounds of one stream.
@@ -46,8 +46,8 @@ pub struct StreamLimits {
     pub answer: Duration,
     /// How long a component may be silent before it is asked whether it is alive.
     pub idle: Duration,
-    /// How long a component without XEP-0198 may leave a ping unanswered. After that, stanzas count as delivered when
-    /// written.
+    /// How long a component without XEP-0198 may leave a ping unanswered. After that, stanzas
+    /// count as delivered when written.
     pub barrier: Duration,
 }
 
@@ -67,8 +67,8 @@ impl StreamLimits {
 pub enum Welcome {
     /// It does.
     Open,
-    /// It stops, or had no quorum for `timing.quorum_grace`. It closes streams with `system-shutdown`, so that their
-    /// peers connect to other nodes.
+    /// It stops, or had no quorum for `timing.quorum_grace`. It closes streams with
+    /// `system-shutdown`, so that their peers connect to other nodes.
     Shut,
 }
 
@@ -85,8 +85,9 @@ pub struct Resources {
     pub temporary_of_address: u32,
 }
 
-/// How fast a stream may send. Each bridge has limits of its own; those of clients are in the configuration.
-/// Jitsi's programs have none: jicofo alone sends as much as all participants receive.
+/// How fast a stream may send. Each bridge has limits of its own; those of clients are in the
+/// configuration. Jitsi's programs have none: jicofo alone sends as much as all participants
+/// receive.
 pub(super) fn rates(context: &StreamContext, router: &Router, session: &Session) -> Rates {
     let is_program = || {
         jitsi::site(router).is_some_and(|it| {
@@ -182,7 +183,8 @@ impl StreamContext {
         }
     }
 
-    /// Counts and logs that a connection is refused. `detail` says why, and has neither a secret nor a control character.
+    /// Counts and logs that a connection is refused. `detail` says why, and has neither a secret
+    /// nor a control character.
     pub(crate) fn refuse(&self, cause: ClientRefusalCause, from: Source, detail: &str) {
         self.metrics.client_refused(cause);
         self.refusals.client_refused(cause, from, detail);
@@ -212,7 +214,8 @@ impl StreamContext {
         self.refuse(ClientRefusalCause::Limit, from, detail);
     }
 
-    /// The same for a stream to another domain. Anybody can choose `asked`, so it is quoted and cut.
+    /// The same for a stream to another domain. Anybody can choose `asked`, so it is quoted and
+    /// cut.
     pub(crate) fn refuse_domain(&self, asked: Option<&str>, from: Source) {
         let asked: String = asked.unwrap_or_default().chars().take(253).collect();
         let detail = format!(

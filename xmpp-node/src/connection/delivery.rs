@@ -1,11 +1,13 @@
-//! Delivery: writes the stanzas that wait in a session's replicated queue into the buffer of its stream.
+//! Delivery: writes the stanzas that wait in a session's replicated queue into the buffer of its
+//! stream.
 //!
-//! There is no second queue. The stream keeps a cursor, and stanzas behind it are copied from the replicated queue
-//! under the router's lock, at most [`FILL_BYTES`] at a time. So nothing is lost if the socket is full, or if a
-//! snapshot replaces the state: the cursor stays where it was.
+//! There is no second queue. The stream keeps a cursor, and stanzas behind it are copied from the
+//! replicated queue under the router's lock, at most [`FILL_BYTES`] at a time. So nothing is lost
+//! if the socket is full, or if a snapshot replaces the state: the cursor stays where it was.
 //!
-//! Many stanzas are copied into one buffer, although each could be a slice of a vectored write: TLS cuts records of 16
-//! KiB out of a buffer, while slices would make smaller records and more system calls.
+//! Many stanzas are copied into one buffer, although each could be a slice of a vectored write: TLS
+//! cuts records of 16 KiB out of a buffer, while slices would make smaller records and more system
+//! calls.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -28,13 +30,15 @@ use crate::security::sealing::SealingKey;
 /// Bytes of stanzas in the buffer, after which no more are copied.
 pub(super) const FILL_BYTES: usize = 64 * 1024;
 
-/// Appends the stanzas after `cursor` to `out`, until it holds [`FILL_BYTES`]. Returns the position of the last one, and whether
-/// a large one was among them. It stops early at a deferred reply that `complete` cannot make yet.
+/// Appends the stanzas after `cursor` to `out`, until it holds [`FILL_BYTES`]. Returns the position
+/// of the last one, and whether a large one was among them. It stops early at a deferred reply that
+/// `complete` cannot make yet.
 ///
-/// A message or presence gets a `<stanza-id/>` (XEP-0359), by which the receiver recognises repeated stanzas. If it
-/// waited for a stream, or until the client became active, it also gets a `<delay/>` (XEP-0203), unless it has one already: that
-/// tells when it was sent, and there may be only one. An IQ gets neither, since it has exactly one child (RFC
-/// 6120, 8.2.3); a repeated IQ is recognised by its `from` and `id`.
+/// A message or presence gets a `<stanza-id/>` (XEP-0359), by which the receiver recognises
+/// repeated stanzas. If it waited for a stream, or until the client became active, it also gets a
+/// `<delay/>` (XEP-0203), unless it has one already: that tells when it was sent, and there may be
+/// only one. An IQ gets neither, since it has exactly one child (RFC 6120, 8.2.3); a repeated IQ is
+/// recognised by its `from` and `id`.
 pub(super) fn fill(
     (router, session, key): (&Router, &Session, &ArcSwapOption<SealingKey>),
     (cursor, client_state): (u64, &ClientState),
@@ -82,8 +86,8 @@ pub(super) fn has_large_stanza(session: &Session, cursor: u64) -> bool {
     last.is_some_and(|size| size >= LARGE_STANZA)
 }
 
-/// Appends the stanzas after the first of these positions and up to the second, like [`fill`]. `replies` has the stanzas for the
-/// deferred items among them.
+/// Appends the stanzas after the first of these positions and up to the second, like [`fill`].
+/// `replies` has the stanzas for the deferred items among them.
 pub(super) fn copy(
     (router, session, key): (&Router, &Session, &ArcSwapOption<SealingKey>),
     positions: Range<u64>,
@@ -102,7 +106,8 @@ pub(super) fn copy(
     }
 }
 
-/// Whether an item waited for this stream. The server's own stanzas may be new although they stand before offline messages.
+/// Whether an item waited for this stream. The server's own stanzas may be new although they stand
+/// before offline messages.
 fn is_carried(session: &Session, position: u64, item: &Item) -> bool {
     position <= session.carried && (item.original || item.stamp <= session.since)
 }

@@ -7,9 +7,10 @@
 //! whose next command would exceed that waits for its turn, and is not read meanwhile. A command
 //! that exceeds it by itself is under way alone. Nothing is refused, and other streams do not wait.
 //!
-//! Rooms take turns too: of the streams that wait for one room, only the first stands in the node's line. So somebody who enters a
-//! small conference does not wait behind the hundreds who enter a large one. Their presences get only
-//! half of [`FAN_OUT`], so other rooms usually find space at once, and fewer deliveries precede theirs.
+//! Rooms take turns too: of the streams that wait for one room, only the first stands in the node's
+//! line. So somebody who enters a small conference does not wait behind the hundreds who enter a
+//! large one. Their presences get only half of [`FAN_OUT`], so other rooms usually find space at
+//! once, and fewer deliveries precede theirs.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -25,7 +26,8 @@ use crate::replication::proposals::FAN_OUT;
 
 /// A command with this fan-out or less needs no turn: the size of an entry bounds it well enough.
 const SMALL: usize = 32;
-/// The rooms share so many lines by a hash of their JIDs, so that no line has to be made or forgotten.
+/// The rooms share so many lines by a hash of their JIDs, so that no line has to be made or
+/// forgotten.
 const LINES: usize = 1024;
 /// The part of [`FAN_OUT`] that the presences of one room can have.
 const PRESENCES: usize = FAN_OUT / 2;
@@ -98,7 +100,8 @@ impl Default for Turn {
 }
 
 impl Turn {
-    /// Gets in line for a command in a room, and for the `claim` of its sender; `None` if it needs no turn.
+    /// Gets in line for a command in a room, and for the `claim` of its sender; `None` if it needs
+    /// no turn.
     pub(super) fn ask(
         turns: &Arc<Turns>,
         room: &str,

@@ -1,8 +1,9 @@
-//! Slows a stream down that sends to a room faster than another occupant reads, before that one must leave the room.
+//! Slows a stream down that sends to a room faster than another occupant reads, before that one
+//! must leave the room.
 //!
-//! While all occupants keep up, nothing waits. Once one of them is behind, each sender may fill a queue only at
-//! the pace of [`PACES`]. People who type never reach that pace, so a reader that has stalled does not silence the room.
-//! Nothing is refused: the node reads the stream more slowly.
+//! While all occupants keep up, nothing waits. Once one of them is behind, each sender may fill a
+//! queue only at the pace of [`PACES`]. People who type never reach that pace, so a reader that has
+//! stalled does not silence the room. Nothing is refused: the node reads the stream more slowly.
 
 use std::time::Duration;
 
@@ -11,13 +12,15 @@ use xmpp_core::router::Limits;
 
 use crate::runtime::token_bucket::TokenBucket;
 
-/// From each backlog on, which is a part of the limits of a queue: the time in which one sender may send as much as these
-/// limits. With the defaults, that is 140 kB or 83 stanzas a second, and then 9 kB or 5 stanzas.
+/// From each backlog on, which is a part of the limits of a queue: the time in which one sender may
+/// send as much as these limits. With the defaults, that is 140 kB or 83 stanzas a second, and then
+/// 9 kB or 5 stanzas.
 const PACES: [(f64, Duration); 2] = [
     (0.5, Duration::from_secs(120)),
     (1.0, Duration::from_secs(1800)),
 ];
-/// The backlog is looked up each time that a stream has sent this part of the limits, since that reads all occupants.
+/// The backlog is looked up each time that a stream has sent this part of the limits, since that
+/// reads all occupants.
 const STEP: f64 = 1.0 / 512.0;
 
 /// What one stream has sent to rooms since their backlogs were looked up.
@@ -66,7 +69,8 @@ impl Flood {
             .map(|room| backlog(&room))
             .fold(0.0, f64::max);
         let pace = PACES.iter().rfind(|(from, _)| backlog >= *from);
-        // With very small limits, one stanza is a large part of them, and must not stop its stream for minutes.
+        // With very small limits, one stanza is a large part of them, and must not stop its stream
+        // for minutes.
         let sent = std::mem::take(&mut self.sent).min(8.0 * STEP);
         let cost = pace.map_or(Duration::ZERO, |(_, time)| time.mul_f64(sent));
 
@@ -89,8 +93,8 @@ impl Flood {
 mod tests {
     use super::*;
 
-    /// The seconds that 1000 stanzas take, if the sender pauses for so many milliseconds before each. The last of each
-    /// hundred goes to a room without a backlog.
+    /// The seconds that 1000 stanzas take, if the sender pauses for so many milliseconds before
+    /// each. The last of each hundred goes to a room without a backlog.
     fn seconds(bytes: usize, pause: u64, backlog: f64) -> u64 {
         let start = Instant::now();
         let (mut flood, mut now) = (Flood::new(start), start);

@@ -1,4 +1,5 @@
-//! Reads a socket into the framer of its stream. Between stanzas, the stream waits without a buffer.
+//! Reads a socket into the framer of its stream. Between stanzas, the stream waits without a
+//! buffer.
 
 use std::future::poll_fn;
 use std::io;

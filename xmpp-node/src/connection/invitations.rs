@@ -1,7 +1,8 @@
-//! The node's half of [`xmpp_core::modules::invitations`]: checks and redeems tokens for streams and for the landing page, and derives
-//! the tokens of the invitations that users create.
+//! The node's half of [`xmpp_core::modules::invitations`]: checks and redeems tokens for streams
+//! and for the landing page, and derives the tokens of the invitations that users create.
 //!
-//! An invalid token and a taken name count as failed logins, with the token's ID as the name. See [`crate::auth::throttle`].
+//! An invalid token and a taken name count as failed logins, with the token's ID as the name. See
+//! [`crate::auth::throttle`].
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -66,7 +67,8 @@ impl StreamContext {
         }
     }
 
-    /// Spends the token of an invitation that was just found, and returns the user who has this password now.
+    /// Spends the token of an invitation that was just found, and returns the user who has this
+    /// password now.
     pub(crate) async fn redeem_invitation(
         &self,
         (source, requester): (Source, &Requester),

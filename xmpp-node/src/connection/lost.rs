@@ -25,7 +25,8 @@ fn condition(router: &Router, bound: &Bound) -> StreamCondition {
     match router.session(bound.session) {
         // Its user has gone with it. The client can come back as another one.
         None if bound.temporary => StreamCondition::SystemShutdown,
-        // Another client has changed the password (RFC 6120, 4.9.3.16). A session can outlive its generation, and be replaced later.
+        // Another client has changed the password (RFC 6120, 4.9.3.16). A session can outlive its
+        // generation, and be replaced later.
         None if router.user(name).map(User::generation) > bound.generation
             && !is_disabled(router, name)
             && !bound
@@ -54,13 +55,16 @@ pub(super) fn why_ended(
         None | Some(_) => {}
     }
     match router.session(session) {
-        // This node was declared down, or an older request of the peer came late. The peer can resume the session.
+        // This node was declared down, or an older request of the peer came late. The peer can
+        // resume the session.
         Some(session) if session.attached.is_none() => StreamCondition::SystemShutdown,
-        // The node was declared down, or the session expired. Its stanzas went to the other connections of the bridge.
+        // The node was declared down, or the session expired. Its stanzas went to the other
+        // connections of the bridge.
         None if router.bridge(name).is_some_and(Bridge::is_shared) => {
             StreamCondition::SystemShutdown
         }
-        // A client without XEP-0198 loses its session when its node is declared down. No other client has its resource.
+        // A client without XEP-0198 loses its session when its node is declared down. No other
+        // client has its resource.
         None if resource.is_some_and(|resource| !is_taken(router, name, resource)) => {
             StreamCondition::SystemShutdown
         }

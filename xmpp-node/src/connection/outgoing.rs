@@ -38,8 +38,8 @@ impl Outgoing {
         self.taken + self.bytes.len() as u64
     }
 
-    /// Writes a part of the buffer, and flushes TLS if the buffer is empty. Returns whether everything was sent.
-    /// Cancel-safe.
+    /// Writes a part of the buffer, and flushes TLS if the buffer is empty. Returns whether
+    /// everything was sent. Cancel-safe.
     ///
     /// # Errors
     /// Those of the writer.

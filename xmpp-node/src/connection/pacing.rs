@@ -1,4 +1,5 @@
-//! Decides what a stanza must wait for before it is proposed: the work of its sender, and the size and backlog of its room.
+//! Decides what a stanza must wait for before it is proposed: the work of its sender, and the size
+//! and backlog of its room.
 
 use std::sync::Arc;
 
@@ -13,8 +14,9 @@ use crate::observability::metrics::Paced;
 use crate::replication::meter::{Account, Claim};
 use crate::runtime::lock;
 
-/// Gets in line for a stanza, and counts it in its stream's [`Flood`]. Returns the turn, if the stanza needs one, with the reason for
-/// which it may come later. Unless the stanza `is_metered`, it does not wait for its sender's account.
+/// Gets in line for a stanza, and counts it in its stream's [`Flood`]. Returns the turn, if the
+/// stanza needs one, with the reason for which it may come later. Unless the stanza `is_metered`,
+/// it does not wait for its sender's account.
 pub(crate) fn pace(
     context: &StreamContext,
     router: &Router,

@@ -1,4 +1,5 @@
-//! Derives the keys for a user's new password, and proposes them. `xmpp_core::modules::password` has the other half.
+//! Derives the keys for a user's new password, and proposes them. `xmpp_core::modules::password`
+//! has the other half.
 //!
 //! Bound: a stream has one derivation at a time, which runs on the workers.
 
@@ -27,8 +28,8 @@ fn ticket() -> String {
 }
 
 impl Bound {
-    /// Takes the password out of a request to change it. The caller must propose the request before it starts the returned derivation,
-    /// so that it precedes the keys in the log.
+    /// Takes the password out of a request to change it. The caller must propose the request before
+    /// it starts the returned derivation, so that it precedes the keys in the log.
     pub(super) fn take_password(
         &self,
         context: &StreamContext,
@@ -90,7 +91,8 @@ impl Bound {
                 }
                 .into();
                 let decision = proposals.propose_with(&command, |it| applied.expect_decision(it));
-                // The client may ask again as soon as it has its answer, so this task must not wait.
+                // The client may ask again as soon as it has its answer, so this task must not
+                // wait.
                 tokio::spawn(async move {
                     if decision.await == Ok(Ok(())) {
                         info!(client = client.as_str(), "a user has changed its password");

@@ -1,4 +1,5 @@
-//! Which clients get the default timeouts for phones: while chat is enabled, all but anonymous users and those of Jitsi.
+//! Which clients get the default timeouts for phones: while chat is enabled, all but anonymous
+//! users and those of Jitsi.
 
 use std::sync::Once;
 use std::time::Duration;
@@ -11,7 +12,8 @@ use xmpp_node_api::config::{ClientTiming, Clients, Timing};
 
 use crate::runtime::managed;
 
-/// Longer than the five minutes after which phones send their own pings, so that the server rarely wakes them.
+/// Longer than the five minutes after which phones send their own pings, so that the server rarely
+/// wakes them.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The timeouts of chat clients. Configured values apply to them too.
@@ -50,8 +52,9 @@ impl ClientKind {
 
 /// Whether this is the bare JID of jibri or jigasi, whose sessions must end with their connections.
 ///
-/// jibri stops its recording when its connection closes, and jicofo starts another jibri only if the first one leaves. jigasi never
-/// asks for XEP-0198. The recorder and the transcriber, at the hidden domain, are participants.
+/// jibri stops its recording when its connection closes, and jicofo starts another jibri only if
+/// the first one leaves. jigasi never asks for XEP-0198. The recorder and the transcriber, at the
+/// hidden domain, are participants.
 pub(super) fn cannot_use_resumption(router: &Router, address: &str) -> bool {
     jitsi::site(router).is_some_and(|site| {
         site.accounts.iter().any(|it| it == address)

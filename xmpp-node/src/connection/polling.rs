@@ -1,16 +1,20 @@
-//! The stream of a client that polls by HTTP (BOSH), on the node that has its session. It drives a [`Connection`] as a socket does
-//! for other clients, with payloads of requests as its input.
+//! The stream of a client that polls by HTTP (BOSH), on the node that has its session. It drives a
+//! [`Connection`] as a socket does for other clients, with payloads of requests as its input.
 //!
-//! Once a resource is bound, the log has all that another node needs to go on ([`xmpp_core::router::Polling`]):
+//! Once a resource is bound, the log has all that another node needs to go on
+//! ([`xmpp_core::router::Polling`]):
 //!
-//! 1. After the stanzas of a request, this node proposes [`Poll::Request`]. It gives no response until that is applied.
-//! 2. For a response with stanzas it proposes [`Poll::Response`], and reads them from the queue when that is applied.
-//! 3. A node that takes the session over puts no new stanzas into the response to a recorded request: the client may have got an empty
-//!    one.
+//! 1. After the stanzas of a request, this node proposes [`Poll::Request`]. It gives no response
+//!    until that is applied.
+//! 2. For a response with stanzas it proposes [`Poll::Response`], and reads them from the queue
+//!    when that is applied.
+//! 3. A node that takes the session over puts no new stanzas into the response to a recorded
+//!    request: the client may have got an empty one.
 //!
-//! So all nodes give the same stanzas for the same `rid`, also a node that does not know yet that it has lost the session. Such a node
-//! could take a good request for a bad one, so it reports the end of a session only when the applied state shows it. A
-//! deferred reply is the exception, as after any resumption: each node reads its rows itself, which may have been erased meanwhile.
+//! So all nodes give the same stanzas for the same `rid`, also a node that does not know yet that
+//! it has lost the session. Such a node could take a good request for a bad one, so it reports the
+//! end of a session only when the applied state shows it. A deferred reply is the exception, as
+//! after any resumption: each node reads its rows itself, which may have been erased meanwhile.
 
 mod opening;
 mod preparing;
@@ -118,7 +122,8 @@ pub(crate) struct Login {
 }
 
 impl PolledStream {
-    /// A new session, whose creation request has the number `rid`. `None` if the system gave no random numbers.
+    /// A new session, whose creation request has the number `rid`. `None` if the system gave no
+    /// random numbers.
     pub(crate) fn create(
         context: Arc<StreamContext>,
         (id, rid): (SessionId, u64),
@@ -134,7 +139,8 @@ impl PolledStream {
         Some(stream)
     }
 
-    /// Moves a session to this node. `None` if it has ended or moved meanwhile, or if this node stops.
+    /// Moves a session to this node. `None` if it has ended or moved meanwhile, or if this node
+    /// stops.
     pub(crate) async fn take_over(
         context: Arc<StreamContext>,
         id: SessionId,

@@ -1,10 +1,12 @@
-//! Limits how fast a bridge or a client may send. If it is too fast, the node reads more slowly; it refuses nothing.
+//! Limits how fast a bridge or a client may send. If it is too fast, the node reads more slowly; it
+//! refuses nothing.
 //!
 //! A stream that stayed below its limit may send a burst of up to one second's allowance. A stanza
 //! is counted after it was read, so a single stanza may be larger than that allowance.
 //!
-//! An administrator sets the limits of each bridge by the request `limit_bridge`. Those of each client's stream are
-//! `clients.stanzas_per_second` and `clients.bytes_per_second`. By default there is no limit.
+//! An administrator sets the limits of each bridge by the request `limit_bridge`. Those of each
+//! client's stream are `clients.stanzas_per_second` and `clients.bytes_per_second`. By default
+//! there is no limit.
 
 use std::time::Duration;
 
@@ -28,7 +30,8 @@ pub struct Rates {
 }
 
 impl Rates {
-    /// For what a client sends besides stanzas, such as white space and requests for acknowledgement.
+    /// For what a client sends besides stanzas, such as white space and requests for
+    /// acknowledgement.
     pub(crate) const OVERHEAD: Self = Self {
         stanzas_per_second: 0,
         bytes_per_second: 16 << 10,
@@ -50,7 +53,8 @@ pub(crate) struct RateLimit {
     rates: Rates,
     stanzas: TokenBucket,
     bytes: TokenBucket,
-    /// When the wait was last computed. Input is charged at this time, which saves reading the clock.
+    /// When the wait was last computed. Input is charged at this time, which saves reading the
+    /// clock.
     at: Instant,
 }
 

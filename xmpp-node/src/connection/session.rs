@@ -36,8 +36,9 @@ use crate::replication::applied_state::Signal;
 use crate::replication::proposals::{CHUNK_BYTES, Proposals};
 use crate::security::sealing::{self, SealingError};
 
-/// How long a peer may take to answer when it was asked whether it is alive. It is asked after `timing.idle_timeout`, so
-/// by default a stream ends 40 s after its peer, which answered before, has sent its last byte.
+/// How long a peer may take to answer when it was asked whether it is alive. It is asked after
+/// `timing.idle_timeout`, so by default a stream ends 40 s after its peer, which answered before,
+/// has sent its last byte.
 const SIGN_OF_LIFE: Duration = Duration::from_secs(10);
 /// See [`Bound::has_long_queue`]: stanzas and bytes.
 const LONG_QUEUE: (u64, u64) = (1000, 4 << 20);
@@ -83,7 +84,8 @@ impl ServedSession {
         Ok(Self::Asked(asked))
     }
 
-    /// Proposes a new session for a client. `most` is the limit of its domain for a user's resources.
+    /// Proposes a new session for a client. `most` is the limit of its domain for a user's
+    /// resources.
     pub(super) fn bind_resource(
         context: &StreamContext,
         id: Option<SessionId>,
@@ -102,7 +104,8 @@ impl ServedSession {
         })
     }
 
-    /// The same for a resource that only one device of the user can have. It replaces the former session of that device.
+    /// The same for a resource that only one device of the user can have. It replaces the former
+    /// session of that device.
     pub(super) fn replace_resource(
         context: &StreamContext,
         id: Option<SessionId>,
@@ -120,7 +123,8 @@ impl ServedSession {
         })
     }
 
-    /// The session that the stream has asked for, and the number of that request, until it is decided.
+    /// The session that the stream has asked for, and the number of that request, until it is
+    /// decided.
     pub(super) fn requested(&self) -> Option<(SessionId, u64)> {
         match self {
             Self::Asked(asked) => Some((asked.session, asked.request)),
@@ -176,7 +180,8 @@ impl ServedSession {
         }
     }
 
-    /// Proposes stream management for the session (XEP-0198). Nothing is written until that is decided.
+    /// Proposes stream management for the session (XEP-0198). Nothing is written until that is
+    /// decided.
     pub(super) fn enable(&mut self, context: &StreamContext, resumable: bool, max: Option<u32>) {
         let Self::Bound(bound) = self else {
             return;
@@ -243,7 +248,8 @@ impl ServedSession {
         };
         let seconds = detach_time_when_resumed(context, session);
         let mut asked = Self::ask(context, session, name.to_owned(), true, &resume);
-        // The time follows the request at once, since this node may fail as soon as the client has resumed.
+        // The time follows the request at once, since this node may fail as soon as the client has
+        // resumed.
         if let Some(seconds) = seconds {
             propose_detach_time(context, session, asked.request, seconds);
         }
@@ -268,8 +274,8 @@ impl ServedSession {
         }
     }
 
-    /// Looks at the session in the applied state, which may have bound it, refused it, accepted stanzas, or taken it
-    /// away.
+    /// Looks at the session in the applied state, which may have bound it, refused it, accepted
+    /// stanzas, or taken it away.
     pub(super) fn observe(
         &mut self,
         context: &StreamContext,
@@ -298,8 +304,9 @@ impl ServedSession {
                         drop(router);
                         return Some(self.refused(context, Refusal::ItemNotFound));
                     };
-                    // The session was taken away at once, or the refusal was part of a snapshot. The session exists, so
-                    // the peer must not hear `item-not-found`: it would begin a new one, and repeat stanzas that were
+                    // The session was taken away at once, or the refusal was part of a snapshot.
+                    // The session exists, so the peer must not hear
+                    // `item-not-found`: it would begin a new one, and repeat stanzas that were
                     // accepted.
                     let condition = why_ended(&router, taken.name.bare_str(), None, asked.session);
                     return Some(Input::Close(StreamError::new(condition)));
@@ -462,7 +469,8 @@ impl ServedSession {
         matches!(self, Self::Bound(bound) if bound.packer.len() >= CHUNK_BYTES)
     }
 
-    /// Proposes the stanzas that were read, and the deliveries that were confirmed, since the last time.
+    /// Proposes the stanzas that were read, and the deliveries that were confirmed, since the last
+    /// time.
     pub(super) fn submit(&mut self, proposals: &Proposals) {
         if let Self::Bound(bound) = self {
             bound.submit(proposals);
@@ -606,7 +614,8 @@ impl ServedSession {
                 bound.detach_seconds,
             ),
         };
-        // Without a quorum, a request may not have left this node. It must not be decided when its stream is gone.
+        // Without a quorum, a request may not have left this node. It must not be decided when its
+        // stream is gone.
         let over = match &self {
             Self::Bound(bound) => bound.ended,
             Self::Asked(asked) => context.proposals.withdraw(asked.request),
@@ -619,7 +628,8 @@ impl ServedSession {
             context.applied.unwatch_session(session, signal);
             return None;
         }
-        // A node that has lost its quorum may have lost its whole network, so its clients may not learn that it closes.
+        // A node that has lost its quorum may have lost its whole network, so its clients may not
+        // learn that it closes.
         let is_shut = *context.welcome.borrow() == Welcome::Shut;
         let failed = is_shut && !context.contact.is_open();
         if let Some(attached) = attached.filter(|_| !closed && !failed) {
@@ -633,7 +643,8 @@ impl ServedSession {
             stream,
             closed,
         });
-        // A node that stops waits for streams and for commands, and must see one of them at any time.
+        // A node that stops waits for streams and for commands, and must see one of them at any
+        // time.
         context.applied.unwatch_session(session, signal);
         Some(request)
     }
@@ -648,8 +659,8 @@ fn detach_time_when_resumed(context: &StreamContext, session: SessionId) -> Opti
     has_time.then(|| times.resumed(session.detach_seconds))
 }
 
-/// The time that the session of a client gets when its stream ends while this node is healthy. If the node `is_shut`,
-/// it has ended the stream itself.
+/// The time that the session of a client gets when its stream ends while this node is healthy. If
+/// the node `is_shut`, it has ended the stream itself.
 fn detach_time_when_detached(
     context: &StreamContext,
     id: SessionId,
@@ -673,7 +684,8 @@ fn detach_time_when_detached(
     seconds
 }
 
-/// Proposes how long a session waits to be resumed. The command has an effect only while this stream serves the session.
+/// Proposes how long a session waits to be resumed. The command has an effect only while this
+/// stream serves the session.
 fn propose_detach_time(context: &StreamContext, session: SessionId, stream: u64, seconds: u32) {
     context.proposals.propose(&Command::DetachTimeout {
         session,

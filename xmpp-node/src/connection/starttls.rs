@@ -1,5 +1,5 @@
-//! A client's stream before TLS. It has a stream machine of its own, which knows nothing but `<starttls/>`, so nothing
-//! that was sent in plain text can count later.
+//! A client's stream before TLS. It has a stream machine of its own, which knows nothing but
+//! `<starttls/>`, so nothing that was sent in plain text can count later.
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -12,7 +12,8 @@ use xmpp_node_api::status::ClientRefusalCause;
 use super::{StreamContext, Welcome, stream_id};
 use crate::runtime::admission::Source;
 
-/// Negotiates TLS, and returns the domain of the stream if the TLS handshake comes next. The caller limits the time.
+/// Negotiates TLS, and returns the domain of the stream if the TLS handshake comes next. The caller
+/// limits the time.
 pub async fn starttls(
     socket: &mut TcpStream,
     context: &StreamContext,
@@ -64,8 +65,8 @@ async fn negotiate(
                 }
             }
         }
-        // Input behind <starttls/> came in plain text, and must not be taken as protected (RFC 6120, 5.4.3.3).
-        // The end of a line is harmless, and some clients send one.
+        // Input behind <starttls/> came in plain text, and must not be taken as protected (RFC
+        // 6120, 5.4.3.3). The end of a line is harmless, and some clients send one.
         if step == Step::Proceed && !framer.buffer().trim_ascii().is_empty() {
             return Ok(None);
         }

@@ -1,12 +1,15 @@
 //! Ends a stream because its node stops or drains.
 //!
-//! A peer with a resumable session sends its unacknowledged stanzas again, so its stream ends at once. Any other peer takes what it has
-//! written for sent, so the node takes two steps:
+//! A peer with a resumable session sends its unacknowledged stanzas again, so its stream ends at
+//! once. Any other peer takes what it has written for sent, so the node takes two steps:
 //!
-//! 1. It reads the peer's backlog. Once the peer is told, it connects elsewhere, and its new stream takes the session from this one.
-//! 2. It closes its own side, and *lingers*: it accepts stanzas until the peer closes too (RFC 6120, 4.4), and writes nothing more.
+//! 1. It reads the peer's backlog. Once the peer is told, it connects elsewhere, and its new stream
+//!    takes the session from this one.
+//! 2. It closes its own side, and *lingers*: it accepts stanzas until the peer closes too (RFC
+//!    6120, 4.4), and writes nothing more.
 //!
-//! All peers of a floating address wait for the last stream, so a client gets less time than a bridge.
+//! All peers of a floating address wait for the last stream, so a client gets less time than a
+//! bridge.
 
 use std::time::Duration;
 
@@ -19,7 +22,8 @@ use super::{Connection, LINGER, receive};
 
 /// The backlog is read when no input arrives for this long.
 const PAUSE: Duration = Duration::from_millis(2);
-/// The time for the backlog of a bridge. With [`LINGER`], it fits into the default `timing.stop_timeout`.
+/// The time for the backlog of a bridge. With [`LINGER`], it fits into the default
+/// `timing.stop_timeout`.
 const BRIDGE_BACKLOG: Duration = Duration::from_secs(6);
 const CLIENT_BACKLOG: Duration = Duration::from_secs(1);
 
@@ -81,7 +85,8 @@ impl Connection {
         self.stop.is_some_and(|it| it.heard_at.is_some())
     }
 
-    /// Reads a part of the backlog, or begins to linger if there is none. Returns false if the connection has ended.
+    /// Reads a part of the backlog, or begins to linger if there is none. Returns false if the
+    /// connection has ended.
     pub(super) async fn read_backlog(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> bool {
         match timeout(PAUSE, receive(reader, &mut self.framer)).await {
             Ok(Ok(0) | Err(_)) => return false,

@@ -1,7 +1,7 @@
 //! The window of a stream: the stanzas that it read and that the cluster has not accepted yet.
 //!
-//! Bounds: `limits.session_window_stanzas` and `limits.session_window_bytes`. While a window is full, the node does not
-//! read from the socket of its stream.
+//! Bounds: `limits.session_window_stanzas` and `limits.session_window_bytes`. While a window is
+//! full, the node does not read from the socket of its stream.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -60,8 +60,8 @@ impl Window {
         });
     }
 
-    /// So many were accepted so far. Returns whether that is news. `observe` gets the time that each group took which
-    /// is accepted now.
+    /// So many were accepted so far. Returns whether that is news. `observe` gets the time that
+    /// each group took which is accepted now.
     pub(crate) fn accepted(&mut self, accepted: u64, mut observe: impl FnMut(Duration)) -> bool {
         let news = accepted != self.accepted;
         self.accepted = accepted;
@@ -75,7 +75,8 @@ impl Window {
         news
     }
 
-    /// The number of stanzas that are accepted once this node's requests up to `request` are applied.
+    /// The number of stanzas that are accepted once this node's requests up to `request` are
+    /// applied.
     pub(crate) fn accepted_by(&self, request: u64) -> u64 {
         let applied = self.groups.iter().take_while(|it| it.request <= request);
         applied.last().map_or(self.accepted, |it| it.upto)
@@ -86,7 +87,8 @@ impl Window {
         self.groups.is_empty()
     }
 
-    /// Gives up each share when its stanzas are applied. This is for a stream that has ended, and is not told of that any more.
+    /// Gives up each share when its stanzas are applied. This is for a stream that has ended, and
+    /// is not told of that any more.
     pub(super) async fn release(&mut self, applied: &AppliedState) {
         for group in self
             .groups

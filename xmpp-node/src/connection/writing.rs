@@ -1,4 +1,5 @@
-//! What a bound session writes to its stream: the stanzas of its queue, and the questions by which the peer confirms them or shows that it is alive.
+//! What a bound session writes to its stream: the stanzas of its queue, and the questions by which
+//! the peer confirms them or shows that it is alive.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -17,7 +18,8 @@ use crate::runtime::ticks;
 
 /// A multiple of the period of heartbeats, for which the node is awake anyway.
 const IDLE_PERIOD: Duration = Duration::from_millis(200);
-/// Presences stay unconfirmed only while all queues use less than this part of `limits.state_bytes`.
+/// Presences stay unconfirmed only while all queues use less than this part of
+/// `limits.state_bytes`.
 const SPARE_SHARE: u64 = 16;
 
 impl Bound {
@@ -27,8 +29,8 @@ impl Bound {
         !self.ended && !self.is_stopping && !self.enabling && condensed && context.contact.is_open()
     }
 
-    /// When a peer that was last heard at this time is asked whether it is alive. It may be a little early, so that thousands of idle
-    /// streams wake the node a few times a second.
+    /// When a peer that was last heard at this time is asked whether it is alive. It may be a
+    /// little early, so that thousands of idle streams wake the node a few times a second.
     pub(super) fn idle_at(&self, context: &StreamContext, heard_at: Instant) -> Instant {
         ticks::last_before(heard_at + self.idle(context), IDLE_PERIOD)
     }
@@ -125,8 +127,8 @@ impl Bound {
     }
 }
 
-/// Whether the stanzas after the first position and up to the second are only the server's copies of
-/// presences, and nobody needs their space.
+/// Whether the stanzas after the first position and up to the second are only the server's copies
+/// of presences, and nobody needs their space.
 fn may_stay_queued(router: &Router, session: &Session, positions: Range<u64>) -> bool {
     let mut items = session.queue.after(positions.start).zip(positions);
     router.queued_bytes() < router.limits().state_bytes / SPARE_SHARE

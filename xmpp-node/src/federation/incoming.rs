@@ -1,7 +1,8 @@
-//! The streams that remote servers open: one task for each, between its socket and this node's proposals.
+//! The streams that remote servers open: one task for each, between its socket and this node's
+//! proposals.
 //!
-//! These streams have no replicated state, so any node serves any of them. The machine of `xmpp-core` decides, and a stanza counts as
-//! accepted when its request is applied.
+//! These streams have no replicated state, so any node serves any of them. The machine of
+//! `xmpp-core` decides, and a stanza counts as accepted when its request is applied.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -48,7 +49,8 @@ use crate::connection::{self, LINGER, Outgoing, Welcome};
 use crate::replication::meter::LARGE_STANZA;
 use crate::runtime::admission::Unauthenticated;
 
-/// Prosody and ejabberd pass on stanzas of this size: twice their limit for clients, because servers add to stanzas.
+/// Prosody and ejabberd pass on stanzas of this size: twice their limit for clients, because
+/// servers add to stanzas.
 const USUAL_STANZA_BYTES: usize = 512 << 10;
 /// This much of a stanza that cannot be read is searched for its addresses and its `id`.
 const START_TAG_BYTES: usize = 64 << 10;
@@ -59,8 +61,9 @@ const IDLE: Duration = Duration::from_secs(1800);
 /// How long the end of a stream waits for the acceptance of its stanzas, and then for the peer.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Serves a stream inside TLS until it is over. `chain` is what the peer has shown in the handshake, unverified. The peer must
-/// authenticate by `authenticate_by`, and then gives its place among the `unauthenticated` back.
+/// Serves a stream inside TLS until it is over. `chain` is what the peer has shown in the
+/// handshake, unverified. The peer must authenticate by `authenticate_by`, and then gives its place
+/// among the `unauthenticated` back.
 pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     chain: Vec<CertificateDer<'static>>,
@@ -101,7 +104,8 @@ pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             remote = stream.machine.remote(),
             accepted, "an incoming server stream has ended"
         );
-        // A rejected peer keeps its permit, or it could fill all connections with streams that are closing.
+        // A rejected peer keeps its permit, or it could fill all connections with streams that are
+        // closing.
         let closing = connection::close(&mut reader, &mut writer, &mut stream.out, false);
         tokio::select! {
             biased;
@@ -127,7 +131,8 @@ fn machine(federation: &Federation, is_secure: bool) -> Option<IncomingStream> {
     Some(IncomingStream::new(settings, connection::stream_id().ok()?))
 }
 
-/// The longest stanza that is passed on. An administrator who has lowered `limits.max_stanza_bytes` has lowered this too.
+/// The longest stanza that is passed on. An administrator who has lowered `limits.max_stanza_bytes`
+/// has lowered this too.
 fn accepted_bytes(federation: &Federation) -> usize {
     match federation.context.limits.framer.max_stanza_bytes {
         lowered if lowered < USUAL_STANZA_BYTES / 2 => lowered,
@@ -181,7 +186,8 @@ impl Stream {
                 self.out.bytes.clear();
             }
             let writing = !is_broken && (!flushed || !self.out.is_empty());
-            // Each stanza postpones the deadline. It is cheaper to wake up too early than to move the timer.
+            // Each stanza postpones the deadline. It is cheaper to wake up too early than to move
+            // the timer.
             let deadline = self.deadline();
             if deadline < alarm.deadline() || alarm.is_elapsed() {
                 alarm.as_mut().reset(deadline);
@@ -223,7 +229,8 @@ impl Stream {
         }
     }
 
-    /// Handles the buffered frames, and proposes their stanzas. Returns whether the socket may be read.
+    /// Handles the buffered frames, and proposes their stanzas. Returns whether the socket may be
+    /// read.
     fn advance(&mut self) -> bool {
         if let Some(accepted) = self.intake.observe() {
             self.input(Input::Accepted(accepted));
@@ -283,7 +290,8 @@ impl Stream {
         !self.machine.has_ended() && self.out.len() < UNREAD_BYTES && self.intake.reads()
     }
 
-    /// Lets other tasks run before the input of an unauthenticated peer, or a large stanza, is parsed.
+    /// Lets other tasks run before the input of an unauthenticated peer, or a large stanza, is
+    /// parsed.
     async fn wait_for_turn(&mut self) {
         if let Some(unauthenticated) = &self.unauthenticated {
             return unauthenticated.step().await;
@@ -350,7 +358,8 @@ impl Stream {
                     error.with_text("your domain has opened too many streams"),
                 ));
             }
-            // As for an idle stream: the peer connects again for its next stanza, and bounces nothing.
+            // As for an idle stream: the peer connects again for its next stanza, and bounces
+            // nothing.
             Eviction::Node => {
                 self.peer.refuse_at_limit("streams");
                 self.close(None);

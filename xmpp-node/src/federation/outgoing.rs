@@ -11,7 +11,8 @@
 //! | `trial` | tests a domain step by step, for the doctor |
 //! | `network` | DNS and TCP |
 //!
-//! A task makes one attempt and serves one link. It then gives the route up, and the replicated state decides about back-off and bounces.
+//! A task makes one attempt and serves one link. It then gives the route up, and the replicated
+//! state decides about back-off and bounces.
 
 pub(crate) mod addresses;
 mod attachment;
@@ -136,7 +137,8 @@ impl Links {
         claims::run(self).await;
     }
 
-    /// Claims a route, connects, and serves the link until it ends or is `evicted`. `slot` is held until a stream is open.
+    /// Claims a route, connects, and serves the link until it ends or is `evicted`. `slot` is held
+    /// until a stream is open.
     async fn serve(
         &self,
         id: SessionId,
@@ -225,7 +227,8 @@ impl Links {
         }
     }
 
-    /// A hash of the settings that decide where a link to this domain leads, and whether that server is trusted.
+    /// A hash of the settings that decide where a link to this domain leads, and whether that
+    /// server is trusted.
     fn dial_settings(&self, remote: &str) -> u64 {
         let (router, mut hasher) = (self.applied.router(), DefaultHasher::new());
         let settings = federation::settings(&router);

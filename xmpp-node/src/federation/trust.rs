@@ -1,8 +1,10 @@
-//! Decides whether the certificate of a remote server is valid for a domain (RFC 6120, 13.7.2; RFC 9525).
+//! Decides whether the certificate of a remote server is valid for a domain (RFC 6120, 13.7.2; RFC
+//! 9525).
 //!
-//! The TLS handshake only proves that the peer has the key of its certificate. The chain is verified afterwards, and is judged when
-//! the stream names a domain. A peer then learns in a stream error why it is refused, and a certificate needs no client usage, which
-//! public CAs no longer issue. The certificate must name the XMPP domain, never the target of an SRV record.
+//! The TLS handshake only proves that the peer has the key of its certificate. The chain is
+//! verified afterwards, and is judged when the stream names a domain. A peer then learns in a
+//! stream error why it is refused, and a certificate needs no client usage, which public CAs no
+//! longer issue. The certificate must name the XMPP domain, never the target of an SRV record.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -37,7 +39,8 @@ pub(crate) struct Trust {
     general: Trusted,
     /// For one domain and its subdomains.
     by_domain: BTreeMap<String, Trusted>,
-    /// The CAs of both, each once. So one search with one limit on its work finds the chains for all domains.
+    /// The CAs of both, each once. So one search with one limit on its work finds the chains for
+    /// all domains.
     anchors: Vec<TrustAnchor<'static>>,
 }
 
@@ -68,7 +71,8 @@ pub(crate) struct Verified {
 #[derive(Debug)]
 struct Chain {
     anchor: TrustAnchor<'static>,
-    /// Whether one of its CAs has name constraints. webpki enforces them only for DNS names and IP addresses.
+    /// Whether one of its CAs has name constraints. webpki enforces them only for DNS names and IP
+    /// addresses.
     is_constrained: bool,
 }
 
@@ -122,7 +126,8 @@ impl From<webpki::Error> for CertificateFault {
 }
 
 impl Trust {
-    /// Trusts the `system` CAs and the `authorities` for all domains, and each entry of `by_domain` for its domain. The texts are PEM.
+    /// Trusts the `system` CAs and the `authorities` for all domains, and each entry of `by_domain`
+    /// for its domain. The texts are PEM.
     pub(crate) fn new(
         mut system: RootCertStore,
         authorities: &str,
@@ -170,7 +175,8 @@ impl Trust {
         self.anchors.is_empty() && self.by_domain.is_empty()
     }
 
-    /// Does the costly part, which is the same for all domains: it checks the dates and the signatures of a chain.
+    /// Does the costly part, which is the same for all domains: it checks the dates and the
+    /// signatures of a chain.
     pub(crate) fn verify(
         self: &Arc<Self>,
         chain: &[CertificateDer<'_>],
@@ -286,7 +292,8 @@ impl Verified {
     }
 }
 
-/// Checks that trusting one of these certificates can admit a server of a domain or of its subdomains. Returns the fault of the first.
+/// Checks that trusting one of these certificates can admit a server of a domain or of its
+/// subdomains. Returns the fault of the first.
 pub(crate) fn check_usable(
     certificates: &[CertificateDer<'_>],
     domain: &str,

@@ -1,8 +1,9 @@
 //! Certificates from a public CA by ACME (RFC 8555), with HTTP-01 challenges.
 //!
-//! Each name has its own certificate, order and back-off, so a name that fails neither delays nor endangers another. While ACME
-//! is enabled, every member answers challenges (`port`), and the leader follows `plan` for each name (`orders`). The state is in
-//! [`xmpp_core::modules::acme`], from which [`crate::auth::domains`] takes the certificates for each handshake.
+//! Each name has its own certificate, order and back-off, so a name that fails neither delays nor
+//! endangers another. While ACME is enabled, every member answers challenges (`port`), and the
+//! leader follows `plan` for each name (`orders`). The state is in [`xmpp_core::modules::acme`],
+//! from which [`crate::auth::domains`] takes the certificates for each handshake.
 
 mod ca;
 mod check;
@@ -69,7 +70,8 @@ impl Node {
         names
     }
 
-    /// The same with the excluded names. Guests connect through the public host name, and Jitsi's programs trust the cluster's CA.
+    /// The same with the excluded names. Guests connect through the public host name, and Jitsi's
+    /// programs trust the cluster's CA.
     pub(crate) fn acme_candidates(&self, router: &Router) -> BTreeSet<String> {
         let domains = self.chat_domains(router).into_iter();
         let services = router.room_services().map(|it| &it.domain);

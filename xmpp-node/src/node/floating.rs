@@ -1,7 +1,9 @@
-//! Decides whether this host may hold the floating addresses. keepalived asks once per second, and moves them if it may not.
+//! Decides whether this host may hold the floating addresses. keepalived asks once per second, and
+//! moves them if it may not.
 //!
-//! Moving an address resets all connections to it, and loses what is under way on them. So the addresses stay during an election, and
-//! leave only after the node has closed its streams. [`crate::ports::floating`] has the listeners.
+//! Moving an address resets all connections to it, and loses what is under way on them. So the
+//! addresses stay during an election, and leave only after the node has closed its streams.
+//! [`crate::ports::floating`] has the listeners.
 //!
 //! Because keepalived moves the addresses, the node needs no privileges.
 
@@ -65,7 +67,8 @@ impl Node {
         is_serving && self.floating.was_ready.load(Ordering::Relaxed)
     }
 
-    /// Waits until the host has given the addresses up. Once the process has ended, the kernel would refuse connections to them.
+    /// Waits until the host has given the addresses up. Once the process has ended, the kernel
+    /// would refuse connections to them.
     pub(super) async fn await_address_release(&self) {
         let addresses = &self.settings.listen.floating;
         if addresses.is_empty() {

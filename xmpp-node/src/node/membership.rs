@@ -1,11 +1,12 @@
 //! How a node becomes a member of a cluster, and finds out whether it still is one.
 //!
-//! A joining node stores the address of the member that it asked until it is a voter or is rejected, so it continues after a
-//! restart or a failed attempt. A node that an administrator added as a learner has no such address, and stays a learner.
+//! A joining node stores the address of the member that it asked until it is a voter or is
+//! rejected, so it continues after a restart or a failed attempt. A node that an administrator
+//! added as a learner has no such address, and stays a learner.
 //!
-//! A starting node participates only after a majority has confirmed its id, and an id is never used in another cluster. A removed node
-//! deletes its log and becomes a new, empty node. If it was removed while offline, it asks its seeds to readmit it; otherwise it waits
-//! to be told.
+//! A starting node participates only after a majority has confirmed its id, and an id is never used
+//! in another cluster. A removed node deletes its log and becomes a new, empty node. If it was
+//! removed while offline, it asks its seeds to readmit it; otherwise it waits to be told.
 
 mod joining;
 
@@ -36,12 +37,14 @@ const REFUSALS: u32 = 10;
 const CHECK_PERIOD: Duration = Duration::from_millis(50);
 /// How often a member asks again later.
 const STAYING_PERIOD: Duration = Duration::from_millis(500);
-/// How often in a row the others must have a leader before a member with an outdated memory gives up what it has.
+/// How often in a row the others must have a leader before a member with an outdated memory gives
+/// up what it has.
 const REPLACED: u32 = 3;
 /// How often a member without a leader looks for others elsewhere.
 const LOOKING_PERIOD: Duration = Duration::from_secs(2);
 
-/// Why a node starts again within its process. Most often its id is no member of the cluster any more.
+/// Why a node starts again within its process. Most often its id is no member of the cluster any
+/// more.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Removed {
     /// While it was away, for example because another node replaced it.
@@ -128,8 +131,9 @@ impl Node {
         }
     }
 
-    /// Asks the other members again and again, and returns why this node is no member any more. A quorum must say twice
-    /// that it was removed. A node that hears its leader, and finds itself among the members, was not.
+    /// Asks the other members again and again, and returns why this node is no member any more. A
+    /// quorum must say twice that it was removed. A node that hears its leader, and finds
+    /// itself among the members, was not.
     async fn stay(&self) -> Removed {
         let (mut denied, mut replaced) = (0, 0);
         loop {
@@ -165,8 +169,9 @@ impl Node {
         self.consensus.confirm_member();
     }
 
-    /// The memory of this node is outdated, so it takes no part. It becomes a new member as soon as the others have had a
-    /// leader without it for some time. Until then it may have the best copy that is left.
+    /// The memory of this node is outdated, so it takes no part. It becomes a new member as soon as
+    /// the others have had a leader without it for some time. Until then it may have the best
+    /// copy that is left.
     fn forget(&self, why: String, through: Option<String>, replaced: &mut u32) -> Option<Removed> {
         self.consensus.suspend();
         if !self.outdated.swap(true, Ordering::AcqRel) {
@@ -177,8 +182,9 @@ impl Node {
         Some(Removed::Outdated { through })
     }
 
-    /// Saves the stanzas that wait at this node, which has stopped and is about to delete its data. A node that was removed
-    /// while it ran had the same ones as the others, unless its state differed.
+    /// Saves the stanzas that wait at this node, which has stopped and is about to delete its data.
+    /// A node that was removed while it ran had the same ones as the others, unless its state
+    /// differed.
     pub(crate) fn rescue(&self, how: &Removed) -> anyhow::Result<()> {
         let differs = self.consensus.divergence().is_some();
         if matches!(how, Removed::Recovery(_)) || (*how == Removed::Running && !differs) {
@@ -194,8 +200,8 @@ impl Node {
         Ok(())
     }
 
-    /// Warns, once the replicated state is there, of limits in the configuration file that differ from the cluster's,
-    /// which apply.
+    /// Warns, once the replicated state is there, of limits in the configuration file that differ
+    /// from the cluster's, which apply.
     pub(crate) async fn compare(self: Arc<Self>) {
         let applied = &self.streams.applied;
         let mut index = applied.index();
@@ -246,8 +252,8 @@ impl Node {
     }
 }
 
-/// Compares the volume with the settings: the cluster's id and the node's name must be those of earlier starts. Keeps
-/// the name, and the sealing key if there is one.
+/// Compares the volume with the settings: the cluster's id and the node's name must be those of
+/// earlier starts. Keeps the name, and the sealing key if there is one.
 pub(crate) fn adopt(settings: &Settings, identity: &mut Identity) -> anyhow::Result<()> {
     if let (Some(expected), Some(found)) = (settings.cluster_id.as_deref(), identity.cluster_id()) {
         anyhow::ensure!(

@@ -1,7 +1,9 @@
-//! Divides the open files between clients and bridges, connections from remote servers, and outgoing links.
+//! Divides the open files between clients and bridges, connections from remote servers, and
+//! outgoing links.
 //!
-//! While federation is disabled, clients and bridges may use all of them. Otherwise federation gets what it needs, up to a quarter of
-//! the files or up to what `limits.connections` leaves, whichever is more. Incoming connections get at most half of that.
+//! While federation is disabled, clients and bridges may use all of them. Otherwise federation gets
+//! what it needs, up to a quarter of the files or up to what `limits.connections` leaves, whichever
+//! is more. Incoming connections get at most half of that.
 
 use super::parts::connection_files;
 use super::settings::Settings;
@@ -10,7 +12,8 @@ use crate::runtime::admission::Bounds;
 
 /// The minimum that outgoing links need, for the attempts to connect and their DNS lookups.
 const MIN_LINKS: usize = 1024;
-/// The files for each direction of federation even if clients hold all others, because a node keeps some files spare.
+/// The files for each direction of federation even if clients hold all others, because a node keeps
+/// some files spare.
 const MIN_FILES: usize = 32;
 
 /// The maximum number of connections of each kind.
@@ -29,8 +32,9 @@ pub(crate) struct Shares {
 }
 
 impl Shares {
-    /// `connections` and `streams` are the configured limits. `routes` is their number in the cluster, each of which may have its link on
-    /// this node; `None` while federation is disabled.
+    /// `connections` and `streams` are the configured limits. `routes` is their number in the
+    /// cluster, each of which may have its link on this node; `None` while federation is
+    /// disabled.
     pub(super) fn new(
         files: usize,
         connections: usize,
@@ -49,7 +53,8 @@ impl Shares {
         }
     }
 
-    /// The maximum for remote servers while this many clients are connected. Those that came before federation was enabled are not closed.
+    /// The maximum for remote servers while this many clients are connected. Those that came before
+    /// federation was enabled are not closed.
     pub(super) fn servers_beside(self, clients: usize) -> usize {
         let left = self.incoming.saturating_sub(clients);
         self.servers.min(left.max(MIN_FILES))

@@ -1,6 +1,8 @@
-//! Finds the keys of the configuration file that settings of the cluster override, for the log, the status and a reload.
+//! Finds the keys of the configuration file that settings of the cluster override, for the log, the
+//! status and a reload.
 //!
-//! A key is reported if the file has it and it has no effect. A default that the cluster overrides is no surprise, so it is not reported.
+//! A key is reported if the file has it and it has no effect. A default that the cluster overrides
+//! is no surprise, so it is not reported.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -36,7 +38,8 @@ impl Node {
             .map_or_else(Vec::new, |it| self.overridden_in(it))
     }
 
-    /// Adds the overridden keys of the file as it is now, and logs them. A key that was removed since the start counts too.
+    /// Adds the overridden keys of the file as it is now, and logs them. A key that was removed
+    /// since the start counts too.
     pub(crate) fn with_overridden_keys(&self, mut reloaded: Reloaded) -> Reloaded {
         let text = std::fs::read(&self.settings.file.0).ok();
         let text = text.and_then(|it| xmpp_files::text::decode(&it).ok());
@@ -141,7 +144,8 @@ impl FileKeys {
                 );
             }
         }
-        // These two are defaults for all domains, so they have an effect while one domain has no value of its own.
+        // These two are defaults for all domains, so they have an effect while one domain has no
+        // value of its own.
         if let Some(resources) = first.resources
             && domains
                 .iter()

@@ -1,5 +1,5 @@
-//! Derives from the settings what each part of a node needs: listeners, files, times, bounds, and certificates of the
-//! peer port.
+//! Derives from the settings what each part of a node needs: listeners, files, times, bounds, and
+//! certificates of the peer port.
 
 mod browsers;
 
@@ -36,8 +36,9 @@ const ANSWER: Duration = Duration::from_secs(1);
 /// Time from the handshake to `<enable/>`, or to the decision on a bind.
 const ENABLE: Duration = Duration::from_secs(5);
 
-/// Connections that wait in the kernel to be accepted. If a node dies, all its peers connect here at once. The kernel drops
-/// those beyond this number or `net.core.somaxconn`, and they try again only after a second.
+/// Connections that wait in the kernel to be accepted. If a node dies, all its peers connect here
+/// at once. The kernel drops those beyond this number or `net.core.somaxconn`, and they try again
+/// only after a second.
 const BACKLOG: u32 = 16_384;
 /// Files that a node has open besides its connections: log, snapshots, links, listeners.
 const OTHER_FILES: u64 = 128;
@@ -143,8 +144,9 @@ fn open_ports(
     Ok(ports)
 }
 
-/// Raises the limit of open files as far as the system allows. It is often 1024, and a node whose connections use them
-/// up could not write its log. Warns if the limit is too low for `connections`.
+/// Raises the limit of open files as far as the system allows. It is often 1024, and a node whose
+/// connections use them up could not write its log. Warns if the limit is too low for
+/// `connections`.
 pub(crate) fn raise_file_limit(connections: usize) {
     let granted = getrlimit(Resource::Nofile);
     let all = Rlimit {
@@ -217,8 +219,9 @@ pub(super) fn timing(settings: &Settings) -> Timing {
     }
 }
 
-/// Limits of the replicated state. `initialize` puts them into that state, where only `set_limits` changes them: `apply` must decide in the
-/// same way on all nodes, whatever their configuration files say.
+/// Limits of the replicated state. `initialize` puts them into that state, where only `set_limits`
+/// changes them: `apply` must decide in the same way on all nodes, whatever their configuration
+/// files say.
 pub(crate) fn router_limits(limits: &Limits) -> router::Limits {
     router::Limits {
         queue_stanzas: u32::try_from(limits.session_queue_stanzas).unwrap_or(u32::MAX),
@@ -253,7 +256,8 @@ pub(super) fn differing_limits(
         .collect()
 }
 
-/// Bounds on connections. Everybody can open connections that wait, so they must not use up the open files.
+/// Bounds on connections. Everybody can open connections that wait, so they must not use up the
+/// open files.
 pub(crate) fn admission_bounds(limits: &Limits) -> Bounds {
     Bounds {
         connections: limits.connections.min(connection_files()),

@@ -1,11 +1,11 @@
 //! Backups, and disaster recovery when all disks or a majority of them are lost.
 //!
-//! While a node runs, its disk belongs to consensus. So [`super::run`] ends the node, lets [`Recovery::write`] change the
-//! directory, and starts the node again, all in the same process.
+//! While a node runs, its disk belongs to consensus. So [`super::run`] ends the node, lets
+//! [`Recovery::write`] change the directory, and starts the node again, all in the same process.
 //!
-//! Bounds: one backup and one restoration at a time. A backup is written from a clone of the state, which shares queues and
-//! stanzas with it. A backup locks the state only while it is cloned, and may hold as much memory as the
-//! state has until it is read.
+//! Bounds: one backup and one restoration at a time. A backup is written from a clone of the state,
+//! which shares queues and stanzas with it. A backup locks the state only while it is cloned, and
+//! may hold as much memory as the state has until it is read.
 
 mod backup;
 mod input;
@@ -40,7 +40,8 @@ use crate::store::s3::presign::hex;
 
 /// How long a node waits for a leader before a backup or a recovery.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
-/// Before a recovery, so many consecutive checks must find no majority. They are counted, because a paused process must not pass them.
+/// Before a recovery, so many consecutive checks must find no majority. They are counted, because a
+/// paused process must not pass them.
 const MAJORITY_CHECKS: u32 = 20;
 /// The pause after each of them. Members redial twice a second.
 const CHECK_PERIOD: Duration = Duration::from_millis(100);
@@ -119,8 +120,8 @@ impl Recovery {
 }
 
 impl Node {
-    /// Makes this empty node a new cluster with the content of a backup, and with this `id` if there is one. Returns when
-    /// the node is about to start again.
+    /// Makes this empty node a new cluster with the content of a backup, and with this `id` if
+    /// there is one. Returns when the node is about to start again.
     pub(crate) async fn restore(
         &self,
         mut input: Box<dyn BufRead + Send>,
@@ -188,7 +189,8 @@ impl Node {
         Ok(())
     }
 
-    /// A healthy node also lacks contact with a leader for a moment: after its start, during an election, or under load.
+    /// A healthy node also lacks contact with a leader for a moment: after its start, during an
+    /// election, or under load.
     async fn require_lost_majority(&self) -> Result<(), AdminError> {
         let (end, mut failed_checks) = (Instant::now() + LEADER_TIMEOUT, 0);
         loop {
@@ -228,7 +230,8 @@ impl Node {
         self.stop.cancelled().await;
     }
 
-    /// Whether this node's configuration, and the `id` that was chosen for the new cluster, fit a backup.
+    /// Whether this node's configuration, and the `id` that was chosen for the new cluster, fit a
+    /// backup.
     fn fits(&self, contents: &Contents, id: Option<&str>) -> Result<(), AdminError> {
         let settings = &self.settings;
         let conflict =
@@ -280,7 +283,8 @@ impl Node {
     }
 }
 
-/// Puts the CA of a backup in force, if the node has CAs of its own. A fault does not stop the restore: `xmpp restore` warns of it.
+/// Puts the CA of a backup in force, if the node has CAs of its own. A fault does not stop the
+/// restore: `xmpp restore` warns of it.
 fn restore_ca(settings: &Settings, ca: &DomainCa) {
     let Some(dir) = settings.tls.ca_dir() else {
         return;

@@ -1,7 +1,9 @@
-//! Reads the configuration file and the certificates and keys that it names, once, at the start, and checks all values.
+//! Reads the configuration file and the certificates and keys that it names, once, at the start,
+//! and checks all values.
 //!
-//! All faults are reported together, each with file, key and reason. Code takes the part that it needs, not the whole.
-//! The bounds of the values are in [`xmpp_node_api::config`], where they are declared.
+//! All faults are reported together, each with file, key and reason. Code takes the part that it
+//! needs, not the whole. The bounds of the values are in [`xmpp_node_api::config`], where they are
+//! declared.
 //!
 //! Length: one field and one check for each part of the file.
 
@@ -138,7 +140,8 @@ impl Settings {
         let file = config_file::parse_file(&text).map_err(|fault| failed(vec![fault]))?;
         let base = path.parent().unwrap_or_else(|| Path::new(""));
         let mut settings = Self::check(file, base).map_err(failed)?;
-        // A time that the file sets also holds after a node has failed, even if it equals the default.
+        // A time that the file sets also holds after a node has failed, even if it equals the
+        // default.
         if config_file::sets(&text, "timing", "detach_timeout") {
             let time = settings.timing.detach_timeout;
             settings.clients.detach_timeout.get_or_insert(time);
@@ -417,7 +420,8 @@ fn sealing_key(path: &Path) -> Result<SealingKey, Fault> {
     Ok(SealingKey::new(key))
 }
 
-/// File in a node's directory with the people who may log in to its pages, unless `web.passwords` names another one.
+/// File in a node's directory with the people who may log in to its pages, unless `web.passwords`
+/// names another one.
 pub const PASSWORDS: &str = "web-passwords";
 
 /// `sun_path` is 108 bytes on Linux, 104 elsewhere, with a final zero.

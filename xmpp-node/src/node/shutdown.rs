@@ -1,4 +1,5 @@
-//! The planned stop of a node. It does not wait for members that are gone, or that stop at the same time.
+//! The planned stop of a node. It does not wait for members that are gone, or that stop at the same
+//! time.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -18,7 +19,8 @@ impl Node {
         self.streams.applied.wake_all();
     }
 
-    /// Hands leadership over, closes all streams, and waits until the commands that were under way are applied.
+    /// Hands leadership over, closes all streams, and waits until the commands that were under way
+    /// are applied.
     pub(crate) async fn shut_down(&self) {
         let time_limit = self.settings.timing.stop_timeout;
         self.draining.send_replace(true);
@@ -42,8 +44,8 @@ impl Node {
                 }
                 // A stream proposes its last command before it ends, so streams are counted first.
                 let streams = self.open_streams();
-                // Without a quorum, or with an old copy, nothing is applied any more. No peer has been told that
-                // these commands were accepted.
+                // Without a quorum, or with an old copy, nothing is applied any more. No peer has
+                // been told that these commands were accepted.
                 let decided = self.streams.proposals.waiting().0 == 0
                     || quorum_seen.elapsed() > self.consensus.times().silence;
                 if decided && streams == 0 {

@@ -1,4 +1,5 @@
-//! The limits of this node that follow the size of the cluster unless its configuration file sets them: users and connections.
+//! The limits of this node that follow the size of the cluster unless its configuration file sets
+//! them: users and connections.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,7 +74,8 @@ impl Node {
         }
     }
 
-    /// Adapts the maximum numbers of connections to the size and to federation. It locks the router.
+    /// Adapts the maximum numbers of connections to the size and to federation. It locks the
+    /// router.
     pub(crate) fn limit_connections(&self) -> Shares {
         let (limits, shares) = {
             let router = self.streams.applied.router();

@@ -1,4 +1,5 @@
-//! The status of a node and of the cluster as this node sees it, for the command line, the metrics and the operator.
+//! The status of a node and of the cluster as this node sees it, for the command line, the metrics
+//! and the operator.
 //!
 //! Length: one function for each part of the status.
 
@@ -44,7 +45,8 @@ struct Inner {
 type RoleAndLeader = (NodeRole, Option<u64>);
 
 impl Since {
-    /// When the role of this node, or the leader, changed last. It is called often enough to notice each change.
+    /// When the role of this node, or the leader, changed last. It is called often enough to notice
+    /// each change.
     fn state(&self, state: RoleAndLeader) -> Timestamp {
         let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
         match inner.state {
@@ -82,9 +84,9 @@ impl Node {
 
     /// The leader, if this node can hear or reach it.
     ///
-    /// Raft names the leader of the last vote, even if that one died together with the quorum and no other can be
-    /// elected. A reader of the status would wait for it in vain. For the same reason this node itself does not count
-    /// as leader without a quorum.
+    /// Raft names the leader of the last vote, even if that one died together with the quorum and
+    /// no other can be elected. A reader of the status would wait for it in vain. For the same
+    /// reason this node itself does not count as leader without a quorum.
     pub(crate) fn leader(&self) -> Option<u64> {
         let leader = self.consensus.leader()?;
         // A node whose state differs hears of no election.
@@ -114,7 +116,8 @@ impl Node {
         self.status_with(Router::digest)
     }
 
-    /// The status. In a large cluster, another thread computes the digest from a clone of the state, so that stanzas do not wait.
+    /// The status. In a large cluster, another thread computes the digest from a clone of the
+    /// state, so that stanzas do not wait.
     pub(crate) async fn status_in_background(&self) -> NodeStatus {
         /// Up to this number of users and sessions, a digest costs less than a clone and a thread.
         const SMALL: usize = 500;
@@ -135,7 +138,8 @@ impl Node {
         status
     }
 
-    /// The status with an empty digest, for callers that do not show it. A digest reads all sessions and rooms.
+    /// The status with an empty digest, for callers that do not show it. A digest reads all
+    /// sessions and rooms.
     pub(crate) fn status_without_digest(&self) -> NodeStatus {
         self.status_with(|_| String::new())
     }

@@ -1,9 +1,9 @@
-//! Notices events of the cluster, for the log, by comparing the cluster as this node sees it now with the cluster as it
-//! saw it before.
+//! Notices events of the cluster, for the log, by comparing the cluster as this node sees it now
+//! with the cluster as it saw it before.
 //!
-//! It compares every 50 to 100 ms, and whenever leadership changes. One pure function finds all events. A
-//! change that is undone between two comparisons causes no event. Bounds: one entry for each
-//! member.
+//! It compares every 50 to 100 ms, and whenever leadership changes. One pure function finds all
+//! events. A change that is undone between two comparisons causes no event. Bounds: one entry for
+//! each member.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -232,8 +232,8 @@ fn names<'a>(members: impl Iterator<Item = &'a Seen>) -> Vec<String> {
 mod tests {
     use super::*;
 
-    /// Node 1 of the members that are given, each by number, `!` behind those that cannot be reached, `?` behind
-    /// learners.
+    /// Node 1 of the members that are given, each by number, `!` behind those that cannot be
+    /// reached, `?` behind learners.
     fn sight(members: &str, leader: Option<(u64, u64)>) -> ClusterState {
         let seen = members.split_whitespace().map(|word| {
             let number = word.trim_end_matches(['!', '?']);

@@ -1,8 +1,9 @@
 //! Applies the cluster's changes of web accounts to this node's password file.
 //!
-//! Each change is written once, so a later edit of the file stays in force on this node until the cluster next changes that account.
-//! That lets an administrator in without a quorum. [`APPLIED`] records how far the file is. Later changes override the file in
-//! memory, so they take effect at once, also if the file is read-only or the disk is full.
+//! Each change is written once, so a later edit of the file stays in force on this node until the
+//! cluster next changes that account. That lets an administrator in without a quorum. [`APPLIED`]
+//! records how far the file is. Later changes override the file in memory, so they take effect at
+//! once, also if the file is read-only or the disk is full.
 
 use std::io;
 use std::path::Path;
@@ -18,7 +19,8 @@ use crate::node::Node;
 use crate::runtime::ticks;
 
 impl Node {
-    /// The cluster's current version of the accounts, and its changes after version `after`. An account that cannot be unsealed is refused.
+    /// The cluster's current version of the accounts, and its changes after version `after`. An
+    /// account that cannot be unsealed is refused.
     pub(crate) fn web_account_changes(&self, after: u64) -> (u64, Vec<Change>) {
         let (key, router) = (
             self.streams.sealing.load_full(),

@@ -36,7 +36,8 @@ impl Node {
         }
     }
 
-    /// Keeps a task for the current generation of each webhook. It rests while the log does not grow.
+    /// Keeps a task for the current generation of each webhook. It rests while the log does not
+    /// grow.
     async fn run_webhooks(self: &Arc<Self>) {
         let mut applied = self.streams.applied.index();
         let mut tasks = BTreeMap::new();

@@ -1,11 +1,12 @@
-//! Events of the cluster and of bridges, for the log. Each is one line, whose text and fields stay the same in future
-//! versions, so that people and programs can search for them.
+//! Events of the cluster and of bridges, for the log. Each is one line, whose text and fields stay
+//! the same in future versions, so that people and programs can search for them.
 //!
-//! This module knows neither Raft nor sockets; the code that notices an event calls [`Event::tell`]. The text of an
-//! event is its `Display`, and its fields hold the same facts. `docs/reference/logs.md` lists all events, which a test checks. No
-//! event contains a secret.
+//! This module knows neither Raft nor sockets; the code that notices an event calls
+//! [`Event::tell`]. The text of an event is its `Display`, and its fields hold the same facts.
+//! `docs/reference/logs.md` lists all events, which a test checks. No event contains a secret.
 //!
-//! Bounds: the names in an event have at most 253 bytes. [`crate::observability::refusals`] decides how many refusals are logged.
+//! Bounds: the names in an event have at most 253 bytes. [`crate::observability::refusals`] decides
+//! how many refusals are logged.
 
 use std::fmt;
 use std::time::Duration;
@@ -102,7 +103,8 @@ pub enum Event {
         /// Votes that a quorum needs.
         needed: usize,
     },
-    /// The node closes its streams, so that their peers connect to other nodes, and serves no new ones.
+    /// The node closes its streams, so that their peers connect to other nodes, and serves no new
+    /// ones.
     Shut {
         /// Why.
         reason: &'static str,
@@ -135,7 +137,8 @@ pub enum Event {
         reason: RefusalReason,
         /// Attempts that were refused in the same way so far.
         count: u64,
-        /// Refusals of other bridges, addresses or reasons that were left out of the log since the last line.
+        /// Refusals of other bridges, addresses or reasons that were left out of the log since the
+        /// last line.
         untold: u64,
     },
 }
@@ -254,7 +257,8 @@ mod tests {
 
     use super::*;
 
-    /// Every kind of event with its text, a placeholder for what varies as `docs/reference/logs.md` has it.
+    /// Every kind of event with its text, a placeholder for what varies as `docs/reference/logs.md`
+    /// has it.
     fn texts() -> Vec<(Event, &'static str)> {
         let name = || "NAME".to_owned();
         let bridge = || "BRIDGE".to_owned();

@@ -1,7 +1,8 @@
 //! The log file of a node that runs in the background without systemd.
 //!
-//! The process writes its log to standard error, which is this file. So after another program has renamed the file, or
-//! it has become too large, standard error is opened anew, and nothing else has to know the file.
+//! The process writes its log to standard error, which is this file. So after another program has
+//! renamed the file, or it has become too large, standard error is opened anew, and nothing else
+//! has to know the file.
 
 use std::fs::{self, OpenOptions};
 use std::io;
@@ -32,7 +33,8 @@ pub fn open(path: &Path) -> io::Result<fs::File> {
     Ok(file)
 }
 
-/// Keeps the log of this process in the file: opens it anew on SIGHUP, as `logrotate` sends it, and when it is too large.
+/// Keeps the log of this process in the file: opens it anew on SIGHUP, as `logrotate` sends it, and
+/// when it is too large.
 ///
 /// # Errors
 /// The signal cannot be received.

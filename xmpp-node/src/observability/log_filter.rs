@@ -1,7 +1,8 @@
 //! Log filters that name a module by its former path keep working.
 //!
-//! Users choose by module what is logged, for example `xmpp_node::connection=debug`. When a module moves or gets
-//! another name, its former path goes into [`MOVED`] and stays there. Log lines show the present path.
+//! Users choose by module what is logged, for example `xmpp_node::connection=debug`. When a module
+//! moves or gets another name, its former path goes into [`MOVED`] and stays there. Log lines show
+//! the present path.
 
 /// Modules that were renamed before release 0.3: the previous path, and the path in that release.
 const RENAMED: &[(&str, &str)] = &[
@@ -47,7 +48,8 @@ const RENAMED: &[(&str, &str)] = &[
     ("tokens", "jwt"),
 ];
 
-/// Paths in release 0.3 and current paths. Each includes its submodules, and the first match applies.
+/// Paths in release 0.3 and current paths. Each includes its submodules, and the first match
+/// applies.
 const MOVED: &[(&str, &str)] = &[
     ("node::halted", "server::halted"),
     ("node::health", "server::health"),
@@ -96,7 +98,8 @@ const MOVED: &[(&str, &str)] = &[
     ("workers", "runtime::workers"),
 ];
 
-/// Modules of release 0.3 that were split. A directive for the first path also applies to the second.
+/// Modules of release 0.3 that were split. A directive for the first path also applies to the
+/// second.
 const SPLIT: &[(&str, &str)] = &[
     ("node", "server"),
     ("settings", "runtime::config_file"),

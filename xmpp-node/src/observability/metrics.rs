@@ -1,8 +1,8 @@
 //! All metrics of a node, as OpenMetrics text with the prefix `xmpp_`.
 //!
-//! Labels have few values: conditions, roles, names of limits, of members, and of shared bridges. No address is a
-//! label. Values that are also in the status are taken from it by [`Metrics::observe`], so the two cannot differ. The
-//! others are counted where they occur.
+//! Labels have few values: conditions, roles, names of limits, of members, and of shared bridges.
+//! No address is a label. Values that are also in the status are taken from it by
+//! [`Metrics::observe`], so the two cannot differ. The others are counted where they occur.
 //!
 //! Length: one field for each metric.
 
@@ -61,8 +61,8 @@ pub struct Metrics {
     pub unauthenticated: Gauge,
     /// Streams that are bound to a session.
     pub streams: Gauge,
-    /// Connections that a limit refused, or closed to make room, and further resources that users did not get; by the
-    /// limit's name.
+    /// Connections that a limit refused, or closed to make room, and further resources that users
+    /// did not get; by the limit's name.
     pub refused: Family<Named, Counter>,
     /// Connections that were kept out, by cause.
     client_refusals: Family<CauseLabel, Counter>,
@@ -236,8 +236,8 @@ impl Metrics {
         metrics
     }
 
-    /// Sets counters to 0 whose labels are known. If a counter appeared only with its first event, Prometheus would see
-    /// no increase.
+    /// Sets counters to 0 whose labels are known. If a counter appeared only with its first event,
+    /// Prometheus would see no increase.
     fn begin(&self) {
         for name in LIMITS {
             drop(self.refused.get_or_create(&Named { name }));

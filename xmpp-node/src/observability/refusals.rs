@@ -1,18 +1,19 @@
-//! The last refusal of each bridge, and of names that no bridge has, for the status and the log. Those of clients are in
-//! `clients`.
+//! The last refusal of each bridge, and of names that no bridge has, for the status and the log.
+//! Those of clients are in `clients`.
 //!
-//! This module knows no socket or stream. A bridge has one record, which ends when the bridge registers at any node. If
-//! it is refused again from the same address for the same reason, only the count grows, so reason, address and
-//! beginning stay readable on a page that shows them live. An attempt that came too early was not compared. It only
-//! raises the count, so the known reason stays.
+//! This module knows no socket or stream. A bridge has one record, which ends when the bridge
+//! registers at any node. If it is refused again from the same address for the same reason, only
+//! the count grows, so reason, address and beginning stay readable on a page that shows them live.
+//! An attempt that came too early was not compared. It only raises the count, so the known reason
+//! stays.
 //!
-//! The log gets a line for the first, the tenth, the hundredth attempt of a record, and so on. All records share a
-//! [`Budget`] of lines, and each line counts those that were left out before it. So nobody can flood the log, whatever
-//! names they use.
+//! The log gets a line for the first, the tenth, the hundredth attempt of a record, and so on. All
+//! records share a [`Budget`] of lines, and each line counts those that were left out before it. So
+//! nobody can flood the log, whatever names they use.
 //!
-//! Bounds: [`BRIDGES`] records of bridges and [`STRANGERS`] of other names, which never displace bridges; a new record
-//! takes the place of the oldest one. Names have at most 253 bytes. Each node has its own records, which end with the
-//! process.
+//! Bounds: [`BRIDGES`] records of bridges and [`STRANGERS`] of other names, which never displace
+//! bridges; a new record takes the place of the oldest one. Names have at most 253 bytes. Each node
+//! has its own records, which end with the process.
 
 mod clients;
 
@@ -85,7 +86,8 @@ impl Refusals {
         }
     }
 
-    /// A connection was refused. `detail` says why, and has neither a secret nor a control character.
+    /// A connection was refused. `detail` says why, and has neither a secret nor a control
+    /// character.
     pub fn client_refused(&self, cause: ClientRefusalCause, from: Source, detail: &str) {
         let told = self
             .tables()
@@ -114,8 +116,8 @@ impl Refusals {
         tables.strangers.remove(domain);
     }
 
-    /// Whether a search for the owner of a wrong secret may begin: not while another one runs, nor within `rest` after
-    /// it began.
+    /// Whether a search for the owner of a wrong secret may begin: not while another one runs, nor
+    /// within `rest` after it began.
     pub fn may_search(&self, rest: Duration) -> bool {
         let mut tables = self.tables();
         let may = match tables.searched {
@@ -128,7 +130,8 @@ impl Refusals {
         may
     }
 
-    /// A search is over: the secret with which `domain` was refused belongs to the bridge `found`, or to none.
+    /// A search is over: the secret with which `domain` was refused belongs to the bridge `found`,
+    /// or to none.
     pub fn searched(&self, domain: &str, from: Source, found: Option<String>) {
         let mut tables = self.tables();
         if let Some((_, over)) = &mut tables.searched {
@@ -164,14 +167,14 @@ impl Refusals {
         found
     }
 
-    /// Whether the log may have a line about a user who was refused. If so, returns how many lines were left out since
-    /// the last one.
+    /// Whether the log may have a line about a user who was refused. If so, returns how many lines
+    /// were left out since the last one.
     pub fn may_tell(&self, now: Timestamp) -> Option<u64> {
         self.tables().budget.spend(now.unix_ms())
     }
 
-    /// Counts an attempt. If the log shall have a line, returns the number of such attempts, and how many lines were
-    /// left out since the last one.
+    /// Counts an attempt. If the log shall have a line, returns the number of such attempts, and
+    /// how many lines were left out since the last one.
     fn note(
         &self,
         domain: &str,
@@ -229,7 +232,8 @@ impl Tables {
 }
 
 impl Budget {
-    /// Takes a line from the budget, if there is one. Returns how many were left out since the last one.
+    /// Takes a line from the budget, if there is one. Returns how many were left out since the last
+    /// one.
     fn spend(&mut self, now: u64) -> Option<u64> {
         let (now, burst) = (Duration::from_millis(now), LINE * BURST);
 

@@ -1,9 +1,11 @@
-//! BOSH (XEP-0124, XEP-0206): clients that poll by HTTP, whose requests may each reach another node.
+//! BOSH (XEP-0124, XEP-0206): clients that poll by HTTP, whose requests may each reach another
+//! node.
 //!
-//! One node, the *owner*, has the stream of a session ([`PolledStream`]). It is the node to which the session is attached in the
-//! replicated state, and until a resource is bound the node that the `sid` names. Other nodes forward requests to it (`forwarding`).
-//! If the session is detached, or the owner cannot be reached, the node that has a request takes the session over. A request can be
-//! repeated without harm, so after any doubt it is simply dispatched again.
+//! One node, the *owner*, has the stream of a session ([`PolledStream`]). It is the node to which
+//! the session is attached in the replicated state, and until a resource is bound the node that the
+//! `sid` names. Other nodes forward requests to it (`forwarding`). If the session is detached, or
+//! the owner cannot be reached, the node that has a request takes the session over. A request can
+//! be repeated without harm, so after any doubt it is simply dispatched again.
 //!
 //! | Bound | Value |
 //! |---|---|
@@ -11,8 +13,8 @@
 //! | sessions without a resource, with those that wait | [`LOGINS`] times as many, and half of `limits.connections` |
 //! | requests of one session at a node | [`REQUESTS`] |
 //!
-//! These sessions have an [`Admission`] of their own. Each of their steps needs a new connection, so in one pool they could take all
-//! permits, and then wait for their own requests.
+//! These sessions have an [`Admission`] of their own. Each of their steps needs a new connection,
+//! so in one pool they could take all permits, and then wait for their own requests.
 
 mod forwarding;
 pub(crate) mod http;
@@ -218,7 +220,8 @@ impl Bosh {
         })
     }
 
-    /// Brings a request to the owner of its session. Calls `bound` whenever it sees that the session has a resource.
+    /// Brings a request to the owner of its session. Calls `bound` whenever it sees that the
+    /// session has a resource.
     async fn dispatch(
         self: &Arc<Self>,
         visit: &Visit<'_>,
@@ -277,7 +280,8 @@ impl Bosh {
                     return Outcome::terminal(Condition::ItemNotFound);
                 }
             } else if owner != here {
-                // If the owner has failed, the leader detaches its sessions. If only a link has, nobody does.
+                // If the owner has failed, the leader detaches its sessions. If only a link has,
+                // nobody does.
                 let time_limit = context.contact.patience(context.contact.silence());
                 let moved = timeout(time_limit, visit.until(|now| now != place)).await;
                 let is_cut_off = moved.is_err() && !self.forwarding.reaches(owner);
@@ -287,7 +291,8 @@ impl Bosh {
         Outcome::Unavailable
     }
 
-    /// The body that `answer` gives; `None` if the client must repeat its request, for instance because this node stops.
+    /// The body that `answer` gives; `None` if the client must repeat its request, for instance
+    /// because this node stops.
     async fn body(&self, answer: impl Future<Output = Option<Outcome>>) -> Option<String> {
         let mut welcome = self.context.welcome.subscribe();
         let outcome = tokio::select! {
@@ -342,11 +347,13 @@ impl Drop for Visit<'_> {
 
 /// Sessions without a resource, for each one that may authenticate at a time.
 const LOGINS: usize = 4;
-/// Requests of one session at a node. A client has three at most; the others are copies that it has given up.
+/// Requests of one session at a node. A client has three at most; the others are copies that it has
+/// given up.
 const REQUESTS: usize = 8;
 /// How often a request is dispatched before its client must repeat it.
 const ATTEMPTS: usize = 8;
-/// The longest time from a request to its response. The owner keeps to the time of the session; this holds if it does not answer.
+/// The longest time from a request to its response. The owner keeps to the time of the session;
+/// this holds if it does not answer.
 pub(crate) const LONGEST: Duration = Duration::from_secs(MAX_WAIT as u64 + 10);
 const TOO_OLD: &str =
     "BOSH requires cluster feature level 5: upgrade all nodes, then raise the level";

@@ -1,4 +1,5 @@
-//! The HTTP and HTTPS ports. Serves the requests of one connection until it ends or is upgraded to a WebSocket.
+//! The HTTP and HTTPS ports. Serves the requests of one connection until it ends or is upgraded to
+//! a WebSocket.
 //!
 //! | Path | Answer |
 //! |---|---|
@@ -13,8 +14,9 @@
 //! | `/health` | 200, or 503 while the node serves no streams |
 //! | `/` | 200; a browser is sent to the web client, if that is enabled |
 //!
-//! Bounds: at first the connection counts as unauthenticated, and has `limits.handshake_timeout`. Once [`crate::ports::bosh::http`] or
-//! [`crate::ports::upload`] has admitted it, it may be idle for [`IDLE`], and has [`EXCHANGE`] for each request with its response.
+//! Bounds: at first the connection counts as unauthenticated, and has `limits.handshake_timeout`.
+//! Once [`crate::ports::bosh::http`] or [`crate::ports::upload`] has admitted it, it may be idle
+//! for [`IDLE`], and has [`EXCHANGE`] for each request with its response.
 
 mod discovery;
 mod invitation;
@@ -90,7 +92,8 @@ struct HttpConnection<'a> {
     asked: Mutex<Option<UpgradeRequest>>,
 }
 
-/// Answers requests. Returns the WebSocket, its token and its permits, if the connection becomes one.
+/// Answers requests. Returns the WebSocket, its token and its permits, if the connection becomes
+/// one.
 async fn serve_requests<S>(
     socket: S,
     browser: Browser,
@@ -162,9 +165,11 @@ where
 
 /// The largest header of an HTTP request.
 const MAX_HEADER_BYTES: usize = 16 * 1024;
-/// Longer than proxies keep an idle connection, so that they do not send a request on one that is closing.
+/// Longer than proxies keep an idle connection, so that they do not send a request on one that is
+/// closing.
 const IDLE: Duration = Duration::from_secs(95);
-/// The time for a request to be held, for its response to be read, and for the next request to begin.
+/// The time for a request to be held, for its response to be read, and for the next request to
+/// begin.
 const EXCHANGE: Duration = bosh::LONGEST
     .saturating_add(INACTIVITY)
     .saturating_add(IDLE);

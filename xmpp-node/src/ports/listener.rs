@@ -1,11 +1,13 @@
-//! The ports of components, clients and remote servers: accepts connections within the bounds of [`crate::runtime::admission`], does the TLS
-//! handshake, and starts a task of [`crate::connection`] for each stream.
+//! The ports of components, clients and remote servers: accepts connections within the bounds of
+//! [`crate::runtime::admission`], does the TLS handshake, and starts a task of
+//! [`crate::connection`] for each stream.
 //!
-//! The handshake itself runs on the threads of `workers`. A peer must authenticate within `limits.handshake_timeout` after
-//! its connection was accepted, TLS included. The time in which it waits for a permit or a worker does not count.
+//! The handshake itself runs on the threads of `workers`. A peer must authenticate within
+//! `limits.handshake_timeout` after its connection was accepted, TLS included. The time in which it
+//! waits for a permit or a worker does not count.
 //!
-//! A connection of a trusted proxy counts for the address of the proxy only until that has named its peer: see
-//! [`crate::ports::proxies`].
+//! A connection of a trusted proxy counts for the address of the proxy only until that has named
+//! its peer: see [`crate::ports::proxies`].
 
 mod handshake;
 mod protocols;
@@ -198,7 +200,8 @@ impl Listening {
         }
     }
 
-    /// Waits for a permit for the peer at `address`, and starts the task of its connection. `peer` has made the connection.
+    /// Waits for a permit for the peer at `address`, and starts the task of its connection. `peer`
+    /// has made the connection.
     async fn admit(self: &Arc<Self>, socket: TcpStream, peer: IpAddr, address: IpAddr) {
         let Shared {
             context,
@@ -254,8 +257,8 @@ impl Listening {
     }
 }
 
-/// Sets options of the socket: small writes are sent at once, and a peer whose machine is gone is noticed within twice the
-/// time `keepalive`.
+/// Sets options of the socket: small writes are sent at once, and a peer whose machine is gone is
+/// noticed within twice the time `keepalive`.
 fn prepare(socket: &TcpStream, keepalive: Duration) -> io::Result<()> {
     socket.set_nodelay(true)?;
     let keepalive = TcpKeepalive::new()

@@ -1,8 +1,10 @@
-//! The address of a peer behind trusted proxies, by the PROXY protocol (versions 1 and 2) or by `X-Forwarded-For`.
+//! The address of a peer behind trusted proxies, by the PROXY protocol (versions 1 and 2) or by
+//! `X-Forwarded-For`.
 //!
-//! The PROXY protocol is read only at listeners for which the configuration says that proxies use it. Anywhere else, a proxy
-//! that passes bytes on unread would let each peer write a header of its own. At such a listener the header is optional,
-//! so that health checks and the doctor can come from the host of a proxy.
+//! The PROXY protocol is read only at listeners for which the configuration says that proxies use
+//! it. Anywhere else, a proxy that passes bytes on unread would let each peer write a header of its
+//! own. At such a listener the header is optional, so that health checks and the doctor can come
+//! from the host of a proxy.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -32,8 +34,9 @@ impl Proxies {
         self.trusted.iter().any(|network| network.contains(address))
     }
 
-    /// The address of the client for which `peer` sends a request. Each proxy appends the address of its own peer, so the
-    /// list is read from its end, up to the first address that is not trusted. What stands before it may be forged.
+    /// The address of the client for which `peer` sends a request. Each proxy appends the address
+    /// of its own peer, so the list is read from its end, up to the first address that is not
+    /// trusted. What stands before it may be forged.
     pub(crate) fn forwarded_for(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         let values = headers.get_all("x-forwarded-for").iter().rev();
         let hops = values.flat_map(|value| value.as_bytes().rsplit(|byte| *byte == b','));
@@ -64,8 +67,8 @@ pub(crate) fn is_header(first: &[u8]) -> bool {
     begins(b"PROXY ") || begins(v2::PROTOCOL_PREFIX)
 }
 
-/// Reads the header that a connection begins with, and nothing after it. Returns the address in it; `None` if there is no
-/// header, or if the proxy speaks for itself.
+/// Reads the header that a connection begins with, and nothing after it. Returns the address in it;
+/// `None` if there is no header, or if the proxy speaks for itself.
 ///
 /// # Errors
 /// [`io::ErrorKind::InvalidData`] if the header is malformed, and any error of the socket.
@@ -149,7 +152,8 @@ mod tests {
         }
     }
 
-    /// The address in what a peer sends in pieces of so many bytes, and what is left for the stream.
+    /// The address in what a peer sends in pieces of so many bytes, and what is left for the
+    /// stream.
     async fn read(bytes: &[u8], piece: usize) -> io::Result<(Option<String>, String)> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let mut peer = TcpStream::connect(listener.local_addr()?).await?;

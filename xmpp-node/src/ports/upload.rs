@@ -1,4 +1,5 @@
-//! Uploaded files (XEP-0363) at the ports for browsers, below `/upload/`. `xmpp_core::modules::upload` grants the slots.
+//! Uploaded files (XEP-0363) at the ports for browsers, below `/upload/`.
+//! `xmpp_core::modules::upload` grants the slots.
 //!
 //! | Request | Answer |
 //! |---|---|
@@ -6,7 +7,8 @@
 //! | `GET`, `HEAD` | `send`: the file from the store, or a redirection to the `bucket` |
 //! | `OPTIONS` | pages of any origin may ask, since only the URL gives access |
 //!
-//! A request counts as unauthenticated until it has shown the URL of a slot or a file, and has its turn (`turns`). Each connection carries one.
+//! A request counts as unauthenticated until it has shown the URL of a slot or a file, and has its
+//! turn (`turns`). Each connection carries one.
 
 pub(crate) mod bucket;
 mod headers;
@@ -130,7 +132,8 @@ impl Files {
             .collect()
     }
 
-    /// The file that a path names. Its last segment is only for people, so a proxy may encode that in its own way.
+    /// The file that a path names. Its last segment is only for people, so a proxy may encode that
+    /// in its own way.
     async fn named(&self, path: &str) -> Result<(Keys, FileId), UploadError> {
         let keys = || uploads(&self.context.applied.router()).keys();
         if keys().is_none() {
@@ -151,7 +154,8 @@ impl Files {
         waited.map_err(|_| UNAVAILABLE)
     }
 
-    /// The head of a file as far as this node has applied the log, and the cursor of a store that has the file.
+    /// The head of a file as far as this node has applied the log, and the cursor of a store that
+    /// has the file.
     async fn head(&self, file: FileId) -> Result<(Head, u64), UploadError> {
         let cursor = store::journal(&self.context.applied.router()).last();
         let page = self.rows(cursor, file.head_query()).await?;

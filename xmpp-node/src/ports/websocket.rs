@@ -1,7 +1,8 @@
 //! XMPP over WebSocket (RFC 7395).
 //!
-//! After the upgrade from HTTP, one task translates between messages and the bytes of an ordinary stream
-//! ([`xmpp_core::stream::websocket`]). That stream is served like the stream of any other client.
+//! After the upgrade from HTTP, one task translates between messages and the bytes of an ordinary
+//! stream ([`xmpp_core::stream::websocket`]). That stream is served like the stream of any other
+//! client.
 //!
 //! | Bound | Value |
 //! |---|---|
@@ -46,7 +47,8 @@ const SLACK: usize = 4096;
 const BUFFER_BYTES: usize = 16 * 1024;
 /// How long a browser may take to close its side after we closed ours.
 pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Proxies close a connection that is silent for 30 or 60 s. The stream itself may be silent for much longer.
+/// Proxies close a connection that is silent for 30 or 60 s. The stream itself may be silent for
+/// much longer.
 const KEEPALIVE: Duration = Duration::from_secs(25);
 
 pub(super) async fn serve_stream(
@@ -99,7 +101,8 @@ pub(super) async fn serve_stream(
     }
 }
 
-/// Translates between messages and the stream until both have ended. Calls `authenticated` once the browser is.
+/// Translates between messages and the stream until both have ended. Calls `authenticated` once the
+/// browser is.
 async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authenticated: impl Fn()) {
     let (mut sink, mut source) = socket.split();
     let (mut reader, mut writer) = split(stream);
@@ -117,7 +120,8 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
             };
             let text = match &message {
                 Message::Text(text) => to_stream(text),
-                // The library answers pings, and would keep any number of answers. So wait until they are written.
+                // The library answers pings, and would keep any number of answers. So wait until
+                // they are written.
                 Message::Ping(_) => {
                     let _ = pinged.send(()).await;
                     continue;
@@ -138,7 +142,8 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
     };
     let outgoing = async {
         let mut framer = Framer::for_output();
-        // Without its closing tag the stream was ended so that the browser resumes its session elsewhere.
+        // Without its closing tag the stream was ended so that the browser resumes its session
+        // elsewhere.
         let mut ending = CloseCode::Away;
         let code = loop {
             match framer.next_frame() {

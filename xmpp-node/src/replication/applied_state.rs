@@ -1,9 +1,9 @@
-//! The applied state: this node's copy of the replicated state, and the local streams and requests that wait for its
-//! changes.
+//! The applied state: this node's copy of the replicated state, and the local streams and requests
+//! that wait for its changes.
 //!
-//! Consensus applies entries under one lock. Streams on any thread share that lock, and copy out the stanzas that they
-//! write. It is held briefly, never across an await. The router bounds its own size; besides it there is one entry for
-//! each local stream and for each request that waits.
+//! Consensus applies entries under one lock. Streams on any thread share that lock, and copy out
+//! the stanzas that they write. It is held briefly, never across an await. The router bounds its
+//! own size; besides it there is one entry for each local stream and for each request that waits.
 //!
 //! Length: each applied entry notifies all that wait, partly under the same lock.
 
@@ -52,7 +52,8 @@ pub struct AppliedState {
     store_backend: watch::Sender<Vec<u8>>,
     federation_changes: watch::Sender<()>,
     route_changes: watch::Sender<()>,
-    /// The streams of each session. There are two if a session is resumed on its own node, until the old one is over.
+    /// The streams of each session. There are two if a session is resumed on its own node, until
+    /// the old one is over.
     streams: Mutex<HashMap<SessionId, Vec<Arc<Signal>>>>,
     requests: Mutex<HashMap<u64, oneshot::Sender<Result<(), ConfigureError>>>>,
     last_request: AtomicU64,
@@ -114,7 +115,8 @@ impl AppliedState {
         self.run
     }
 
-    /// A clone of the router for a snapshot. Nothing is applied meanwhile, so the time that it takes is a metric.
+    /// A clone of the router for a snapshot. Nothing is applied meanwhile, so the time that it
+    /// takes is a metric.
     pub(crate) fn clone_for_snapshot(&self) -> Router {
         let before = metering::cpu_time();
         let router = self.router().clone();
@@ -144,7 +146,8 @@ impl AppliedState {
         self.index.subscribe()
     }
 
-    /// The number of the journal's last record, and changes of it; `None` while the cluster has no store.
+    /// The number of the journal's last record, and changes of it; `None` while the cluster has no
+    /// store.
     pub(crate) fn journal_end(&self) -> watch::Receiver<Option<u64>> {
         self.journal_end.subscribe()
     }
@@ -194,8 +197,8 @@ impl AppliedState {
         self.last_request.load(Ordering::Acquire)
     }
 
-    /// The timestamp of the last entry that was applied, in milliseconds since 1970; 0 before the first. Unlike this node's clock, it
-    /// can be compared with the times in the state.
+    /// The timestamp of the last entry that was applied, in milliseconds since 1970; 0 before the
+    /// first. Unlike this node's clock, it can be compared with the times in the state.
     pub(crate) fn stamp(&self) -> u64 {
         self.stamp.load(Ordering::Relaxed)
     }
@@ -243,14 +246,16 @@ impl AppliedState {
             .for_each(|signal| signal.wake());
     }
 
-    /// Registers for the decision on one of this node's configuration requests, before it is proposed.
+    /// Registers for the decision on one of this node's configuration requests, before it is
+    /// proposed.
     pub fn expect_decision(&self, request: u64) -> oneshot::Receiver<Result<(), ConfigureError>> {
         let (sender, receiver) = oneshot::channel();
         lock(&self.requests).insert(request, sender);
         receiver
     }
 
-    /// Applies entries in order, then tells streams and waiting requests. Returns this node's last applied request.
+    /// Applies entries in order, then tells streams and waiting requests. Returns this node's last
+    /// applied request.
     ///
     /// # Errors
     /// [`Unreadable`] if an entry cannot be read: fatal, see [`Router::apply`].
@@ -273,7 +278,8 @@ impl AppliedState {
                     self.stamp.store(stamp, Ordering::Relaxed);
                     let before = router.ledger().accepted;
                     let senders = self.commit_interest.senders(batch, &router);
-                    // The router would leave out an event that equals the last one of the entry before.
+                    // The router would leave out an event that equals the last one of the entry
+                    // before.
                     self.guard
                         .apply(&mut router, (index, batch), &mut of_entry, observer)
                         .unwrap_or_else(|fault| self.guard.halt(&fault))?;
@@ -291,8 +297,8 @@ impl AppliedState {
                 }
                 last = Some(index);
             }
-            // Under the same lock, so that a stream whose request is decided, and which has no session, finds the
-            // refusal.
+            // Under the same lock, so that a stream whose request is decided, and which has no
+            // session, finds the refusal.
             self.refuse(&events);
             self.forgive(&events, &router);
             self.tell_store(&router);
@@ -307,8 +313,8 @@ impl AppliedState {
         Ok(seen)
     }
 
-    /// Replaces the state by that of a snapshot. Streams look at their sessions again. Requests that waited for a
-    /// decision end without one.
+    /// Replaces the state by that of a snapshot. Streams look at their sessions again. Requests
+    /// that waited for a decision end without one.
     pub fn install(&self, router: Router, index: u64) -> u64 {
         let seen = self.own_last_request(&router);
         for (domain, bridge) in router.bridges() {

@@ -3,41 +3,50 @@
 //! In reading order:
 //! - [`types`]: the types that openraft is instantiated with: entry, member, vote.
 //! - [`raft`]: the settings of openraft, and what it reports about leader and members.
-//! - [`encoding`]: an entry as bytes, in the log file and between nodes; [`wire_types`]: the other values of Raft.
-//! - [`log`]: the log on disk; [`snapshot`]: the snapshot file; [`compaction`]: when a snapshot is taken.
+//! - [`encoding`]: an entry as bytes, in the log file and between nodes; [`wire_types`]: the other
+//!   values of Raft.
+//! - [`log`]: the log on disk; [`snapshot`]: the snapshot file; [`compaction`]: when a snapshot is
+//!   taken.
 //! - [`scrubbing`]: how erased text leaves both; [`trash`]: how their space is freed.
 //! - [`state_machine`]: the router as openraft's state machine.
-//! - [`rpc`], [`network`], [`service`], [`snapshot_transfer`]: the messages between nodes, and both of their ends.
-//! - [`forward`] and [`batching`]: the way of a command into the log, at its node and at the leader.
+//! - [`rpc`], [`network`], [`service`], [`snapshot_transfer`]: the messages between nodes, and both
+//!   of their ends.
+//! - [`forward`] and [`batching`]: the way of a command into the log, at its node and at the
+//!   leader.
 //! - [`pacing`], [`matched`]: which members get an entry at once, and which ones a little later.
 //! - [`read_index`]: how a node makes sure that its state is up to date.
 //! - [`times`]: the timeouts in force; [`heartbeat`] and [`election`]: the clocks of Raft.
 //! - [`failover`]: an election as soon as the leader's connections close.
-//! - [`progress`]: whether commands get applied; [`check_quorum`]: what a leader does if they cannot.
+//! - [`progress`]: whether commands get applied; [`check_quorum`]: what a leader does if they
+//!   cannot.
 //! - [`timers`], [`failure_detector`]: decisions that the leader makes by its clock and its links.
 //! - [`lagging`]: what the leader keeps of its log for a slow member.
 //! - [`members`], [`joining`], [`joint`]: changes of membership.
 //! - [`levels`]: the builds of the members, and which rules are in force.
-//! - [`member_reports`], [`membership_check`], [`address_change`]: the reports by which an old copy of a directory is
-//!   noticed and a member is found at its new address.
+//! - [`member_reports`], [`membership_check`], [`address_change`]: the reports by which an old copy
+//!   of a directory is noticed and a member is found at its new address.
 //! - [`runs`]: what a node keeps of its own starts.
-//! - [`comparison`], [`divergence`], [`rescue`]: members compare their states, one that differs stops, and its stanzas are saved.
-//! - [`disk`], [`underway`]: how a disk that hangs is noticed; [`health`]: members tell each other whether they can serve.
+//! - [`comparison`], [`divergence`], [`rescue`]: members compare their states, one that differs
+//!   stops, and its stanzas are saved.
+//! - [`disk`], [`underway`]: how a disk that hangs is noticed; [`health`]: members tell each other
+//!   whether they can serve.
 //! - [`survivors`], [`recovery`]: a cluster that goes on with one member, or begins from a backup.
 //!
 //! # Why openraft
-//! A node hands leadership over before it stops, and a node that was cut off must not depose the leader when it comes
-//! back. So we need leadership transfer and pre-vote. openraft has both from version 0.10 on. Version 0.9 has neither,
-//! and it draws the election timeout once for each process, so two nodes could split the votes for ever. The crate
-//! `raft` has had no release since 2023, and leaves storage, network and scheduling to its user.
+//! A node hands leadership over before it stops, and a node that was cut off must not depose the
+//! leader when it comes back. So we need leadership transfer and pre-vote. openraft has both from
+//! version 0.10 on. Version 0.9 has neither, and it draws the election timeout once for each
+//! process, so two nodes could split the votes for ever. The crate `raft` has had no release since
+//! 2023, and leaves storage, network and scheduling to its user.
 //!
 //! What is on disk and between nodes does not depend on its version, see [`wire_types`]. But even a
 //! patch release may change its behaviour. To update it:
-//! 1. Read the release notes of every version in between, and adapt [`raft`], [`network`], [`election`], [`wire_types`],
-//!    [`state_machine`] and `log::storage`.
-//! 2. Run the tests of [`log`], among which is openraft's own suite for storage, those of the cluster, and 100 seeds
-//!    of the simulation.
-//! 3. Make sure that the new build opens a data directory of the old one, and that nodes of both form one cluster.
+//! 1. Read the release notes of every version in between, and adapt [`raft`], [`network`],
+//!    [`election`], [`wire_types`], [`state_machine`] and `log::storage`.
+//! 2. Run the tests of [`log`], among which is openraft's own suite for storage, those of the
+//!    cluster, and 100 seeds of the simulation.
+//! 3. Make sure that the new build opens a data directory of the old one, and that nodes of both
+//!    form one cluster.
 //! 4. Run `make bench-failover` and compare the gaps.
 //!
 //! Length: the guide to this folder.
@@ -160,7 +169,8 @@ pub struct Timing {
     pub quorum_grace: Duration,
     /// Bytes of log after which a snapshot is taken.
     pub snapshot_log_bytes: u64,
-    /// How long all members must have supported a higher level before the level rises; 0: it does not rise by itself.
+    /// How long all members must have supported a higher level before the level rises; 0: it does
+    /// not rise by itself.
     pub raise_level_after: Duration,
 }
 
@@ -198,7 +208,8 @@ pub struct Leadership {
 /// The time between two leaders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Vacancy {
-    /// The last contact with the former leader. At rest, it may have led until its next heartbeat was due.
+    /// The last contact with the former leader. At rest, it may have led until its next heartbeat
+    /// was due.
     pub from: Instant,
     /// When this node learned of the next leader.
     pub to: Instant,
@@ -265,13 +276,14 @@ pub struct Parts {
     pub sealing: Arc<ArcSwapOption<SealingKey>>,
     /// Metrics.
     pub metrics: Arc<Metrics>,
-    /// The volume belongs to a cluster, so it must have a log. If the log is missing, so is the last vote, and the node
-    /// could vote twice in a term.
+    /// The volume belongs to a cluster, so it must have a log. If the log is missing, so is the
+    /// last vote, and the node could vote twice in a term.
     pub member: bool,
 }
 
 impl Consensus {
-    /// Opens log and snapshots in `dir` and builds the Raft core, which does nothing before [`Self::run`].
+    /// Opens log and snapshots in `dir` and builds the Raft core, which does nothing before
+    /// [`Self::run`].
     ///
     /// # Errors
     /// If log or snapshot are damaged, or the settings make no sense.
@@ -433,7 +445,8 @@ impl Consensus {
 
     /// Completes when the node must end: the Raft core has failed.
     pub async fn failed(&self) -> String {
-        // This ends with the core. The metrics that say why would wake this task several times for each entry.
+        // This ends with the core. The metrics that say why would wake this task several times for
+        // each entry.
         let mut rare = self.raft.watch_vote_progress();
         while rare.changed().await.is_ok() {}
         match &self.raft.metrics().borrow_watched().running_state {

@@ -1,18 +1,21 @@
 //! How long the session of a client waits to be resumed (XEP-0198).
 //!
-//! A client cannot know that its node has lost power until its own ping fails, which takes some clients five minutes. So
-//! with the default settings, a session waits for [`AFTER_NODE_FAILURE`] if its node fails, and for the usual time if its
-//! stream ends on a healthy node.
+//! A client cannot know that its node has lost power until its own ping fails, which takes some
+//! clients five minutes. So with the default settings, a session waits for [`AFTER_NODE_FAILURE`]
+//! if its node fails, and for the usual time if its stream ends on a healthy node.
 //!
-//! A node that fails can propose nothing. So a session has the long time for as long as it has a stream, and a healthy
-//! node sets the usual time just before it detaches the session. The time is in the replicated state: it holds under
-//! every leader, also one of an older release, and whichever command reports the failure.
+//! A node that fails can propose nothing. So a session has the long time for as long as it has a
+//! stream, and a healthy node sets the usual time just before it detaches the session. The time is
+//! in the replicated state: it holds under every leader, also one of an older release, and
+//! whichever command reports the failure.
 //!
-//! Chat clients have the long time in both cases. If they have a push registration, it also lets them [sleep] for days.
-//! Jitsi's participants have [`JITSI_TIMEOUT`] in both cases. jicofo and the videobridges have it only after a node failure.
+//! Chat clients have the long time in both cases. If they have a push registration, it also lets
+//! them [sleep] for days. Jitsi's participants have [`JITSI_TIMEOUT`] in both cases. jicofo and the
+//! videobridges have it only after a node failure.
 //!
-//! Times that an administrator has set, or that a client was granted at its request, hold in both cases. So does the
-//! time of bridges: `callbridge` notices within seconds, and those who send to a bridge need their errors soon.
+//! Times that an administrator has set, or that a client was granted at its request, hold in both
+//! cases. So does the time of bridges: `callbridge` notices within seconds, and those who send to a
+//! bridge need their errors soon.
 
 use std::time::Duration;
 
@@ -23,9 +26,11 @@ use xmpp_node_api::config::{Clients, Timing};
 /// The seconds that a session waits after its node has failed.
 const AFTER_NODE_FAILURE: u32 = sleep::DEFAULT_DETACH_SECONDS;
 const LONG_TIMEOUT: Duration = Duration::from_secs(AFTER_NODE_FAILURE as u64 - 1);
-/// With a longer time, participants who left while their node failed would stay in their conferences.
+/// With a longer time, participants who left while their node failed would stay in their
+/// conferences.
 const JITSI_TIMEOUT: Duration = Duration::from_secs(60);
-/// The calls of a crashed videobridge are silent until its session ends. Jitsi's Prosody waits as long.
+/// The calls of a crashed videobridge are silent until its session ends. Jitsi's Prosody waits as
+/// long.
 const JITSI_PROGRAM_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The times that this node gives to the sessions of clients, in seconds.
@@ -107,8 +112,8 @@ impl DetachTimes {
         }
     }
 
-    /// The time of a session while it has a stream on this node. `had` is the time that it was granted, or that another
-    /// node left it with; 0 if it began at a level without such times.
+    /// The time of a session while it has a stream on this node. `had` is the time that it was
+    /// granted, or that another node left it with; 0 if it began at a level without such times.
     pub(crate) fn attached(&self, had: u32) -> u32 {
         let had = self.detached(had);
         match self.extends && (had == 0 || had == self.granted(None)) {
@@ -117,7 +122,8 @@ impl DetachTimes {
         }
     }
 
-    /// Like [`Self::attached`], for a session that may have got the short default before chat was enabled.
+    /// Like [`Self::attached`], for a session that may have got the short default before chat was
+    /// enabled.
     pub(crate) fn resumed(&self, had: u32) -> u32 {
         match self.extends && u64::from(had) == Timing::default().detach_timeout.as_secs() {
             true => self.after_failure,
@@ -125,7 +131,8 @@ impl DetachTimes {
         }
     }
 
-    /// The time with which this node leaves a session. A phone that `can_sleep` does so whatever time it has asked for.
+    /// The time with which this node leaves a session. A phone that `can_sleep` does so whatever
+    /// time it has asked for.
     pub(crate) fn left(&self, attached: u32, can_sleep: bool) -> u32 {
         let is_long = self.extends && self.usual == LONG_TIMEOUT;
         match is_long && (can_sleep || attached == AFTER_NODE_FAILURE) {
@@ -134,8 +141,8 @@ impl DetachTimes {
         }
     }
 
-    /// The time of a session whose stream ends while this node is healthy. A client can rely on it, so `<enabled/>`
-    /// announces it.
+    /// The time of a session whose stream ends while this node is healthy. A client can rely on it,
+    /// so `<enabled/>` announces it.
     pub(crate) fn detached(&self, attached: u32) -> u32 {
         match attached == AFTER_NODE_FAILURE || attached == self.after_failure {
             true => self.granted(None),
@@ -148,10 +155,12 @@ fn is_default(clients: &Clients, timing: &Timing) -> bool {
     clients.detach_timeout.is_none() && timing.detach_timeout == Timing::default().detach_timeout
 }
 
-/// Those `detached` sessions with the long time that may wait only for `timing.detach_timeout` from now on.
+/// Those `detached` sessions with the long time that may wait only for `timing.detach_timeout` from
+/// now on.
 ///
-/// Their clients may never return, and their queues must not take the space that connected peers need. So once half of
-/// `limits.state_bytes` is used, and these queues hold more than is left, the larger ones of them lose the long time.
+/// Their clients may never return, and their queues must not take the space that connected peers
+/// need. So once half of `limits.state_bytes` is used, and these queues hold more than is left, the
+/// larger ones of them lose the long time.
 pub(crate) fn too_large_to_wait(
     router: &Router,
     detached: &[(SessionId, u32)],
@@ -181,7 +190,8 @@ mod tests {
 
     const LONG: u32 = AFTER_NODE_FAILURE;
 
-    /// The times of a node with `timing.detach_timeout`, `clients.detach_timeout` and `clients.detach_timeout_max`.
+    /// The times of a node with `timing.detach_timeout`, `clients.detach_timeout` and
+    /// `clients.detach_timeout_max`.
     fn times(set: [Option<u64>; 3]) -> DetachTimes {
         times_by(DetachTimes::new, set)
     }

@@ -5,8 +5,9 @@
 //! for that long. The *gate* is closed then: the node writes nothing to streams until it has asked
 //! the leader for a new read index, and has applied everything up to it.
 //!
-//! After a pause, a waiting heartbeat must not make an old contact look new. So streams and incoming heartbeats both
-//! judge the age of the last contact before they do anything else, and whichever runs first closes the gate.
+//! After a pause, a waiting heartbeat must not make an old contact look new. So streams and
+//! incoming heartbeats both judge the age of the last contact before they do anything else, and
+//! whichever runs first closes the gate.
 //!
 //! A stream may also need a state with everything that was committed before its peer sent a request
 //! ([`LeaderContact::caught_up`]). That takes a read index, too. All streams that begin to wait
@@ -40,7 +41,8 @@ pub struct LeaderContact {
 }
 
 impl LeaderContact {
-    /// There was no contact yet, so the gate is closed. It also closes when the last contact is older than `silence`.
+    /// There was no contact yet, so the gate is closed. It also closes when the last contact is
+    /// older than `silence`.
     #[must_use]
     pub fn new(silence: Duration) -> Self {
         Self {
@@ -80,8 +82,9 @@ impl LeaderContact {
         Duration::from_micros(self.round_trip.load(Ordering::Relaxed))
     }
 
-    /// How long to wait for [`Self::caught_up`], if that takes so long at most where the network takes no time. The request
-    /// under way must end first, and each takes up to three round trips.
+    /// How long to wait for [`Self::caught_up`], if that takes so long at most where the network
+    /// takes no time. The request under way must end first, and each takes up to three round
+    /// trips.
     #[must_use]
     pub fn patience(&self, nearby: Duration) -> Duration {
         nearby + 6 * self.round_trip()
@@ -121,8 +124,9 @@ impl LeaderContact {
         ever.then(|| Timestamp::from_unix_ms(now.saturating_sub(age)))
     }
 
-    /// Opens the gate: the state has reached a read index that the leader was asked for at `asked`, after the gate had
-    /// closed. That index says nothing if there may have been a silence since.
+    /// Opens the gate: the state has reached a read index that the leader was asked for at `asked`,
+    /// after the gate had closed. That index says nothing if there may have been a silence
+    /// since.
     pub fn confirm(&self, asked: Instant) {
         let resumed = self.start + Duration::from_millis(self.resumed.load(Ordering::Acquire));
         let unbroken = resumed <= asked && self.age() <= self.silence();
@@ -138,8 +142,8 @@ impl LeaderContact {
         self.gate.subscribe()
     }
 
-    /// Waits until this node has applied everything that was accepted before this call. That takes a round trip to the
-    /// leader; while there is none, it waits for ever. Cancel-safe.
+    /// Waits until this node has applied everything that was accepted before this call. That takes
+    /// a round trip to the leader; while there is none, it waits for ever. Cancel-safe.
     pub async fn caught_up(&self) {
         let own = self.waiting.fetch_add(1, Ordering::AcqRel) + 1;
         self.wanted.notify_one();
@@ -175,7 +179,8 @@ impl LeaderContact {
         self.confirmed.load(Ordering::Acquire)
     }
 
-    /// Sets both under one lock, since a stream on another thread may close the gate while it is opened.
+    /// Sets both under one lock, since a stream on another thread may close the gate while it is
+    /// opened.
     fn set_gate(&self, is_open: bool) {
         self.gate.send_modify(|gate| {
             self.confirmed.store(is_open, Ordering::Release);

@@ -1,11 +1,15 @@
-//! Measures the work that each sender causes, and slows down those who cause too much. Nothing is refused, and `apply` decides nothing
-//! by these measurements: a node only reads the sender's streams later.
+//! Measures the work that each sender causes, and slows down those who cause too much. Nothing is
+//! refused, and `apply` decides nothing by these measurements: a node only reads the sender's
+//! streams later.
 //!
-//! A *sender* is a user with all sessions, a bridge, or a remote domain with its subdomains. Every node applies all commands, so it knows each sender's work in the whole
-//! cluster, in whichever module that happens.
+//! A *sender* is a user with all sessions, a bridge, or a remote domain with its subdomains. Every
+//! node applies all commands, so it knows each sender's work in the whole cluster, in whichever
+//! module that happens.
 //!
-//! - The cost of a stanza is known only after it is applied. So a *window* bounds the [estimated](cost) work that a sender has in flight.
-//! - The measured cost is taken from the sender's token bucket. A sender whose bucket is empty is *throttled*.
+//! - The cost of a stanza is known only after it is applied. So a *window* bounds the
+//!   [estimated](cost) work that a sender has in flight.
+//! - The measured cost is taken from the sender's token bucket. A sender whose bucket is empty is
+//!   *throttled*.
 //! - Throttled senders take turns in the slow [lane], which has a quarter of a thread.
 //! - Users and programs may exceed that quarter while others have no [demand].
 //! - Streams that parse or write large stanzas take turns too ([bulk]).
@@ -97,8 +101,8 @@ impl Default for Meter {
 }
 
 impl Meter {
-    /// The senders with the most CPU time in `apply`, highest first: bare JIDs, domains of bridges, and `guests` for all of those. Times
-    /// halve every five minutes.
+    /// The senders with the most CPU time in `apply`, highest first: bare JIDs, domains of bridges,
+    /// and `guests` for all of those. Times halve every five minutes.
     #[must_use]
     pub fn top(&self, count: usize) -> Vec<(String, Duration)> {
         self.sweep(Instant::now());
@@ -119,7 +123,8 @@ impl Meter {
             .collect()
     }
 
-    /// The account for a new stream of this bare JID, bridge or [remote party](federation::party_name). The sender's role may have changed since its last stream.
+    /// The account for a new stream of this bare JID, bridge or [remote
+    /// party](federation::party_name). The sender's role may have changed since its last stream.
     pub(crate) fn open(&self, router: &Router, sender: &str) -> Arc<Account> {
         self.open_as(sender, class_of(router, sender))
     }
@@ -142,7 +147,8 @@ impl Meter {
         }
     }
 
-    /// Lets the recorded times decay, and forgets idle senders. It does so at most once in [`SWEEP`].
+    /// Lets the recorded times decay, and forgets idle senders. It does so at most once in
+    /// [`SWEEP`].
     pub(crate) fn sweep(&self, now: Instant) {
         let mut accounts = lock(&self.accounts);
         let passed = now - accounts.swept;

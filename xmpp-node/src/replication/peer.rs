@@ -1,18 +1,20 @@
-//! The transport between nodes: frames over mutual TLS. A node dials a link to each member, and each member dials one
-//! back.
+//! The transport between nodes: frames over mutual TLS. A node dials a link to each member, and
+//! each member dials one back.
 //!
-//! This module knows nothing of Raft and of XML. A node answers its peers with a [`Service`], and talks to them through
-//! a [`Link`]: with requests (answered in any order), one-way messages (in order), and streams (in order both ways, for
-//! Raft's pipelined append). A link reconnects by itself. Whatever was queued or unanswered on a lost connection fails:
-//! the transport never sends anything twice.
+//! This module knows nothing of Raft and of XML. A node answers its peers with a [`Service`], and
+//! talks to them through a [`Link`]: with requests (answered in any order), one-way messages (in
+//! order), and streams (in order both ways, for Raft's pipelined append). A link reconnects by
+//! itself. Whatever was queued or unanswered on a lost connection fails: the transport never sends
+//! anything twice.
 //!
 //! ```text
 //!   Link ──pipe (8 MiB)──► task: ClientSide ──TLS──► task: ServiceSide ──► Service
 //!        ◄───── answers ──        drive()   ◄──────      drive()       ◄── answers
 //! ```
-//! In reading order: `frame` and `outbox` (bytes), `hello` and `handshake` (identities), `connection` (one socket),
-//! `pipe`, `client`, `stream`, `link` and `dialer` (the side that dials), `service`, `server` and `enrolment` (the
-//! side that accepts), `registry` and `event` (the state of all links), `round_trip` (which all timeouts of a link follow).
+//! In reading order: `frame` and `outbox` (bytes), `hello` and `handshake` (identities),
+//! `connection` (one socket), `pipe`, `client`, `stream`, `link` and `dialer` (the side that
+//! dials), `service`, `server` and `enrolment` (the side that accepts), `registry` and `event` (the
+//! state of all links), `round_trip` (which all timeouts of a link follow).
 //!
 //! # Bounds
 //! | What | Bound | Past it |
@@ -86,8 +88,8 @@ pub use settings::Settings;
 pub use socket::TcpListener;
 pub use stream::{FIRST_STREAM_KIND, STREAM_WINDOW, StreamReceiver, StreamSender};
 
-/// All peers of a node. Clones share them. When the last clone is dropped, every connection is closed
-/// with a `bye`.
+/// All peers of a node. Clones share them. When the last clone is dropped, every connection is
+/// closed with a `bye`.
 #[derive(Clone)]
 pub struct Peers {
     inner: Arc<Inner>,
@@ -140,8 +142,8 @@ impl Peers {
         self.inner.local.borrow().clone()
     }
 
-    /// The node belongs to a cluster from now on. Earlier connections to peers that had not given this
-    /// cluster id are closed with a `bye` and dialled again, so that both sides check it.
+    /// The node belongs to a cluster from now on. Earlier connections to peers that had not given
+    /// this cluster id are closed with a `bye` and dialled again, so that both sides check it.
     pub fn set_cluster_id(&self, cluster_id: &str) {
         self.inner.local.send_if_modified(|local| {
             let changed = local.cluster_id.as_deref() != Some(cluster_id);
@@ -155,9 +157,10 @@ impl Peers {
         });
     }
 
-    /// Sets the members, from id to (name, `host:port`); this node itself is ignored. A new member gets a
-    /// link. The link to a removed member is closed with a `bye`. A new address is dialled when the present
-    /// connection ends, or at once if there is none. Must be called within the tokio runtime.
+    /// Sets the members, from id to (name, `host:port`); this node itself is ignored. A new member
+    /// gets a link. The link to a removed member is closed with a `bye`. A new address is
+    /// dialled when the present connection ends, or at once if there is none. Must be called
+    /// within the tokio runtime.
     pub fn set_members(&self, members: BTreeMap<u64, (String, String)>) {
         let mut links = self.lock();
         links.retain(|id, member| {
@@ -214,7 +217,8 @@ impl Peers {
         self.lock().get(&id).map(|member| member.link.clone())
     }
 
-    /// Changes of links from now on, in both directions; at most [`EVENT_CAPACITY`] wait for a receiver.
+    /// Changes of links from now on, in both directions; at most [`EVENT_CAPACITY`] wait for a
+    /// receiver.
     #[must_use]
     pub fn events(&self) -> broadcast::Receiver<LinkEvent> {
         self.inner.registry.subscribe()
@@ -226,8 +230,8 @@ impl Peers {
         self.inner.registry.connected(id)
     }
 
-    /// Whether our link to a member is down because this node gave it up after [`Settings::silent_after`], and
-    /// the member's process may still be there.
+    /// Whether our link to a member is down because this node gave it up after
+    /// [`Settings::silent_after`], and the member's process may still be there.
     #[must_use]
     pub fn fell_silent(&self, id: u64) -> bool {
         self.inner.registry.fell_silent(id)
@@ -239,7 +243,8 @@ impl Peers {
         self.inner.registry.dials(id)
     }
 
-    /// Whether anybody has connected to the peer port yet, even if its handshake is still under way.
+    /// Whether anybody has connected to the peer port yet, even if its handshake is still under
+    /// way.
     #[must_use]
     pub fn was_dialled(&self) -> bool {
         self.inner.registry.dialled.load(Ordering::Relaxed)
@@ -251,18 +256,20 @@ impl Peers {
         self.inner.registry.status(id)
     }
 
-    /// Time since the last byte from a peer on any connection; `None`: never. While a connection is up,
-    /// this is at most about [`Settings::ping_after`]. [`Link::last_heard`] is the same without a lock.
+    /// Time since the last byte from a peer on any connection; `None`: never. While a connection is
+    /// up, this is at most about [`Settings::ping_after`]. [`Link::last_heard`] is the same
+    /// without a lock.
     #[must_use]
     pub fn last_heard(&self, id: u64) -> Option<Duration> {
         self.inner.registry.last_heard(id)
     }
 
-    /// Dials `host:port` once and accepts any node there, for a node that joins. The connection lives as
-    /// long as the link's handles, and makes no events.
+    /// Dials `host:port` once and accepts any node there, for a node that joins. The connection
+    /// lives as long as the link's handles, and makes no events.
     ///
     /// # Errors
-    /// All variants of [`DialError`]: that of the last address tried, or a refusal if there was one.
+    /// All variants of [`DialError`]: that of the last address tried, or a refusal if there was
+    /// one.
     pub async fn dial_once(&self, address: &str) -> Result<(Arc<Hello>, Link), DialError> {
         let stop = self.inner.stop.child_token();
         let dialer = self.inner.dialer.clone();

@@ -1,25 +1,29 @@
-//! The commands that this node proposes to the cluster: a queue in which each one stays until this node has applied it.
+//! The commands that this node proposes to the cluster: a queue in which each one stays until this
+//! node has applied it.
 //!
-//! Every command gets the next request number. `consensus::forward` sends commands to the leader in chunks of
-//! consecutive numbers. After a change of leader, a lost link or a stall it sends everything again that is not applied,
-//! and `apply` skips commands that it has seen. So no command is lost, and none is applied twice.
+//! Every command gets the next request number. `consensus::forward` sends commands to the leader in
+//! chunks of consecutive numbers. After a change of leader, a lost link or a stall it sends
+//! everything again that is not applied, and `apply` skips commands that it has seen. So no command
+//! is lost, and none is applied twice.
 //!
-//! The exception is what a node decides as the leader ([`Proposals::bind_to_term`]). When its term ends, such a command
-//! becomes one without effect, so no later leader gets it.
+//! The exception is what a node decides as the leader ([`Proposals::bind_to_term`]). When its term
+//! ends, such a command becomes one without effect, so no later leader gets it.
 //!
 //! # When chunks are sent
-//! While [`CHUNKS_AT_ONCE`] chunks are on their way, further commands gather until they are worth another one
-//! ([`WORTH_BYTES`]), or until one of the chunks is applied. Under little traffic nothing waits; under much traffic
-//! chunks become large. On a long way to the leader, more of them are under way ([`Proposals::pipeline`]).
+//! While [`CHUNKS_AT_ONCE`] chunks are on their way, further commands gather until they are worth
+//! another one ([`WORTH_BYTES`]), or until one of the chunks is applied. Under little traffic
+//! nothing waits; under much traffic chunks become large. On a long way to the leader, more of them
+//! are under way ([`Proposals::pipeline`]).
 //!
-//! Nobody waits for the decision on an acknowledgement ([`Proposals::propose_lazily`]). So it makes no chunk, and no log
-//! entry, by itself: it travels with the next command, or alone after 5 or 50 ms ([`Proposals::propose_idly`]). Under load this saves a good
-//! part of all entries.
+//! Nobody waits for the decision on an acknowledgement ([`Proposals::propose_lazily`]). So it makes
+//! no chunk, and no log entry, by itself: it travels with the next command, or alone after 5 or 50
+//! ms ([`Proposals::propose_idly`]). Under load this saves a good part of all entries.
 //!
 //! # Bounds
-//! A stream stops reading when the window of its stanzas that are not applied is full. So the queue holds at most the
-//! sum of all windows, and a few small commands for each stream. At most [`CHUNKS_IN_FLIGHT`] chunks of [`CHUNK_BYTES`]
-//! are on their way, and two more for each 10 ms of the round trip.
+//! A stream stops reading when the window of its stanzas that are not applied is full. So the queue
+//! holds at most the sum of all windows, and a few small commands for each stream. At most
+//! [`CHUNKS_IN_FLIGHT`] chunks of [`CHUNK_BYTES`] are on their way, and two more for each 10 ms of
+//! the round trip.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -35,7 +39,8 @@ pub use crate::runtime::FAN_OUT;
 pub const CHUNK_BYTES: usize = 64 * 1024;
 /// Chunks that may be sent and not yet applied.
 pub const CHUNKS_IN_FLIGHT: usize = 8;
-/// So many chunks may be on their way before size counts. With fewer, commands would miss the entry that the leader gathers.
+/// So many chunks may be on their way before size counts. With fewer, commands would miss the entry
+/// that the leader gathers.
 pub const CHUNKS_AT_ONCE: usize = 6;
 /// Bytes that must wait for a further chunk.
 pub const WORTH_BYTES: usize = 16 * 1024;
@@ -57,7 +62,8 @@ struct Inner {
     unsent_bytes: usize,
     /// Commands at the front of the queue that are on their way.
     sent: usize,
-    /// Number of the last request that ever left this node. It may be applied, also after a rewind.
+    /// Number of the last request that ever left this node. It may be applied, also after a
+    /// rewind.
     left: u64,
     /// Number of the last request whose decision somebody waits for.
     urgent: u64,
@@ -175,10 +181,12 @@ impl Proposals {
         request
     }
 
-    /// Replaces a command by one without effect, if it has never left this node. Returns whether it did so.
+    /// Replaces a command by one without effect, if it has never left this node. Returns whether it
+    /// did so.
     ///
-    /// Without a quorum, a peer may ask one node after another to resume its session. The requests that the first nodes
-    /// still hold must not be applied later: they would take the session away from the node that serves it by then.
+    /// Without a quorum, a peer may ask one node after another to resume its session. The requests
+    /// that the first nodes still hold must not be applied later: they would take the session
+    /// away from the node that serves it by then.
     pub fn withdraw(&self, request: u64) -> bool {
         let mut inner = self.lock();
         let at = request
@@ -192,13 +200,15 @@ impl Proposals {
         true
     }
 
-    /// Marks the latest request as a decision of this node as the leader, which [`Self::end_term`] takes back.
+    /// Marks the latest request as a decision of this node as the leader, which [`Self::end_term`]
+    /// takes back.
     pub fn bind_to_term(&self, request: u64) {
         self.lock().of_term.push_back(request);
     }
 
-    /// This node no longer leads in the term in which it did. Its decisions keep their numbers and lose their effect.
-    /// One that is in the log already may still be committed; `apply` then skips its replacement, on all nodes alike.
+    /// This node no longer leads in the term in which it did. Its decisions keep their numbers and
+    /// lose their effect. One that is in the log already may still be committed; `apply` then
+    /// skips its replacement, on all nodes alike.
     pub fn end_term(&self) {
         let mut inner = self.lock();
         while let Some(request) = inner.of_term.pop_front() {
@@ -209,7 +219,8 @@ impl Proposals {
         }
     }
 
-    /// Lets one more chunk go if commands wait for a place, until `most` chunks are under way beyond the limits.
+    /// Lets one more chunk go if commands wait for a place, until `most` chunks are under way
+    /// beyond the limits.
     pub fn pipeline(&self, most: usize) {
         let mut inner = self.lock();
         if inner.sent < inner.queue.len() && inner.counted() >= CHUNKS_AT_ONCE {
@@ -217,8 +228,8 @@ impl Proposals {
         }
     }
 
-    /// The next chunk, if there is something to send and not too much on its way; with `lazy` also if nobody waits
-    /// for any of its commands.
+    /// The next chunk, if there is something to send and not too much on its way; with `lazy` also
+    /// if nobody waits for any of its commands.
     pub fn next_chunk(&self, lazy: bool) -> Option<Chunk> {
         let mut guard = self.lock();
         let inner = &mut *guard;
@@ -292,7 +303,8 @@ impl Proposals {
             inner.first += 1;
             let bytes = command.len() + raw.len();
             inner.bytes -= bytes;
-            // After a rewind, a command that an earlier leader got may be applied before it is sent again.
+            // After a rewind, a command that an earlier leader got may be applied before it is sent
+            // again.
             match inner.sent.checked_sub(1) {
                 Some(sent) => inner.sent = sent,
                 None => inner.unsent_bytes -= bytes,

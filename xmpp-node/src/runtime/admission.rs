@@ -1,10 +1,11 @@
-//! Admission control: the number of connections to the ports of components and clients, and of those that have not
-//! authenticated yet, in all and from one address.
+//! Admission control: the number of connections to the ports of components and clients, and of
+//! those that have not authenticated yet, in all and from one address.
 //!
-//! This module knows no socket. A *source*, which stands for an address, asks for a [`ConnectionPermit`], and gives it back by
-//! dropping it. Until it has authenticated, a connection needs a second permit. Bridges and clients each have
-//! `limits.unauthenticated` of those, so no crowd of clients keeps a bridge out. Remote servers have an instance of their own, in
-//! which they wait like clients.
+//! This module knows no socket. A *source*, which stands for an address, asks for a
+//! [`ConnectionPermit`], and gives it back by dropping it. Until it has authenticated, a connection
+//! needs a second permit. Bridges and clients each have `limits.unauthenticated` of those, so no
+//! crowd of clients keeps a bridge out. Remote servers have an instance of their own, in which they
+//! wait like clients.
 //!
 //! | bound | setting | past it |
 //! |---|---|---|
@@ -50,7 +51,8 @@ pub struct Bounds {
 pub enum Refused {
     /// This limit of the configuration is reached.
     Limit(&'static str),
-    /// All permits are taken, each by another source. There may be one after the next [`Admission::freed`].
+    /// All permits are taken, each by another source. There may be one after the next
+    /// [`Admission::freed`].
     Wait,
 }
 
@@ -110,7 +112,8 @@ impl Admission {
         self.table().connections
     }
 
-    /// Changes the maximum number of connections, in total and per source. Existing connections stay open.
+    /// Changes the maximum number of connections, in total and per source. Existing connections
+    /// stay open.
     pub fn set_connections(&self, total: usize, per_source: usize) {
         let bounds = &mut self.table().bounds;
         (bounds.connections, bounds.connections_per_source) = (total, per_source);
@@ -144,7 +147,8 @@ impl Admission {
         Ok((permit, new))
     }
 
-    /// Admits the connection of a client, which must then wait until it is [placed](Unauthenticated::placed).
+    /// Admits the connection of a client, which must then wait until it is
+    /// [placed](Unauthenticated::placed).
     ///
     /// # Errors
     /// [`Refused::Limit`].
@@ -156,7 +160,8 @@ impl Admission {
         self.admit_proxy(source)
     }
 
-    /// The same for a trusted proxy that has not said yet for whom it connects. The bounds of a source do not hold for it.
+    /// The same for a trusted proxy that has not said yet for whom it connects. The bounds of a
+    /// source do not hold for it.
     ///
     /// # Errors
     /// [`Refused::Limit`].
@@ -183,7 +188,8 @@ impl Admission {
         Ok((permit, new))
     }
 
-    /// A permit for a trusted proxy while its header of the PROXY protocol is read; `None` if there are too many connections.
+    /// A permit for a trusted proxy while its header of the PROXY protocol is read; `None` if there
+    /// are too many connections.
     pub fn reserve(self: &Arc<Self>, source: Source) -> Option<ConnectionPermit> {
         let mut table = self.table();
         let has_room =
@@ -286,7 +292,8 @@ impl Drop for ConnectionPermit {
     }
 }
 
-/// The permit of a connection among those that have not authenticated. The connection drops it when it has.
+/// The permit of a connection among those that have not authenticated. The connection drops it when
+/// it has.
 #[derive(Debug)]
 pub struct Unauthenticated {
     admission: Arc<Admission>,
@@ -316,8 +323,8 @@ impl Unauthenticated {
         self.displaced.cancelled().await;
     }
 
-    /// Waits until the serving thread may answer what a client has sent. [`STEPS`] clients pass at a time, and then all
-    /// other tasks that are ready run.
+    /// Waits until the serving thread may answer what a client has sent. [`STEPS`] clients pass at
+    /// a time, and then all other tasks that are ready run.
     pub(crate) async fn step(&self) {
         if self.is_client {
             let _step = self.admission.steps.acquire().await;

@@ -3,7 +3,8 @@
 use std::num::NonZero;
 use std::path::Path;
 
-/// The memory of the host or the lowest limit of a control group, whichever is lower. `None` if neither can be read.
+/// The memory of the host or the lowest limit of a control group, whichever is lower. `None` if
+/// neither can be read.
 #[must_use]
 pub fn available_memory() -> Option<u64> {
     memory(read)

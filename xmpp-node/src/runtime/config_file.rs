@@ -47,8 +47,8 @@ pub(crate) fn sets(text: &str, section: &str, key: &str) -> bool {
     table.get(section).and_then(|keys| keys.get(key)).is_some()
 }
 
-/// The keys whose values differ between two files, or the faults of the new one. An unknown key is only a warning: an upgrade
-/// writes the file for the newer release while the older one runs.
+/// The keys whose values differ between two files, or the faults of the new one. An unknown key is
+/// only a warning: an upgrade writes the file for the newer release while the older one runs.
 pub(crate) fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<Fault>> {
     let table = |text: &str| {
         toml::from_str::<toml::Table>(text)

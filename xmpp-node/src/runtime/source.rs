@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, Ipv6Addr};
 
-/// What counts as one address. It is an IPv4 address, also if a socket for both families shows it as IPv6; or an IPv6
-/// network of 64 bits, since a host with one address in it can have all others.
+/// What counts as one address. It is an IPv4 address, also if a socket for both families shows it
+/// as IPv6; or an IPv6 network of 64 bits, since a host with one address in it can have all others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Source(IpAddr);
 

@@ -1,9 +1,10 @@
-//! The threads that serve streams while the serving thread is busy: their TLS, parsing and writing. Consensus and `apply` stay on the
-//! serving thread, and with them the one order of all commands.
+//! The threads that serve streams while the serving thread is busy: their TLS, parsing and writing.
+//! Consensus and `apply` stay on the serving thread, and with them the one order of all commands.
 //!
-//! Handing a stanza to another thread costs more than its work, as long as that thread must be woken for it. So streams move only
-//! when the node is busy, and come back when it is calm. A stream moves when it is next woken, so idle ones cost nothing. Its socket stays
-//! registered with the serving thread.
+//! Handing a stanza to another thread costs more than its work, as long as that thread must be
+//! woken for it. So streams move only when the node is busy, and come back when it is calm. A
+//! stream moves when it is next woken, so idle ones cost nothing. Its socket stays registered with
+//! the serving thread.
 
 use std::future::poll_fn;
 use std::io;
@@ -30,8 +31,9 @@ struct Pool {
     is_on: AtomicBool,
 }
 
-/// Starts so many threads, which then always serve the streams. By default there is one for each core but one, for busy times only,
-/// and none with two cores. The caller runs on the serving thread.
+/// Starts so many threads, which then always serve the streams. By default there is one for each
+/// core but one, for busy times only, and none with two cores. The caller runs on the serving
+/// thread.
 ///
 /// # Errors
 /// The system allows no further threads.

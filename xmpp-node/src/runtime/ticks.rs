@@ -1,8 +1,9 @@
 //! Periodic work, all at the same moments.
 //!
-//! Waking a process costs more than what most timers then do. So all periods count from one origin, and timers whose
-//! periods are multiples of each other wake the node once. The origin is a whole second of the system's clock. Where the clocks
-//! of members agree, their heartbeats and pings therefore arrive while the node is awake; nothing else depends on that.
+//! Waking a process costs more than what most timers then do. So all periods count from one origin,
+//! and timers whose periods are multiples of each other wake the node once. The origin is a whole
+//! second of the system's clock. Where the clocks of members agree, their heartbeats and pings
+//! therefore arrive while the node is awake; nothing else depends on that.
 
 use std::sync::LazyLock;
 use std::time::{Duration, UNIX_EPOCH};
@@ -16,7 +17,8 @@ static ORIGIN: LazyLock<Instant> = LazyLock::new(|| {
     second.unwrap_or(now).into()
 });
 
-/// Ticks at once, and then at each multiple of `period`, which is not zero. Ticks that were missed are left out.
+/// Ticks at once, and then at each multiple of `period`, which is not zero. Ticks that were missed
+/// are left out.
 pub(crate) fn every(period: Duration) -> Interval {
     let mut ticks = interval_at(last_before(Instant::now(), period), period);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);

@@ -1,9 +1,10 @@
-//! The worker threads, which do what costs much CPU time before a peer is known: TLS handshakes, passwords of PLAIN, and
-//! signatures of tokens.
+//! The worker threads, which do what costs much CPU time before a peer is known: TLS handshakes,
+//! passwords of PLAIN, and signatures of tokens.
 //!
-//! One thread serves consensus, and all streams while the node is calm. A signature with an RSA key takes 1 to 10 ms, so a few hundred of them on
-//! that thread would delay heartbeats until the leader is voted out. A socket stays registered with that thread all the
-//! time, so an established stream pays nothing for the workers.
+//! One thread serves consensus, and all streams while the node is calm. A signature with an RSA key
+//! takes 1 to 10 ms, so a few hundred of them on that thread would delay heartbeats until the
+//! leader is voted out. A socket stays registered with that thread all the time, so an established
+//! stream pays nothing for the workers.
 //!
 //! | Module | Decides |
 //! |---|---|
@@ -11,8 +12,8 @@
 //! | `budget` | how many workers there are, and how much CPU time they may use |
 //! | `stopwatch` | how much of its time to authenticate a peer has used |
 //!
-//! Bounds: a connection has at most one job, and takes it back when it ends. So the bounds on connections that have not
-//! authenticated also bound the queue.
+//! Bounds: a connection has at most one job, and takes it back when it ends. So the bounds on
+//! connections that have not authenticated also bound the queue.
 
 mod budget;
 mod queue;
@@ -44,7 +45,8 @@ pub(crate) struct Requester {
 }
 
 impl Requester {
-    /// A connection that begins now. Those of a rank without a `source` share the turns of one source.
+    /// A connection that begins now. Those of a rank without a `source` share the turns of one
+    /// source.
     pub(crate) fn new(rank: Rank, source: Option<Source>) -> Self {
         Self {
             rank,
@@ -53,7 +55,8 @@ impl Requester {
         }
     }
 
-    /// Lets a worker do `work`. If this future is dropped before a worker has begun, the work is not done.
+    /// Lets a worker do `work`. If this future is dropped before a worker has begun, the work is
+    /// not done.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
@@ -75,8 +78,8 @@ impl Requester {
         }
     }
 
-    /// Lets workers poll `future`, each time as a job of its own: no worker waits for a peer. The future cannot make
-    /// timers or sockets, since a worker has no runtime.
+    /// Lets workers poll `future`, each time as a job of its own: no worker waits for a peer. The
+    /// future cannot make timers or sockets, since a worker has no runtime.
     pub(crate) async fn drive<T: Send + 'static>(
         &self,
         future: impl Future<Output = T> + Send + 'static,
@@ -140,7 +143,8 @@ fn jobs() -> MutexGuard<'static, Queue<Job>> {
     JOBS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Starts the workers, and returns their number. If the system allows none, the callers do their work themselves.
+/// Starts the workers, and returns their number. If the system allows none, the callers do their
+/// work themselves.
 fn start() -> usize {
     let budget = Budget::of_this_process();
     let spawn = |_: &usize| {
@@ -178,11 +182,12 @@ fn next_job() -> Job {
     }
 }
 
-/// The workers belong to the process, like the CPU time that they share: a node may begin anew within one process.
+/// The workers belong to the process, like the CPU time that they share: a node may begin anew
+/// within one process.
 static THREADS: LazyLock<usize> = LazyLock::new(start);
 static JOBS: LazyLock<Mutex<Queue<Job>>> = LazyLock::new(Mutex::default);
 static ADDED: Condvar = Condvar::new();
 
-/// On a shared core, a worker gets a third of what the serving thread gets. With less, other programs of a busy host
-/// could keep bridges out.
+/// On a shared core, a worker gets a third of what the serving thread gets. With less, other
+/// programs of a busy host could keep bridges out.
 const NICENESS: i32 = 5;

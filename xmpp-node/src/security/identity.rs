@@ -1,9 +1,10 @@
-//! The identity of a node, which is on its volume: a random id, the number of its starts, and the cluster to which it
-//! belongs for life.
+//! The identity of a node, which is on its volume: a random id, the number of its starts, and the
+//! cluster to which it belongs for life.
 //!
-//! `identity.json` and `sealing.key` are written atomically and synced. A lock file keeps a second process out of the
-//! directory, and contains the id of the process that uses it. If a node was removed from its cluster, it leaves a
-//! tombstone, deletes its log, its snapshots, its store and its id, and is a new node.
+//! `identity.json` and `sealing.key` are written atomically and synced. A lock file keeps a second
+//! process out of the directory, and contains the id of the process that uses it. If a node was
+//! removed from its cluster, it leaves a tombstone, deletes its log, its snapshots, its store and
+//! its id, and is a new node.
 
 mod private;
 mod reset;
@@ -205,8 +206,8 @@ impl Identity {
         write_atomically(&self.dir, "sealing.key", key.expose())
     }
 
-    /// The id is used no more, as it was removed from the cluster or its memory is outdated: writes a tombstone, and
-    /// deletes everything else.
+    /// The id is used no more, as it was removed from the cluster or its memory is outdated: writes
+    /// a tombstone, and deletes everything else.
     ///
     /// # Errors
     /// [`IdentityError::Io`].
@@ -226,9 +227,11 @@ impl Identity {
 pub(crate) const MEMBERS: &str = "members.json";
 /// File with the node's own runs; see [`crate::replication::consensus`].
 pub(crate) const RUNS: &str = "runs.json";
-/// File with the terms of the entries that the node has applied; see [`crate::replication::consensus`].
+/// File with the terms of the entries that the node has applied; see
+/// [`crate::replication::consensus`].
 pub(crate) const TERMS: &str = "terms.json";
-/// File that says why the node has stopped, if its state differs; see [`crate::replication::consensus`].
+/// File that says why the node has stopped, if its state differs; see
+/// [`crate::replication::consensus`].
 pub(crate) const DIVERGENCE: &str = "divergence.json";
 /// File that says why the node is halted; see [`crate::replication::poison`].
 pub(crate) const HALTED: &str = "halted.json";
@@ -272,7 +275,8 @@ fn locked(dir: &Path) -> Result<File, IdentityError> {
     Ok(lock)
 }
 
-/// Removes a file, or a directory with all that is in it, if it is there. The link to a store takes the store with it.
+/// Removes a file, or a directory with all that is in it, if it is there. The link to a store takes
+/// the store with it.
 pub(crate) fn remove(path: &Path) -> Result<(), IdentityError> {
     if path.ends_with(STORE)
         && let Ok(target) = fs::read_link(path)
@@ -322,8 +326,8 @@ fn tombstone(id: &str) -> String {
     format!("removed-{id}")
 }
 
-/// Deletes everything that a member has. The id is deleted last: as long as it is there, the next start goes on
-/// deleting.
+/// Deletes everything that a member has. The id is deleted last: as long as it is there, the next
+/// start goes on deleting.
 fn forget(dir: &Path) -> Result<(), IdentityError> {
     for name in [
         "log",

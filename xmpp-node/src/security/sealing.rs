@@ -1,9 +1,9 @@
 //! Encrypts secrets with the cluster's sealing key before they enter the log. The key itself never
 //! enters the log.
 //!
-//! XEP-0114 needs the secret of a bridge as it is, so it cannot be hashed. The cipher is AES-256-GCM with a random
-//! nonce. The bridge's domain is authenticated together with the secret, so a sealed secret that was moved to another
-//! bridge does not open.
+//! XEP-0114 needs the secret of a bridge as it is, so it cannot be hashed. The cipher is
+//! AES-256-GCM with a random nonce. The bridge's domain is authenticated together with the secret,
+//! so a sealed secret that was moved to another bridge does not open.
 //!
 //! The credentials of a user are salts and keys of SCRAM, for both of its digests, which are sealed
 //! as a whole. The replicated state knows only their generation. The password is not stored

@@ -1,4 +1,5 @@
-//! TLS: the cryptographic provider, the configurations of all ports with TLS, and the reload of certificates.
+//! TLS: the cryptographic provider, the configurations of all ports with TLS, and the reload of
+//! certificates.
 //!
 //! | Port | Certificate | Certificate of the peer | Versions |
 //! |---|---|---|---|
@@ -9,15 +10,18 @@
 //! | the same, for an [`invitation`] | `peer.certificate` | none | 1.3 |
 //! | admin 8443 | `peer.certificate` | one of the internal CA with any role | 1.3 |
 //!
-//! Bridges and clients see only the files of `[component]`, or the certificate of the domain that a client asks for. The other two ports accept only certificates of the
-//! internal CA, by the role in them ([`PeerIdentity`]). The role identifies a node, wherever it is reached: pods change
-//! their addresses, and a name in DNS proves nothing to a private CA. Instead of a CA, nodes may trust each other's
-//! certificates one by one, see `pins`.
+//! Bridges and clients see only the files of `[component]`, or the certificate of the domain that a
+//! client asks for. The other two ports accept only certificates of the internal CA, by the role in
+//! them ([`PeerIdentity`]). The role identifies a node, wherever it is reached: pods change
+//! their addresses, and a name in DNS proves nothing to a private CA. Instead of a CA, nodes may
+//! trust each other's certificates one by one, see `pins`.
 //!
-//! No port resumes TLS sessions. A peer that comes back mostly connects to another node, which would need the same
-//! keys. Without resumption a replaced certificate or CA is also in force at once. A full handshake costs little.
+//! No port resumes TLS sessions. A peer that comes back mostly connects to another node, which
+//! would need the same keys. Without resumption a replaced certificate or CA is also in force at
+//! once. A full handshake costs little.
 //!
-//! [`Tls`] has the certificates in force. [`Tls::reload`] replaces all of them or none, and open connections go on.
+//! [`Tls`] has the certificates in force. [`Tls::reload`] replaces all of them or none, and open
+//! connections go on.
 
 pub mod authorities;
 pub mod invitation;
@@ -134,7 +138,8 @@ impl Tls {
         invitations.unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The peer port's configuration for invited hosts, which have no certificate yet; `None`: this node invites nobody.
+    /// The peer port's configuration for invited hosts, which have no certificate yet; `None`: this
+    /// node invites nobody.
     pub(crate) fn enrolment_server(&self) -> Option<Arc<ServerConfig>> {
         self.ca_dir.as_ref()?;
         let anybody = WebPkiClientVerifier::no_client_auth();
@@ -149,7 +154,8 @@ impl Tls {
         Arc::clone(&self.component)
     }
 
-    /// The component port's configuration. It never changes: each handshake takes the certificate in force.
+    /// The component port's configuration. It never changes: each handshake takes the certificate
+    /// in force.
     #[must_use]
     pub fn component_server(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.component_server)
@@ -167,7 +173,8 @@ impl Tls {
         Arc::clone(&self.client_server)
     }
 
-    /// The configuration of the port of browsers, which show no certificate. It never changes either.
+    /// The configuration of the port of browsers, which show no certificate. It never changes
+    /// either.
     #[must_use]
     pub fn browser_server(&self) -> Arc<ServerConfig> {
         Arc::new(browser_server(&self.component))
@@ -179,8 +186,8 @@ impl Tls {
         Arc::clone(&self.peer.load().peer_server)
     }
 
-    /// The admin port's configuration in force; `None`: certificates are pinned, so none has a role that opens this
-    /// port. Call this for each connection.
+    /// The admin port's configuration in force; `None`: certificates are pinned, so none has a role
+    /// that opens this port. Call this for each connection.
     #[must_use]
     pub fn admin_server(&self) -> Option<Arc<ServerConfig>> {
         self.peer.load().admin_server.clone()
@@ -192,8 +199,8 @@ impl Tls {
         matches!(self.files.peer.trust, Trust::Pinned { .. })
     }
 
-    /// Configuration for a connection to the peer or admin port of the node with this name. Call it for each
-    /// connection, with [`unchecked_name`] as the server's name.
+    /// Configuration for a connection to the peer or admin port of the node with this name. Call it
+    /// for each connection, with [`unchecked_name`] as the server's name.
     #[must_use]
     pub fn peer_client(&self, node: &str) -> Arc<ClientConfig> {
         Arc::new(self.peer.load().client(Some(node)))
@@ -205,7 +212,8 @@ impl Tls {
         Arc::new(self.peer.load().client(None))
     }
 
-    /// Reads all files again, and puts them in force if all of them are good. Otherwise everything stays as it is.
+    /// Reads all files again, and puts them in force if all of them are good. Otherwise everything
+    /// stays as it is.
     ///
     /// Returns whether anything has changed.
     ///
@@ -218,7 +226,8 @@ impl Tls {
         })
     }
 
-    /// The blocks in the files that are skipped or ambiguous, each with the configuration key of its file.
+    /// The blocks in the files that are skipped or ambiguous, each with the configuration key of
+    /// its file.
     #[must_use]
     pub fn warnings(&self) -> Vec<Fault> {
         contents::warnings(&self.files)
@@ -353,7 +362,8 @@ pub(crate) fn without_resumption(config: &mut ServerConfig) {
     config.session_storage = Arc::new(NoServerSessionStorage {});
 }
 
-/// The configuration of a port for streams, without resumption of TLS sessions, see the module documentation.
+/// The configuration of a port for streams, without resumption of TLS sessions, see the module
+/// documentation.
 fn stream_server(
     key: &Arc<Swapped>,
     certificates: &Arc<Verifier<ClientCertificates>>,

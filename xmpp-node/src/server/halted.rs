@@ -1,5 +1,6 @@
-//! A node that is halted by a [poison entry](crate::replication::poison). It opens neither its state nor its ports for streams. It is live but not
-//! ready, answers each admin request with the fault, and waits until the step is skipped.
+//! A node that is halted by a [poison entry](crate::replication::poison). It opens neither its
+//! state nor its ports for streams. It is live but not ready, answers each admin request with the
+//! fault, and waits until the step is skipped.
 
 use std::io::{self, BufRead};
 use std::sync::Arc;
@@ -28,7 +29,8 @@ use crate::security::tls;
 
 const PERIOD: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// If another member has applied the step, the fault may have been this host's, and the node tries again after this time.
+/// If another member has applied the step, the fault may have been this host's, and the node tries
+/// again after this time.
 const RETRY: Duration = Duration::from_secs(30);
 
 struct Halted {

@@ -12,8 +12,8 @@ use crate::runtime::workers::OnWorkers;
 use crate::web;
 
 impl Node {
-    /// Serves the pages until the node stops. If their address cannot be used, the node runs without them: several
-    /// nodes on one host have the same default.
+    /// Serves the pages until the node stops. If their address cannot be used, the node runs
+    /// without them: several nodes on one host have the same default.
     pub(super) async fn serve_pages(self: &Arc<Self>, tasks: &TaskTracker) {
         let Some(asked) = &self.settings.web else {
             return;

@@ -1,8 +1,9 @@
 //! Opens the ports for remote servers while federation is enabled and this node serves streams.
 //!
-//! A node that does not serve refuses the TCP connection, because other servers try the next SRV target only then. The ports on floating
-//! addresses [stay open](floating). A port that cannot be opened is reported and retried, and never stops the node. Without federation,
-//! this task only waits for a change of the settings.
+//! A node that does not serve refuses the TCP connection, because other servers try the next SRV
+//! target only then. The ports on floating addresses [stay open](floating). A port that cannot be
+//! opened is reported and retried, and never stops the node. Without federation, this task only
+//! waits for a change of the settings.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -81,8 +82,8 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
     }
 }
 
-/// Remote servers may have given up on stanzas while the port was closed, which only they know. Returns false if the level is too low,
-/// as after the restart for an upgrade.
+/// Remote servers may have given up on stanzas while the port was closed, which only they know.
+/// Returns false if the level is too low, as after the restart for an upgrade.
 fn report_opening(node: &Node) -> bool {
     let context = &node.streams;
     let is_possible = context.applied.router().level() >= Level::REMOTE_CHECKS;

@@ -1,7 +1,7 @@
 //! A bridge with XEP-0198, and the part of a node that serves it, as [`crate::connection`] does.
 //!
-//! The connection between them is not simulated: what a node writes is read at once. When it breaks, the bridge goes
-//! to any other node, and its former node may notice that much later.
+//! The connection between them is not simulated: what a node writes is read at once. When it
+//! breaks, the bridge goes to any other node, and its former node may notice that much later.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};

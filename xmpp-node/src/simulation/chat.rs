@@ -1,7 +1,9 @@
-//! Users who chat and read their archives through any node, while stores stall, fill up, fail and lose what they have not synced.
+//! Users who chat and read their archives through any node, while stores stall, fill up, fail and
+//! lose what they have not synced.
 //!
-//! What must hold: an archive has each message that was confirmed or delivered before it was asked, once, and under the id with which
-//! it was delivered. In the end, each node's own store has all of them, and the journal is empty.
+//! What must hold: an archive has each message that was confirmed or delivered before it was asked,
+//! once, and under the id with which it was delivered. In the end, each node's own store has all of
+//! them, and the journal is empty.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -117,7 +119,8 @@ fn each_accepted_message_is_archived_once() {
 }
 
 impl Chat {
-    /// Does what happens in the next millisecond. Messages and faults come only while the cluster `talks`.
+    /// Does what happens in the next millisecond. Messages and faults come only while the cluster
+    /// `talks`.
     pub(super) fn step(&mut self, now: u64, hosts: &mut [Host], talks: bool) {
         if talks && self.random.u64(..1200) == 0 {
             let faults = &mut hosts[self.random.usize(..hosts.len())].store;

@@ -1,4 +1,5 @@
-//! The heartbeats and packets that a cluster saves: each wakes a process, and their number does not depend on the machine.
+//! The heartbeats and packets that a cluster saves: each wakes a process, and their number does not
+//! depend on the machine.
 
 use std::sync::Arc;
 use std::time::Duration;

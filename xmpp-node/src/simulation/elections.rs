@@ -1,4 +1,5 @@
-//! Elections among five members in two distant places, of which each has two that survive the leader.
+//! Elections among five members in two distant places, of which each has two that survive the
+//! leader.
 
 use std::sync::Arc;
 use std::time::Duration;

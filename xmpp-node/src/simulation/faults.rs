@@ -1,8 +1,10 @@
 //! What goes wrong, chosen by the seed.
 //!
-//! Raft promises nothing if members forget what they have confirmed. The cluster notices an old copy of a directory as
-//! long as a member is reached that knows better ([`crate::replication::consensus::membership_check`]). So such a copy is used one at a time,
-//! and only after all members have run and talked for [`CALM`]. All other faults come in any combination.
+//! Raft promises nothing if members forget what they have confirmed. The cluster notices an old
+//! copy of a directory as long as a member is reached that knows better
+//! ([`crate::replication::consensus::membership_check`]). So such a copy is used one at a time, and
+//! only after all members have run and talked for [`CALM`]. All other faults come in any
+//! combination.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,7 +29,8 @@ const HOSTS: usize = 6;
 
 /// See the module documentation.
 pub(super) struct Faults {
-    /// Only what happens uses it, so that the same seed causes the same faults, however the nodes run.
+    /// Only what happens uses it, so that the same seed causes the same faults, however the nodes
+    /// run.
     random: fastrand::Rng,
     /// Milliseconds between two faults, on average.
     gap: u64,
@@ -231,7 +234,8 @@ impl Faults {
         }
     }
 
-    /// An administrator removes a member, and the leader may die meanwhile. The removed node joins again after a restart.
+    /// An administrator removes a member, and the leader may die meanwhile. The removed node joins
+    /// again after a restart.
     fn remove(
         &mut self,
         world: &mut World,

@@ -1,9 +1,10 @@
-//! Which nodes have no excuse for not serving. That follows from the faults that the simulation causes, not from what
-//! nodes think of themselves.
+//! Which nodes have no excuse for not serving. That follows from the faults that the simulation
+//! causes, not from what nodes think of themselves.
 //!
-//! Machines *can talk* if nothing has been wrong with them, or with the ways between them, for a while. A node is *healthy*
-//! if it belongs to a majority that can talk. There is one exception: a leader may keep its majority without a good way to
-//! that node, and Raft then has no reason to elect another.
+//! Machines *can talk* if nothing has been wrong with them, or with the ways between them, for a
+//! while. A node is *healthy* if it belongs to a majority that can talk. There is one exception: a
+//! leader may keep its majority without a good way to that node, and Raft then has no reason to
+//! elect another.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -22,7 +23,8 @@ pub(super) struct Health {
     passed_over: BTreeMap<(usize, usize), u64>,
     /// When a leader last passed a machine over.
     left_out: BTreeMap<usize, u64>,
-    /// The node of each machine at the last look: a restart may take less time than lies between two looks.
+    /// The node of each machine at the last look: a restart may take less time than lies between
+    /// two looks.
     nodes: BTreeMap<usize, Weak<Node>>,
 }
 

@@ -1,7 +1,8 @@
-//! Two histories that part in one term, because an old copy of a directory votes while all who know better are away.
+//! Two histories that part in one term, because an old copy of a directory votes while all who know
+//! better are away.
 //!
-//! Raft cannot tell such logs apart: their entries have the same terms and indexes. So the states of members differ, and the
-//! nodes must notice that themselves.
+//! Raft cannot tell such logs apart: their entries have the same terms and indexes. So the states
+//! of members differ, and the nodes must notice that themselves.
 
 use std::fs;
 use std::sync::Arc;

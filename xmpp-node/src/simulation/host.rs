@@ -75,7 +75,8 @@ pub(super) struct Host {
     /// Now and then a sync takes up to 200 ms.
     pub(super) has_slow_syncs: bool,
     pub(super) store: StoreFaults,
-    /// Until then, it need not serve although it runs: it is being removed, or there is a copy of its directory in use.
+    /// Until then, it need not serve although it runs: it is being removed, or there is a copy of
+    /// its directory in use.
     pub(super) excused: u64,
 }
 
@@ -164,7 +165,8 @@ impl Host {
             .is_some_and(|node| node.consensus.leader() == Some(node.consensus.local.id))
     }
 
-    /// Whether nothing is wrong with the machine itself, and its node is a voter that is meant to run.
+    /// Whether nothing is wrong with the machine itself, and its node is a voter that is meant to
+    /// run.
     pub(super) fn is_sound(&self, now: u64) -> bool {
         self.stays_up()
             && self.node().is_some_and(|node| node.consensus.votes())
@@ -278,7 +280,8 @@ impl Host {
         }
     }
 
-    /// Commands that its node has sent, or was about to send, and that it does not know to be applied.
+    /// Commands that its node has sent, or was about to send, and that it does not know to be
+    /// applied.
     pub(super) fn last_words(&self) -> Vec<Vec<Bytes>> {
         let Some(node) = self.node() else {
             return Vec::new();

@@ -1,5 +1,5 @@
-//! Knows what must happen in time. It sees only what a user can see: whether a node says that it is ready, its status, its
-//! streams, and whether a command takes effect.
+//! Knows what must happen in time. It sees only what a user can see: whether a node says that it is
+//! ready, its status, its streams, and whether a command takes effect.
 //!
 //! | Rule | Holds for |
 //! |---|---|
@@ -10,9 +10,10 @@
 //! | The node serves, and none of its streams ends. | healthy nodes |
 //! | All nodes stay ready, and the leader stays. | a cluster without a fault |
 //!
-//! [`super::health`] says who can talk and who is healthy. Distance and floods of log-ins are no excuse, except that the
-//! last rule rests for a while after the distances have changed: until an answer comes, a longer way looks like a cut. A
-//! [`Bound`] grows with the longest round trip that there has been.
+//! [`super::health`] says who can talk and who is healthy. Distance and floods of log-ins are no
+//! excuse, except that the last rule rests for a while after the distances have changed: until an
+//! answer comes, a longer way looks like a cut. A [`Bound`] grows with the longest round trip that
+//! there has been.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -32,11 +33,14 @@ const LOOK: u64 = 10;
 /// Milliseconds between two commands of each node, and between two comparisons of states.
 const PERIOD: u64 = 250;
 
-/// For so long a node may say "ready" without getting a command applied, or with a state that differs.
+/// For so long a node may say "ready" without getting a command applied, or with a state that
+/// differs.
 const READY: Bound = Bound(3000, 10);
-/// For so long it may say "ready" while a client logs in, which takes three steps through the leader.
+/// For so long it may say "ready" while a client logs in, which takes three steps through the
+/// leader.
 const LOG_IN: Bound = Bound(4000, 20);
-/// For so long healthy nodes may be without service: they notice a fault, elect a leader, and catch up.
+/// For so long healthy nodes may be without service: they notice a fault, elect a leader, and catch
+/// up.
 pub(super) const SERVICE: Bound = Bound(4000, 20);
 /// For so long a fault still counts after its end: nodes dial each other again, and are confirmed.
 pub(super) const RECOVERY: Bound = Bound(2500, 15);
@@ -60,7 +64,8 @@ pub(super) struct Liveness {
     outage: u64,
     /// Since when there is no fault and all nodes are ready, and the term then.
     calm: Option<(u64, u64)>,
-    /// For two machines whose states differ, the milliseconds for which both have said "ready" since.
+    /// For two machines whose states differ, the milliseconds for which both have said "ready"
+    /// since.
     differing: BTreeMap<(usize, usize), u64>,
 }
 

@@ -1,7 +1,8 @@
 //! Phones that sleep for 20 minutes, and wake up at another node.
 //!
-//! The files in `phone/` have what their apps send. The nodes serve them by the code that serves every client; only TLS, TCP and
-//! the time are simulated. The user of the phone is juliet, and romeo is her contact at a desk.
+//! The files in `phone/` have what their apps send. The nodes serve them by the code that serves
+//! every client; only TLS, TCP and the time are simulated. The user of the phone is juliet, and
+//! romeo is her contact at a desk.
 //!
 //! | Line | Meaning |
 //! |---|---|
@@ -11,7 +12,8 @@
 //! | `romeo XML` | romeo sends this |
 //! | `sleep` | its radio is off for 20 minutes: the connection stays open, and nobody reads or answers |
 //!
-//! Acknowledgements (`<a/>`) depend on timing. So they are not in the files, and the test answers each `<r/>`.
+//! Acknowledgements (`<a/>`) depend on timing. So they are not in the files, and the test answers
+//! each `<r/>`.
 
 mod entries;
 mod node_failure;

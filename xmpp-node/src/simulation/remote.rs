@@ -1,9 +1,10 @@
-//! Another server, which stalls, restarts and disappears while the cluster has its own faults. It is a cluster of one node, and both
-//! sides run the real code of links, with TLS and XEP-0198.
+//! Another server, which stalls, restarts and disappears while the cluster has its own faults. It
+//! is a cluster of one node, and both sides run the real code of links, with TLS and XEP-0198.
 //!
-//! One user on each side writes to the other. Both stay offline until the end, so that no duplicate comes from the session of a client.
-//! What must hold in both directions: each message that its sender's cluster has acknowledged arrives, the first copies are in order,
-//! and none is bounced. Without faults, none arrives twice.
+//! One user on each side writes to the other. Both stay offline until the end, so that no duplicate
+//! comes from the session of a client. What must hold in both directions: each message that its
+//! sender's cluster has acknowledged arrives, the first copies are in order, and none is bounced.
+//! Without faults, none arrives twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -35,7 +36,8 @@ const REMOTE: &str = "remote.test";
 const PORT: u16 = 5269;
 /// The user on both sides.
 const USER: &str = "ann";
-/// Milliseconds in which the links must recover after the last fault. They may first time out, and then wait for the longest back-off.
+/// Milliseconds in which the links must recover after the last fault. They may first time out, and
+/// then wait for the longest back-off.
 const RECOVERY: u64 = 120_000;
 
 /// See the module documentation.
@@ -144,7 +146,8 @@ impl Remote {
         });
     }
 
-    /// Does what happens in the next millisecond. Messages and faults come only while the cluster `talks`.
+    /// Does what happens in the next millisecond. Messages and faults come only while the cluster
+    /// `talks`.
     pub(super) fn step(&mut self, world: &World, talks: bool) {
         let now = world.now;
         if self.fault_until.is_some_and(|it| it <= now || !talks) {
@@ -246,7 +249,8 @@ impl Remote {
         }
     }
 
-    /// Waits until the routes are empty, lets the users read, and checks what they have got. Returns a summary.
+    /// Waits until the routes are empty, lets the users read, and checks what they have got.
+    /// Returns a summary.
     pub(super) fn end(world: &mut World) -> String {
         let is_drained = |node: &Node| {
             let router = node.streams.applied.router();

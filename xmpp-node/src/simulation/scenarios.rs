@@ -1,4 +1,5 @@
-//! One short case for each kind of silent fault. [`super::liveness`] has the rules that judge them all.
+//! One short case for each kind of silent fault. [`super::liveness`] has the rules that judge them
+//! all.
 
 use std::sync::Arc;
 
@@ -25,7 +26,8 @@ fn near() -> Trial {
 }
 
 impl Trial {
-    /// A fault lasts for longer than the cluster may take to serve again. Then the cluster gets over it.
+    /// A fault lasts for longer than the cluster may take to serve again. Then the cluster gets
+    /// over it.
     fn endure(mut self, fault: Fault, host: fn(&Self) -> usize) {
         self.cause(fault, host(&self), self.limit(SERVICE) + 1000);
         self.finish();

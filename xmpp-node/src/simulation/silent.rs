@@ -1,5 +1,5 @@
-//! Faults that close no socket and may last for long, one or two at a time, so that there is mostly a majority that must
-//! serve. [`super::faults`] has short ones in quick succession instead.
+//! Faults that close no socket and may last for long, one or two at a time, so that there is mostly
+//! a majority that must serve. [`super::faults`] has short ones in quick succession instead.
 
 use super::host::Setup;
 use super::liveness::{Bound, Liveness, RECOVERY, SERVICE};
@@ -234,7 +234,8 @@ impl Fault {
         all[random.usize(0..all.len())]
     }
 
-    /// Percent of the packets that are lost on the way to another machine and on the way back, when the fault has this age.
+    /// Percent of the packets that are lost on the way to another machine and on the way back, when
+    /// the fault has this age.
     const fn losses(self, age: u64, is_next: bool) -> (u8, u8) {
         match self {
             Self::Loss(percent) => (percent, percent),

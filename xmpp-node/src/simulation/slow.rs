@@ -55,7 +55,8 @@ fn a_member_that_is_a_little_faster_than_the_traffic_catches_up_after_a_snapshot
 
 #[test]
 fn entries_that_were_sent_to_a_slow_member_do_not_outdate_its_snapshot() {
-    // The leader still has all entries and begins to send them. They are close to its bound, so it may also send all of them.
+    // The leader still has all entries and begins to send them. They are close to its bound, so it
+    // may also send all of them.
     assert!(snapshots_to_catch_up(4200) <= 1);
 }
 
@@ -68,7 +69,8 @@ fn snapshots_to_catch_up(away: usize) -> usize {
     let slow = (leader + 1) % world.hosts.len();
     let node = Arc::clone(world.hosts[leader].node().expect("it leads"));
     world.hosts[leader].run(async move {
-        // A state of 1 MiB, which takes long to send. It consists of users, because each digest reads the secrets of all bridges.
+        // A state of 1 MiB, which takes long to send. It consists of users, because each digest
+        // reads the secrets of all bridges.
         for number in 0..32 {
             let put = Command::PutUser {
                 name: &format!("idle{number}"),

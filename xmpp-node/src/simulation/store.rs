@@ -1,4 +1,5 @@
-//! The database of a simulated node: the model, and a file with the records that were synced. So a node that is killed loses the others.
+//! The database of a simulated node: the model, and a file with the records that were synced. So a
+//! node that is killed loses the others.
 
 use std::fs::{self, File};
 use std::io::Write as _;

@@ -1,4 +1,5 @@
-//! A client that logs in at one node, and then says nothing. It never moves, so only the node can end its stream.
+//! A client that logs in at one node, and then says nothing. It never moves, so only the node can
+//! end its stream.
 
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Weak};
@@ -83,7 +84,8 @@ impl Visitor {
         self.client.end.clone().or_else(gone)
     }
 
-    /// Goes on with the log-in, and leaves what comes after it to the caller. Returns whether the stream is still open.
+    /// Goes on with the log-in, and leaves what comes after it to the caller. Returns whether the
+    /// stream is still open.
     pub(super) fn goes_on(&mut self) -> bool {
         match self.is_in() {
             true => self.client.end.is_none() && self.node.strong_count() > 0,

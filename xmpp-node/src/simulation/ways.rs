@@ -1,4 +1,5 @@
-//! The ways between machines: how long they are, what is wrong with them, and what TCP does about lost packets.
+//! The ways between machines: how long they are, what is wrong with them, and what TCP does about
+//! lost packets.
 
 /// Milliseconds that Linux adds to the round trip for its retransmission timeout.
 const RTO_MIN: u64 = 200;
@@ -66,7 +67,8 @@ pub(super) struct Way {
     pub(super) rate: usize,
     /// Percent of the packets that are lost. TCP sends them again, with longer and longer pauses.
     pub(super) loss: u8,
-    /// What a firewall does with packets to the peer port. Connections that the other machine has dialled do not notice it.
+    /// What a firewall does with packets to the peer port. Connections that the other machine has
+    /// dialled do not notice it.
     pub(super) firewall: Firewall,
 }
 

@@ -214,7 +214,8 @@ impl World {
         self.liveness.as_ref().is_some_and(serves) && self.hosts.iter().all(Host::is_ready)
     }
 
-    /// An administrator restarts nodes that were removed and wait, and lets those vote that were left behind.
+    /// An administrator restarts nodes that were removed and wait, and lets those vote that were
+    /// left behind.
     fn administer(&mut self) {
         let idle = |host: &Host| {
             let members = host.node().map(|node| node.consensus.members());
@@ -283,7 +284,8 @@ impl World {
         )
     }
 
-    /// Waits until all nodes serve and nothing is under way, and checks that nothing is lost. Returns a summary.
+    /// Waits until all nodes serve and nothing is under way, and checks that nothing is lost.
+    /// Returns a summary.
     pub(super) fn end(&mut self) -> String {
         self.until("each node serves a client again", REST, Self::serves);
         if let Some(liveness) = &mut self.liveness {
@@ -353,7 +355,8 @@ impl World {
         }
     }
 
-    /// Whether all nodes vote, and follow one leader. In a joint configuration, the loss of one node could still cost the quorum.
+    /// Whether all nodes vote, and follow one leader. In a joint configuration, the loss of one
+    /// node could still cost the quorum.
     fn is_complete(&self) -> bool {
         let nodes: Option<Vec<&Arc<Node>>> = self.hosts.iter().map(Host::node).collect();
         let Some(nodes) = nodes else { return false };

@@ -1,8 +1,10 @@
-//! Where the rows are, as the replicated state has it in [`Settings::backend`], and how requests change that. Pure.
+//! Where the rows are, as the replicated state has it in [`Settings::backend`], and how requests
+//! change that. Pure.
 //!
-//! A move has three steps, each of them one command: a *target* is named and filled; it becomes the *present* database; the *former* one
-//! is emptied. A new leader goes on at any of them, since each database knows its own cursor. A server is known by the epoch in its
-//! tables, whatever its URL. One that may have records which the present database lacks is *kept*, and never emptied.
+//! A move has three steps, each of them one command: a *target* is named and filled; it becomes the
+//! *present* database; the *former* one is emptied. A new leader goes on at any of them, since each
+//! database knows its own cursor. A server is known by the epoch in its tables, whatever its URL.
+//! One that may have records which the present database lacks is *kept*, and never emptied.
 //!
 //! [`Settings::backend`]: xmpp_core::modules::store::Settings::backend
 
@@ -20,7 +22,8 @@ pub(crate) struct Backend {
     pub(super) present: Place,
     pub(super) target: Option<Place>,
     pub(super) former: Vec<Server>,
-    /// The epochs of each kept server, so that a move can return there. From level 6 on they follow the other fields, if there are any.
+    /// The epochs of each kept server, so that a move can return there. From level 6 on they
+    /// follow the other fields, if there are any.
     #[serde(skip)]
     kept: Vec<Vec<Epoch>>,
 }
@@ -118,8 +121,9 @@ impl Backend {
         self
     }
 
-    /// Heads for a server, whose one epoch is new. Its `owner` tells whether it is known under another URL; a copy of the present database
-    /// replaces that, also if it lacks records. An empty database is a known one that awaits its restore if `awaited` has that one's place.
+    /// Heads for a server, whose one epoch is new. Its `owner` tells whether it is known under
+    /// another URL; a copy of the present database replaces that, also if it lacks records. An
+    /// empty database is a known one that awaits its restore if `awaited` has that one's place.
     pub(crate) fn towards(
         mut self,
         mut new: Server,
@@ -165,8 +169,9 @@ impl Backend {
         self
     }
 
-    /// Keeps the former servers, since the present database is about to go on without records that they may have. With `abandons`, the
-    /// target of a move first becomes the present database as it is. Returns the places of the servers that are now kept.
+    /// Keeps the former servers, since the present database is about to go on without records that
+    /// they may have. With `abandons`, the target of a move first becomes the present database
+    /// as it is. Returns the places of the servers that are now kept.
     pub(crate) fn before_gap(&mut self, abandons: bool, level: Level) -> Vec<String> {
         let mut left = std::mem::take(&mut self.former);
         if abandons {
@@ -198,8 +203,9 @@ impl Backend {
     }
 }
 
-/// Begins a new epoch on each server, for a cluster that goes on with one member. A server may have rows that this member has never
-/// seen, of owners that it could never erase. So the server keeps only what the journal has dropped, and gets the rest anew.
+/// Begins a new epoch on each server, for a cluster that goes on with one member. A server may have
+/// rows that this member has never seen, of owners that it could never erase. So the server keeps
+/// only what the journal has dropped, and gets the rest anew.
 pub(crate) fn begin_epoch(router: &mut Router, id: u64) {
     let Some(settings) = journal(router).settings() else {
         return;

@@ -4,12 +4,14 @@
 //! part  = frame*, 0 u32, index of the state's last entry u64; the state follows
 //! frame = length u32, then a batch in postcard
 //! ```
-//! The rows come first, and the state is taken after them. The store changes while it is read, but then each erasure that has removed a
-//! row is also in the state, and the state's journal has all records that the rows lack. The other way round, the state could name items
-//! and files whose rows were gone before they were read.
+//! The rows come first, and the state is taken after them. The store changes while it is read, but
+//! then each erasure that has removed a row is also in the state, and the state's journal has all
+//! records that the rows lack. The other way round, the state could name items and files whose rows
+//! were gone before they were read.
 //!
-//! An incremental backup has only the frames after a [`position`]. A backup names no server, so a restored cluster cannot touch the
-//! database of its original; [`loading`] puts the rows into a new one.
+//! An incremental backup has only the frames after a [`position`]. A backup names no server, so a
+//! restored cluster cannot touch the database of its original; [`loading`] puts the rows into a new
+//! one.
 //!
 //! Bounds: one batch in memory, of at most [`FRAME_BYTES`].
 
@@ -31,9 +33,11 @@ pub(crate) use self::position::Position;
 use super::Store;
 use super::writer::RETRY;
 
-/// A batch ends soon after [`xmpp_store::BATCH_BYTES`], but its last row can be as large as a stanza.
+/// A batch ends soon after [`xmpp_store::BATCH_BYTES`], but its last row can be as large as a
+/// stanza.
 const FRAME_BYTES: u32 = 64 << 20;
-/// How long a backup waits for a store or a leader that fails on the way. Its reader waits for 75 s.
+/// How long a backup waits for a store or a leader that fails on the way. Its reader waits for 75
+/// s.
 const TIMEOUT: Duration = Duration::from_secs(45);
 
 impl Store {
@@ -56,7 +60,8 @@ impl Store {
         }))
     }
 
-    /// Writes the part with the records after `cursor`, and returns the state that must follow it. Blocks.
+    /// Writes the part with the records after `cursor`, and returns the state that must follow it.
+    /// Blocks.
     pub(crate) fn write_backup(
         &self,
         runtime: &Handle,

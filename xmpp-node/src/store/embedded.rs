@@ -1,7 +1,8 @@
 //! The directory of the embedded store: `store` in the node's directory. All calls block.
 //!
-//! With `store.dir`, that name is a link to `store-<id of the node>` in the other directory. So whatever deletes the node's data or sets
-//! it aside ([`crate::security::identity`]) finds the store without the configuration, and a new member never meets the store of a former one.
+//! With `store.dir`, that name is a link to `store-<id of the node>` in the other directory. So
+//! whatever deletes the node's data or sets it aside ([`crate::security::identity`]) finds the
+//! store without the configuration, and a new member never meets the store of a former one.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read as _};
@@ -21,7 +22,8 @@ use crate::security::identity::{STORE, STORE_PREFIX, sync_parent};
 const ASIDE: &str = "damaged";
 /// Holds the store of a backup until the cluster begins with it.
 const RESTORED: &str = "restored";
-/// The files of SQLite, by their endings. Without the first there is no database, so it is the first to go.
+/// The files of SQLite, by their endings. Without the first there is no database, so it is the
+/// first to go.
 const ENDINGS: [&str; 3] = ["", "-wal", "-shm"];
 
 /// See the module documentation.
@@ -102,14 +104,16 @@ impl Embedded {
         Ok(self.forget_restored()?)
     }
 
-    /// Gives up the records of this gap that the store lacks, since the members that had them are lost. No node may run.
+    /// Gives up the records of this gap that the store lacks, since the members that had them are
+    /// lost. No node may run.
     pub(crate) fn accept_gap(&self, cluster: &str, gap: Gap) -> Result<(), Error> {
         let database = self.open(cluster)?;
         database.write(&gap.batch(&*database, database.cursor()?)?)?;
         database.sync().map(drop)
     }
 
-    /// Makes the store's name lead to `target`, and moves the store there. After a crash at any step, the next call completes it.
+    /// Makes the store's name lead to `target`, and moves the store there. After a crash at any
+    /// step, the next call completes it.
     fn link(&self, target: &Path) -> io::Result<()> {
         let target = &std::path::absolute(target)?;
         let old = fs::canonicalize(&self.dir).ok();
@@ -154,13 +158,15 @@ impl Embedded {
         ))
     }
 
-    /// Refuses a write that would take space which the log and the next snapshots, of so many bytes each, need.
+    /// Refuses a write that would take space which the log and the next snapshots, of so many bytes
+    /// each, need.
     pub(super) fn require_space(&self, snapshot: u64) -> Result<(), Error> {
         let (free, reserve) = self.space(snapshot)?;
         self.require(free, reserve)
     }
 
-    /// Refuses work that can wait, such as indexing, with less than twice that space. So it never takes the last space from new rows.
+    /// Refuses work that can wait, such as indexing, with less than twice that space. So it never
+    /// takes the last space from new rows.
     pub(super) fn require_spare_space(&self, snapshot: u64) -> Result<(), Error> {
         let (free, reserve) = self.space(snapshot)?;
         self.require(free, reserve.saturating_mul(2))
@@ -176,7 +182,8 @@ impl Embedded {
         )))
     }
 
-    /// Moves the files of a closed database out of the way. SQLite deletes a WAL that has no database.
+    /// Moves the files of a closed database out of the way. SQLite deletes a WAL that has no
+    /// database.
     pub(super) fn set_aside(&self) -> Result<(), Error> {
         self.forget_aside()?;
         create(&self.dir.join(ASIDE))?;
@@ -225,7 +232,8 @@ fn is_equal(one: &Path, other: &Path) -> io::Result<bool> {
     }
 }
 
-/// Creates a directory unless it exists. Its parent must exist: it may be a volume that is not mounted.
+/// Creates a directory unless it exists. Its parent must exist: it may be a volume that is not
+/// mounted.
 fn create(dir: &Path) -> io::Result<()> {
     if dir.is_dir() {
         return Ok(());

@@ -1,4 +1,5 @@
-//! A database outside the nodes, as one node sees it. Every node reads it; [`super::feeding`] writes it on the leader.
+//! A database outside the nodes, as one node sees it. Every node reads it; [`super::feeding`]
+//! writes it on the leader.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -21,9 +22,11 @@ use super::{CATCH_UP, SLOW, Store, blocking};
 use crate::runtime::managed;
 use crate::security::sealing::{SealingError, SealingKey};
 
-/// How long the journal keeps what a server has committed, while it has space. So a standby that takes over gets the last commits again.
+/// How long the journal keeps what a server has committed, while it has space. So a standby that
+/// takes over gets the last commits again.
 const KEPT: Duration = Duration::from_secs(10);
-/// How the cause in the status of a complete store begins if the target of a move does not do its work.
+/// How the cause in the status of a complete store begins if the target of a move does not do its
+/// work.
 pub(super) const WAITS: &str = "the move waits: ";
 /// What a sealed login is bound to. No bridge or user has this name.
 const LABEL: &str = "the store's database";
@@ -98,9 +101,11 @@ pub(super) struct Seen {
     pub(super) bytes: Option<u64>,
     pub(super) obstacle: Option<(StoreState, String)>,
     pub(super) busy_since: Option<Instant>,
-    /// Its cursor, if that was ever above the journal. The journal soon has other records of those numbers.
+    /// Its cursor, if that was ever above the journal. The journal soon has other records of those
+    /// numbers.
     pub(super) ahead: Option<u64>,
-    /// The cursor at which an administrator has accepted a gap, and the last record that is given up. It ends with that gap.
+    /// The cursor at which an administrator has accepted a gap, and the last record that is given
+    /// up. It ends with that gap.
     pub(super) waived: Option<RangeInclusive<u64>>,
     /// Cursors that the journal has not dropped yet, with their times.
     marks: VecDeque<(Instant, u64)>,
@@ -265,7 +270,8 @@ impl Store {
         self.plan()
     }
 
-    /// Waits briefly until a server has the records up to `cursor`, and returns its cursor. Only the leader can hasten that.
+    /// Waits briefly until a server has the records up to `cursor`, and returns its cursor. Only
+    /// the leader can hasten that.
     pub(super) async fn catch_up_external(&self, external: &External, cursor: u64) -> Option<u64> {
         if external.cursor() >= cursor {
             return Some(external.cursor());
@@ -313,7 +319,8 @@ impl Store {
                 journal(&self.applied.router()).trimmed(),
             );
             status.backend = StoreBackend::Postgresql;
-            // The leader has seen what it has dropped, which may be later than this node's last look.
+            // The leader has seen what it has dropped, which may be later than this node's last
+            // look.
             status.cursor = present
                 .cursor()
                 .max(if obstacle.is_none() { trimmed } else { 0 });

@@ -1,8 +1,10 @@
-//! Feeds PostgreSQL from the journal on the leader, and watches it on the other nodes. The target of a move is fed in the same way, after
-//! it has got from the present database what the journal has dropped.
+//! Feeds PostgreSQL from the journal on the leader, and watches it on the other nodes. The target
+//! of a move is fed in the same way, after it has got from the present database what the journal
+//! has dropped.
 //!
-//! The database fences each write by its cursor, so a leader that has been replaced does no harm. Only a move with records to copy, or an accepted
-//! gap, makes tables: an empty database may be waiting for its dump.
+//! The database fences each write by its cursor, so a leader that has been replaced does no harm.
+//! Only a move with records to copy, or an accepted gap, makes tables: an empty database may be
+//! waiting for its dump.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -195,7 +197,8 @@ impl Feeder<'_> {
         Ok(has_more || self.must_purge)
     }
 
-    /// Ends the move once the other members have reached the target too, since each of them may lead next.
+    /// Ends the move once the other members have reached the target too, since each of them may
+    /// lead next.
     async fn finish(&mut self) {
         let others = self.store.others();
         let hindered = others.iter().find_map(|it| {
@@ -229,7 +232,8 @@ impl Feeder<'_> {
         }
     }
 
-    /// The batch that closes the gap, if an administrator has accepted it. That does not hold for a database that has lost more since.
+    /// The batch that closes the gap, if an administrator has accepted it. That does not hold for a
+    /// database that has lost more since.
     async fn waived(&self, after: u64) -> Result<Option<Batch>, Error> {
         let waived = self.external.seen().waived.clone();
         let Some(waived) = waived.filter(|it| it.contains(&after)) else {

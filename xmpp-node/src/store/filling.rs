@@ -1,7 +1,9 @@
-//! Fills the store of a new or long-absent member from another one, page by page, up to where its own journal begins.
+//! Fills the store of a new or long-absent member from another one, page by page, up to where its
+//! own journal begins.
 //!
-//! Every store is a prefix of the same records. So any member that is further will do, also one that is not complete, and the source
-//! may change between two pages. If none is further, the records are lost unless a member returns. Only an administrator gives them up.
+//! Every store is a prefix of the same records. So any member that is further will do, also one
+//! that is not complete, and the source may change between two pages. If none is further, the
+//! records are lost unless a member returns. Only an administrator gives them up.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,11 +16,13 @@ use xmpp_store::Error;
 use super::gap::Gap;
 use super::writer::{RETRY, Writer};
 
-/// How long no member must have had the missing records before that is called a gap. Members tell their cursors once a second.
+/// How long no member must have had the missing records before that is called a gap. Members tell
+/// their cursors once a second.
 const GAP_AFTER: Duration = RETRY.saturating_mul(5);
 
 impl Writer<'_> {
-    /// Fetches the damaged rows from other members. Each may have other bad rows, so to replace whole files could lose all copies.
+    /// Fetches the damaged rows from other members. Each may have other bad rows, so to replace
+    /// whole files could lose all copies.
     pub(super) async fn mend(&mut self) -> Result<(), Error> {
         let store = self.store;
         let numbers: Vec<u64> = store.lock().bad_rows.keys().copied().collect();
@@ -45,7 +49,8 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Fetches and writes one page of the records up to `trimmed`. Returns whether the cursor has advanced.
+    /// Fetches and writes one page of the records up to `trimmed`. Returns whether the cursor has
+    /// advanced.
     pub(super) async fn fill(&mut self, trimmed: u64) -> Result<bool, Error> {
         let (store, after) = (self.store, self.written);
         if store.plan().present.is_some()

@@ -1,4 +1,5 @@
-//! Makes space in an embedded store that is full. It cannot write the rows that wait, so it takes the erasures behind them out of turn.
+//! Makes space in an embedded store that is full. It cannot write the rows that wait, so it takes
+//! the erasures behind them out of turn.
 
 use std::sync::Arc;
 
@@ -35,7 +36,8 @@ impl Writer<'_> {
             shared.erased_ahead.unwrap_or(0).max(self.written)
         };
         let trimmed = journal(&self.store.applied.router()).trimmed();
-        // While the other stores have space, the journal drops erasures before this one has seen them.
+        // While the other stores have space, the journal drops erasures before this one has seen
+        // them.
         let dropped = match done < trimmed {
             true => self.store.fetch(done, trimmed).await,
             false => None,

@@ -1,7 +1,8 @@
 //! Lets a store go on without records that an administrator has given up.
 //!
-//! Some of those records were erasures. The ones that the state still implies take the last numbers of the gap, and are written in the
-//! transaction that closes it. So no query and no copy sees their rows again, and a crash cannot separate the two.
+//! Some of those records were erasures. The ones that the state still implies take the last numbers
+//! of the gap, and are written in the transaction that closes it. So no query and no copy sees
+//! their rows again, and a crash cannot separate the two.
 
 use tracing::warn;
 use xmpp_core::modules::store::{Owners, Record, journal};
@@ -26,7 +27,8 @@ impl Gap {
         }
     }
 
-    /// Starts a new epoch in a recovered state. If the store is embedded, returns the cluster id and the possible gap.
+    /// Starts a new epoch in a recovered state. If the store is embedded, returns the cluster id
+    /// and the possible gap.
     pub(crate) fn after_recovery(router: &mut Router, epoch: u64) -> Option<(String, Self)> {
         backend::begin_epoch(router, epoch);
         let is_embedded = Backend::decode(&journal(router).settings()?.backend).is_embedded();

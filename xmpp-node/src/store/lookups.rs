@@ -1,15 +1,19 @@
-//! Answers the lookups of the sessions that are attached to this node, and of the routes for which it has received last.
+//! Answers the lookups of the sessions that are attached to this node, and of the routes for which
+//! it has received last.
 //!
-//! Each sender has one query under way, and all guests count as one. So one that asks much delays another by one query at most. Lookups are part of the state, so
-//! the node at which a session is resumed finds those that are left.
+//! Each sender has one query under way, and all guests count as one. So one that asks much delays
+//! another by one query at most. Lookups are part of the state, so the node at which a session is
+//! resumed finds those that are left.
 //!
-//! If the reply can be [deferred](xmpp_core::modules::store::Deferred), only an outline of the page is proposed, and the node keeps the rows.
+//! If the reply can be [deferred](xmpp_core::modules::store::Deferred), only an outline of the page
+//! is proposed, and the node keeps the rows.
 //!
 //! Each log entry costs all nodes a sync. So an answer waits up to 5 ms for those that are about to
 //! follow, and the last one takes them along at once.
 //!
-//! Bounds: other answers pass through the log, where stanzas queue behind them. So at most [`WINDOW`] of them wait to be applied, and a node
-//! proposes at most [`BYTES_PER_SECOND`]. [`SESSIONS`] bounds the pages that wait for that.
+//! Bounds: other answers pass through the log, where stanzas queue behind them. So at most
+//! [`WINDOW`] of them wait to be applied, and a node proposes at most [`BYTES_PER_SECOND`].
+//! [`SESSIONS`] bounds the pages that wait for that.
 
 use std::collections::BTreeSet;
 use std::pin::pin;
@@ -111,7 +115,8 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         return session;
     };
     let (mut last, mut applying) = (0, JoinSet::new());
-    // If no store answers, the lookups that have waited meanwhile fail together, and not one after the other.
+    // If no store answers, the lookups that have waited meanwhile fail together, and not one after
+    // the other.
     let begun = || {
         (
             Instant::now() + QUERY_TIMEOUT,
@@ -178,7 +183,8 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
 }
 
 impl Store {
-    /// The command that ends a lookup. If that has only an outline, the page is kept for the session's stream.
+    /// The command that ends a lookup. If that has only an outline, the page is kept for the
+    /// session's stream.
     fn command_for(
         &self,
         account: &Account,

@@ -1,7 +1,8 @@
-//! Carries out what [`super::backend`] says: runs the tasks of each database, ends a move, and empties the database that was left.
+//! Carries out what [`super::backend`] says: runs the tasks of each database, ends a move, and
+//! empties the database that was left.
 //!
-//! A node that starts passes through former states while it applies its log. So nothing is deleted before the leader has confirmed that
-//! the state is the present one.
+//! A node that starts passes through former states while it applies its log. So nothing is deleted
+//! before the leader has confirmed that the state is the present one.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -20,7 +21,8 @@ use super::writer::{PERIOD, RETRY};
 use super::{ATTEMPT, Store, blocking, feeding};
 use crate::runtime::ticks;
 
-/// How long a majority must have had complete stores before they take over. What members have told before is out of date by then.
+/// How long a majority must have had complete stores before they take over. What members have told
+/// before is out of date by then.
 const SETTLED: Duration = Duration::from_secs(2);
 /// How long the move to SQLite then waits for the other members that can be reached.
 const OTHERS: Duration = Duration::from_secs(30);
@@ -144,7 +146,8 @@ impl Store {
         }
     }
 
-    /// Makes the target the present database, unless the journal has dropped more than `cursor` meanwhile.
+    /// Makes the target the present database, unless the journal has dropped more than `cursor`
+    /// meanwhile.
     pub(super) async fn arrive(&self, plan: &Plan, cursor: u64) {
         let command = Command::Switch(
             plan.bytes.clone(),
@@ -159,7 +162,8 @@ impl Store {
         let _ = self.consensus.configure(&command.into()).await;
     }
 
-    /// The cursors that the embedded stores of a majority of the voters have, and those of all members that can be reached.
+    /// The cursors that the embedded stores of a majority of the voters have, and those of all
+    /// members that can be reached.
     pub(super) fn embedded_cursors(
         &self,
         counts: impl Fn(&StoreStatus) -> bool,
@@ -189,7 +193,8 @@ impl Store {
         )
     }
 
-    /// The next records in this range that the present server or the embedded store has. Each has a prefix of the same records.
+    /// The next records in this range that the present server or the embedded store has. Each has a
+    /// prefix of the same records.
     pub(super) async fn read_here(&self, after: u64, through: u64) -> Option<Batch> {
         for external in self
             .plan()
@@ -227,7 +232,8 @@ impl Store {
         None
     }
 
-    /// Returns when this node needs its embedded store. Until then it deletes that, since no erasure would reach it any more.
+    /// Returns when this node needs its embedded store. Until then it deletes that, since no
+    /// erasure would reach it any more.
     pub(super) async fn await_embedded(&self) {
         let mut changes = self.applied.store_backend();
         while !self.plan().backend.has_embedded() {

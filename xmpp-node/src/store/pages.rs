@@ -1,5 +1,6 @@
-//! Keeps the pages that this node has read for lookups, until their streams have completed the [deferred
-//! replies](xmpp_core::modules::store::Deferred). A stream that finds no page here reads the rows again.
+//! Keeps the pages that this node has read for lookups, until their streams have completed the
+//! [deferred replies](xmpp_core::modules::store::Deferred). A stream that finds no page here reads
+//! the rows again.
 //!
 //! Bounds: [`BYTES`]. The oldest page is dropped first.
 

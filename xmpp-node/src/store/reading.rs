@@ -23,10 +23,12 @@ pub(super) const ATTEMPT: Duration = CATCH_UP
 const RETRY: Duration = Duration::from_millis(100);
 
 impl Store {
-    /// Answers a query with all records up to `cursor`, by this node's store or else by that of another member.
+    /// Answers a query with all records up to `cursor`, by this node's store or else by that of
+    /// another member.
     ///
     /// # Errors
-    /// As [`xmpp_core::modules::store::Model::query`], and [`Failure::Unavailable`] if no store has answered within 10 s.
+    /// As [`xmpp_core::modules::store::Model::query`], and [`Failure::Unavailable`] if no store has
+    /// answered within 10 s.
     pub async fn query(&self, cursor: u64, query: Query) -> Answer {
         self.query_until(cursor, &query, Instant::now() + QUERY_TIMEOUT)
             .await
@@ -59,7 +61,8 @@ impl Store {
                 if let Some(answer) = self.query_elsewhere(cursor, query).await {
                     return ("remote", answer);
                 }
-                // A long write, such as a step of the index, does not block reading. It was avoided only because the disk may hang.
+                // A long write, such as a step of the index, does not block reading. It was avoided
+                // only because the disk may hang.
                 let is_slow = self.lock().is_slow();
                 if is_slow && let Some(answer) = self.query_local(cursor, query, true).await {
                     return ("local", answer);
@@ -119,7 +122,8 @@ impl Store {
             .await
         };
         let answer = timeout(ATTEMPT, attempt).await.ok()??;
-        // A plain page runs out of time only if the machine stalls, so another attempt is worthwhile.
+        // A plain page runs out of time only if the machine stalls, so another attempt is
+        // worthwhile.
         let has_stalled =
             answer == Err(Failure::Unavailable) && Arc::ptr_eq(lane, &self.lanes.pages);
         (!has_stalled).then_some(answer)
@@ -145,7 +149,8 @@ impl Store {
         })
     }
 
-    /// Waits briefly until the database has the records up to `cursor`; `None` if it will not have them soon.
+    /// Waits briefly until the database has the records up to `cursor`; `None` if it will not have
+    /// them soon.
     pub(super) async fn catch_up(&self, cursor: u64) -> Option<()> {
         let is_behind = *self.written.borrow() < cursor;
         {
@@ -172,7 +177,8 @@ impl Store {
         }
     }
 
-    /// Calls this database, or else the embedded one, on a thread of this lane; `None` if that fails.
+    /// Calls this database, or else the embedded one, on a thread of this lane; `None` if that
+    /// fails.
     pub(super) async fn read<T: Send + 'static>(
         &self,
         external: Option<Arc<External>>,

@@ -1,4 +1,5 @@
-//! The requests between the stores of two members, in postcard. An empty answer says that the store cannot answer.
+//! The requests between the stores of two members, in postcard. An empty answer says that the store
+//! cannot answer.
 
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
@@ -18,7 +19,8 @@ enum Request {
     Query(u64, Query),
     /// The records after the first number, up to the second. Its answer is a [`Batch`].
     Read(u64, u64),
-    /// Asks the leader to write the records up to this one to PostgreSQL now. Its answer is the cursor.
+    /// Asks the leader to write the records up to this one to PostgreSQL now. Its answer is the
+    /// cursor.
     Write(u64),
 }
 

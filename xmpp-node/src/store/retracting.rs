@@ -1,4 +1,5 @@
-//! The leader finds the archived messages that their authors have retracted, so that `apply` can replace them with tombstones.
+//! The leader finds the archived messages that their authors have retracted, so that `apply` can
+//! replace them with tombstones.
 
 use std::time::Duration;
 

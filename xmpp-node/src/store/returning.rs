@@ -1,4 +1,5 @@
-//! The leader reads the stored offline messages of removed users, so that `apply` can return them to their senders.
+//! The leader reads the stored offline messages of removed users, so that `apply` can return them
+//! to their senders.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! The S3 client of backups and of uploaded files.
 //!
-//! The library `object_store` signs and retries requests. `transport` sends them, and `presign` signs the URLs that XMPP clients use.
-//! Requests follow no redirects.
+//! The library `object_store` signs and retries requests. `transport` sends them, and `presign`
+//! signs the URLs that XMPP clients use. Requests follow no redirects.
 
 mod answer;
 pub(crate) mod presign;
@@ -71,10 +71,11 @@ impl Settings {
 }
 
 impl Client {
-    /// Sends nothing yet. A request is retried `retries` times after a 5xx, a 429 or a broken connection.
+    /// Sends nothing yet. A request is retried `retries` times after a 5xx, a 429 or a broken
+    /// connection.
     ///
-    /// `builder` has the credentials. If it has none, the library asks the metadata service of a cloud, so pass such a builder only if the
-    /// administrator has asked for that.
+    /// `builder` has the credentials. If it has none, the library asks the metadata service of a
+    /// cloud, so pass such a builder only if the administrator has asked for that.
     ///
     /// # Errors
     /// The library refuses an option of `builder`.
@@ -144,7 +145,8 @@ impl Client {
         listed.map(|(_, keys)| keys)
     }
 
-    /// The first keys with a prefix, in their order: at most `limit`, and possibly fewer than there are.
+    /// The first keys with a prefix, in their order: at most `limit`, and possibly fewer than there
+    /// are.
     pub(crate) async fn list_first(
         &self,
         prefix: &str,

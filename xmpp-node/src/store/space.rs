@@ -1,4 +1,5 @@
-//! Reports the free space of the store's disk through the log, so that `apply` can divide it into shares.
+//! Reports the free space of the store's disk through the log, so that `apply` can divide it into
+//! shares.
 
 use std::time::{Duration, SystemTime};
 

@@ -1,7 +1,10 @@
-//! The leader drops records from the journal, by the cursors that the members tell with their health.
+//! The leader drops records from the journal, by the cursors that the members tell with their
+//! health.
 //!
-//! PostgreSQL must have committed a record. With SQLite, a majority of the voters must have synced a record. While the journal has space, so must each member that keeps up, which else would
-//! have to be filled again and again. What was synced stays synced, so the command is right also after the term has ended.
+//! PostgreSQL must have committed a record. With SQLite, a majority of the voters must have synced
+//! a record. While the journal has space, so must each member that keeps up, which else would
+//! have to be filled again and again. What was synced stays synced, so the command is right also
+//! after the term has ended.
 
 use std::time::Duration;
 

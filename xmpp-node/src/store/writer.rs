@@ -1,10 +1,12 @@
 //! Feeds the database from the journal.
 //!
-//! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`], when the node is awake anyway. It writes
-//! if a query waits, if [`WORTH`] records have gathered, and before each sync. It syncs every [`SYNC`], or at each look while the journal
+//! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`],
+//! when the node is awake anyway. It writes if a query waits, if [`WORTH`] records have gathered,
+//! and before each sync. It syncs every [`SYNC`], or at each look while the journal
 //! fills. It deletes erased rows and maintains the index between its writes.
 //!
-//! After an error it opens the database again and goes on at its cursor, so no record is written twice or left out.
+//! After an error it opens the database again and goes on at its cursor, so no record is written
+//! twice or left out.
 
 pub(super) mod indexing;
 
@@ -23,13 +25,15 @@ use crate::runtime::ticks;
 
 /// How long records gather at least.
 pub(super) const PERIOD: Duration = Duration::from_millis(250);
-/// Each transaction writes a page of the index for each collection that it touches, so few records are not worth one.
+/// Each transaction writes a page of the index for each collection that it touches, so few records
+/// are not worth one.
 const WORTH: u64 = 512;
 /// A little less than four periods, so that a late tick does not make them five.
 const SYNC: Duration = Duration::from_millis(900);
 /// The bytes of one transaction, unless one record has more.
 const BATCH_BYTES: u64 = 4 << 20;
-/// The least time between the end of one purge and the next. Each ends with a checkpoint, and every new avatar erases a row.
+/// The least time between the end of one purge and the next. Each ends with a checkpoint, and every
+/// new avatar erases a row.
 const PURGE_PERIOD: Duration = Duration::from_secs(5);
 /// The pause after an error, and between two looks for another member.
 pub(super) const RETRY: Duration = Duration::from_secs(1);
@@ -181,7 +185,8 @@ impl<'a> Writer<'a> {
             }
     }
 
-    /// Returns false if the disk has too little space. The store stays open then, to be read and purged.
+    /// Returns false if the disk has too little space. The store stays open then, to be read and
+    /// purged.
     pub(super) async fn write(&mut self, batch: Batch) -> Result<bool, Error> {
         if batch.through <= self.written {
             return Ok(true);
@@ -314,7 +319,8 @@ impl<'a> Writer<'a> {
 }
 
 impl Store {
-    /// The records after a cursor and whether more follow; or else the last record that the journal has dropped, if that is above it.
+    /// The records after a cursor and whether more follow; or else the last record that the journal
+    /// has dropped, if that is above it.
     pub(super) fn next_batch(&self, after: u64) -> Result<(Batch, bool), u64> {
         let router = self.applied.router();
         let journal = journal(&router);

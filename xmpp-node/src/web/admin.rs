@@ -1,8 +1,9 @@
 //! The pages that administer users, groups, rooms and domains, and that show storage and backups.
 //!
-//! They know the cluster only by the requests of the admin API, which checks the visitor's role and logs each change. Each change has
-//! a page of its own: GET shows its form, and POST makes the change or shows the form again with the fault. Addresses travel in
-//! the query, since a name such as `..` cannot be a part of a path.
+//! They know the cluster only by the requests of the admin API, which checks the visitor's role and
+//! logs each change. Each change has a page of its own: GET shows its form, and POST makes the
+//! change or shows the form again with the fault. Addresses travel in the query, since a name such
+//! as `..` cannot be a part of a path.
 
 mod abuse;
 mod backups;
@@ -109,7 +110,8 @@ impl Admin {
         )
     }
 
-    /// Makes the request of a form that was sent, and returns whether it is done. If it has failed, the form has the fault.
+    /// Makes the request of a form that was sent, and returns whether it is done. If it has failed,
+    /// the form has the fault.
     async fn submit(
         &self,
         form: &mut Form,

@@ -1,6 +1,8 @@
-//! Jitsi Meet on the status page: jicofo, the videobridges, and the largest conferences with their participants.
+//! Jitsi Meet on the status page: jicofo, the videobridges, and the largest conferences with their
+//! participants.
 //!
-//! Participants choose the names. Each is shortened, and isolated so that it cannot change the direction of the text around it.
+//! Participants choose the names. Each is shortened, and isolated so that it cannot change the
+//! direction of the text around it.
 
 use std::cmp::Reverse;
 

@@ -1,8 +1,9 @@
-//! A diagram of the connections, as this node sees them: the members on the left, and beside each the bridges that it
-//! serves.
+//! A diagram of the connections, as this node sees them: the members on the left, and beside each
+//! the bridges that it serves.
 //!
-//! All words in it are text, and the tables of the page contain the same facts, so nobody needs to see the diagram. It
-//! shows at most six bridges for each member, fewer if there are many members, and the number of the others.
+//! All words in it are text, and the tables of the page contain the same facts, so nobody needs to
+//! see the diagram. It shows at most six bridges for each member, fewer if there are many members,
+//! and the number of the others.
 
 use maud::{Markup, html};
 use xmpp_node_api::status::{BridgeState, BridgeStatus, NodeRole, NodeStatus};

@@ -1,4 +1,5 @@
-//! The status page of a node: overview, faults, members, Jitsi, bridges, traffic, recent warnings. All functions are pure.
+//! The status page of a node: overview, faults, members, Jitsi, bridges, traffic, recent warnings.
+//! All functions are pure.
 //!
 //! Each part has an id, by which an open page replaces it.
 

@@ -1,4 +1,5 @@
-//! The traffic of the last five minutes: stanzas accepted in each second, and periods without a leader.
+//! The traffic of the last five minutes: stanzas accepted in each second, and periods without a
+//! leader.
 //!
 //! All functions are pure: times and numbers are arguments. Bounds: 300 samples, 64 periods.
 

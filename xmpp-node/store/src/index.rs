@@ -1,15 +1,19 @@
 //! The index of archives by peer, tag and text, as far as it is the same in both databases. Pure.
 //!
-//! The rows of a collection are divided into *blocks* of consecutive rows. Each block is one document of the database's full-text index,
-//! which says for each [`Term`] which of its rows have it. The index only proposes candidates, and [`Query::matches`] decides. Rows in the
+//! The rows of a collection are divided into *blocks* of consecutive rows. Each block is one
+//! document of the database's full-text index, which says for each [`Term`] which of its rows have
+//! it. The index only proposes candidates, and [`Query::matches`] decides. Rows in the
 //! *gaps* between blocks are scanned, so the result never depends on how much is indexed:
 //!
-//! - New rows are a gap until there are enough for a block. So a write does not touch the full-text index.
-//! - Adding or deleting a row within a block removes the block in the same transaction. Its rows are indexed again later.
+//! - New rows are a gap until there are enough for a block. So a write does not touch the full-text
+//!   index.
+//! - Adding or deleting a row within a block removes the block in the same transaction. Its rows
+//!   are indexed again later.
 //! - A collection from before schema version 2 is one large gap.
 //!
-//! Terms are prefixed with the collection, so other archives cost a query nothing, and with a *shard* of blocks, so adding or removing a
-//! block changes only a small part of a large archive's index.
+//! Terms are prefixed with the collection, so other archives cost a query nothing, and with a
+//! *shard* of blocks, so adding or removing a block changes only a small part of a large archive's
+//! index.
 //!
 //! [`Query::matches`]: xmpp_core::modules::store::Query::matches
 
@@ -72,7 +76,8 @@ impl Range {
 pub(crate) struct Block {
     pub(crate) range: Range,
     pub(crate) shard: i64,
-    /// Its id in the full-text index; `None` if it has a damaged row, and is scanned until that is repaired.
+    /// Its id in the full-text index; `None` if it has a damaged row, and is scanned until that is
+    /// repaired.
     pub(crate) document: Option<i64>,
 }
 
@@ -88,8 +93,8 @@ pub(crate) enum Span {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Gap {
     pub(crate) range: Range,
-    /// Whether it lies between two blocks. The gap at the start shrinks by expiry and the one at the end grows, so those stay while they
-    /// have less than [`BLOCK_ROWS`] rows.
+    /// Whether it lies between two blocks. The gap at the start shrinks by expiry and the one at
+    /// the end grows, so those stay while they have less than [`BLOCK_ROWS`] rows.
     pub(crate) is_inner: bool,
 }
 

@@ -1,8 +1,10 @@
-//! The databases that take the records of the journal, and answer queries. [`xmpp_core::modules::store::Model`] defines what both mean.
+//! The databases that take the records of the journal, and answer queries.
+//! [`xmpp_core::modules::store::Model`] defines what both mean.
 //!
-//! All calls block, so a node makes them on threads. A database keeps erasures for ever, as a few numbers without text: so
-//! [`Database::read`] can bring a copy of any age up to date. From schema version 2 on, an erasure of single rows replaces an earlier one of
-//! the same ids, so a row that is erased and added again any number of times takes constant space.
+//! All calls block, so a node makes them on threads. A database keeps erasures for ever, as a few
+//! numbers without text: so [`Database::read`] can bring a copy of any age up to date. From schema
+//! version 2 on, an erasure of single rows replaces an earlier one of the same ids, so a row that
+//! is erased and added again any number of times takes constant space.
 //!
 //! A replacement changes its row in place, and is noted among the erasures. [`Database::read`] then
 //! returns the new content twice: under the number of the row, and under that of the replacement.
@@ -25,7 +27,8 @@ use xmpp_core::modules::store::{
 pub use self::shared::{Epoch, Found, Owner, Shared, postgresql};
 pub use self::sqlite::Sqlite;
 
-/// [`Database::read`] takes no further record once it has so many bytes, counted by [`Record::size`].
+/// [`Database::read`] takes no further record once it has so many bytes, counted by
+/// [`Record::size`].
 pub const BATCH_BYTES: u64 = 384 << 10;
 /// How long a database works on one query.
 pub const QUERY_TIME: Duration = Duration::from_secs(2);
@@ -33,22 +36,26 @@ pub const QUERY_TIME: Duration = Duration::from_secs(2);
 /// A database of one cluster. Several threads may read while one writes.
 ///
 /// # Errors
-/// Each call fails with an [`Error`] if the database does. A write that fails has no effect, or its whole effect.
+/// Each call fails with an [`Error`] if the database does. A write that fails has no effect, or its
+/// whole effect.
 pub trait Database: Send + Sync {
     /// The number of the last record that was written; 0 if there was none.
     fn cursor(&self) -> Result<u64, Error>;
 
-    /// Writes the records above the cursor, and raises the cursor to [`Batch::through`], in one transaction. Returns the cursor. What
-    /// the records erase is hidden at once. Fails with [`Error::Gap`] if the cursor is below [`Batch::after`].
+    /// Writes the records above the cursor, and raises the cursor to [`Batch::through`], in one
+    /// transaction. Returns the cursor. What the records erase is hidden at once. Fails with
+    /// [`Error::Gap`] if the cursor is below [`Batch::after`].
     fn write(&self, batch: &Batch) -> Result<u64, Error>;
 
-    /// Hides what these later records erase, and leaves the cursor where it is: they are written again in their turn. So a database
-    /// without space can get some by [`Self::purge`]. Returns false if it cannot do that.
+    /// Hides what these later records erase, and leaves the cursor where it is: they are written
+    /// again in their turn. So a database without space can get some by [`Self::purge`].
+    /// Returns false if it cannot do that.
     fn erase_ahead(&self, _erasures: &[Record]) -> Result<bool, Error> {
         Ok(false)
     }
 
-    /// Replaces the rows in the range of a batch by those of the batch. Only a database that reports [`Error::Row`] can do that.
+    /// Replaces the rows in the range of a batch by those of the batch. Only a database that
+    /// reports [`Error::Row`] can do that.
     fn replace(&self, _batch: &Batch) -> Result<(), Error> {
         Err(Error::Failed(
             "this database does not support replacing rows".to_owned(),
@@ -58,11 +65,13 @@ pub trait Database: Send + Sync {
     /// Makes all that was written survive a power cut, and returns the cursor that does.
     fn sync(&self) -> Result<u64, Error>;
 
-    /// Answers a query. After [`QUERY_TIME`], it answers with the rows that it has found, or with [`Failure::Unavailable`].
+    /// Answers a query. After [`QUERY_TIME`], it answers with the rows that it has found, or with
+    /// [`Failure::Unavailable`].
     fn query(&self, query: &Query) -> Result<Answer, Error>;
 
-    /// Answers a query as if this batch had been written, and changes nothing. The batch needs only the records that affect the collection.
-    /// Fails with [`Error::Gap`] if the cursor is below [`Batch::after`]. Not every database takes a batch with records.
+    /// Answers a query as if this batch had been written, and changes nothing. The batch needs only
+    /// the records that affect the collection. Fails with [`Error::Gap`] if the cursor is below
+    /// [`Batch::after`]. Not every database takes a batch with records.
     fn query_with(&self, unwritten: &Batch, query: &Query) -> Result<Answer, Error> {
         match self.cursor()? {
             cursor if cursor < unwritten.through => Err(Error::Gap(cursor)),
@@ -70,29 +79,35 @@ pub trait Database: Send + Sync {
         }
     }
 
-    /// The collections that have rows, without those that are erased as a whole. It takes a step for each of them.
+    /// The collections that have rows, without those that are erased as a whole. It takes a step
+    /// for each of them.
     fn collections(&self) -> Result<Vec<Collection>, Error> {
         Err(Error::Failed(
             "this database does not support listing collections".to_owned(),
         ))
     }
 
-    /// Reads the erasures and the rows that are not erased, with numbers above `after` and up to `through` and the cursor. It may stop
-    /// earlier, but advances if it can: the next call continues after [`Batch::through`].
+    /// Reads the erasures and the rows that are not erased, with numbers above `after` and up to
+    /// `through` and the cursor. It may stop earlier, but advances if it can: the next call
+    /// continues after [`Batch::through`].
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error>;
 
-    /// Removes a few of the erased rows for good. Returns whether it should be called again; if not, their text is gone, also from the index.
+    /// Removes a few of the erased rows for good. Returns whether it should be called again; if
+    /// not, their text is gone, also from the index.
     fn purge(&self) -> Result<bool, Error>;
 
-    /// Packs a few rows closer together, to free the space of rows that were erased between them. Returns whether it should be called again.
-    /// A whole pass rewrites all rows, so one begins only with `may_begin`.
+    /// Packs a few rows closer together, to free the space of rows that were erased between them.
+    /// Returns whether it should be called again. A whole pass rewrites all rows, so one begins
+    /// only with `may_begin`.
     fn compact(&self, _may_begin: bool) -> Result<bool, Error> {
         Ok(false)
     }
 
-    /// Does a bounded step of index maintenance, and returns whether it should be called again. Queries are correct without it.
+    /// Does a bounded step of index maintenance, and returns whether it should be called again.
+    /// Queries are correct without it.
     ///
-    /// The first call upgrades the schema to version 2, which release 0.3.0 cannot open. So a node calls it only from level 6 on.
+    /// The first call upgrades the schema to version 2, which release 0.3.0 cannot open. So a node
+    /// calls it only from level 6 on.
     fn index(&self) -> Result<bool, Error> {
         Ok(false)
     }
@@ -108,7 +123,8 @@ pub struct Batch {
     pub after: u64,
     /// The last number of the range.
     pub through: u64,
-    /// Its records in ascending order. Rows that were erased since may be missing, and so may erasures that were repeated since.
+    /// Its records in ascending order. Rows that were erased since may be missing, and so may
+    /// erasures that were repeated since.
     pub records: Vec<Record>,
 }
 
@@ -127,7 +143,8 @@ pub enum Error {
     /// The content is not what was written.
     #[error("the store is damaged: {0}")]
     Damaged(String),
-    /// The row of the record with this number is not what was written. [`Database::replace`] mends it.
+    /// The row of the record with this number is not what was written. [`Database::replace`] mends
+    /// it.
     #[error("row {0} of the store is damaged")]
     Row(u64),
     /// The disk has no space.
@@ -138,7 +155,8 @@ pub enum Error {
     Failed(String),
 }
 
-/// Gathers the rows that a query selects, in its direction: one more than its page takes, or only their number.
+/// Gathers the rows that a query selects, in its direction: one more than its page takes, or only
+/// their number.
 struct Selection<'a> {
     query: &'a Query,
     rows: Vec<Row>,
@@ -182,7 +200,8 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// The answer of a query that has run out of time. The client can continue after its rows, if it has any.
+    /// The answer of a query that has run out of time. The client can continue after its rows, if
+    /// it has any.
     fn cut_short(self) -> Answer {
         if self.query.limit > 0 && self.rows.is_empty() {
             return Err(Failure::Unavailable);

@@ -1,10 +1,13 @@
 //! The store in PostgreSQL: one database for all nodes.
 //!
-//! Each transaction first reads the one row of `xmpp_store`, and one that writes locks it. That row has the cursor and the [`Epoch`] of
-//! the cluster that uses the database. So a former leader can only write what is still missing, and another cluster, also one with the
-//! same id, can neither read nor write. Nothing is kept in a session between transactions, so a pooler may stand in front of the server.
+//! Each transaction first reads the one row of `xmpp_store`, and one that writes locks it. That row
+//! has the cursor and the [`Epoch`] of the cluster that uses the database. So a former leader can
+//! only write what is still missing, and another cluster, also one with the same id, can neither
+//! read nor write. Nothing is kept in a session between transactions, so a pooler may stand in
+//! front of the server.
 //!
-//! Bounds: a call waits [`CALL`] for an answer, and the server ends a transaction whose client is silent for 5 s.
+//! Bounds: a call waits [`CALL`] for an answer, and the server ends a transaction whose client is
+//! silent for 5 s.
 
 mod candidates;
 mod connection;
@@ -39,7 +42,8 @@ const LOOKUP: Duration = Duration::from_secs(5);
 /// Statistics lag behind a table that grows fast, so the planner is held to the indexes.
 const SETTINGS: &str = "SET LOCAL idle_in_transaction_session_timeout = '5s'; SET LOCAL jit = off; SET LOCAL enable_seqscan = off;
     SET LOCAL enable_bitmapscan = off; SET LOCAL enable_sort = off; SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off";
-/// The journal drops what was committed, so a commit must wait for the disk, whatever the server's default is.
+/// The journal drops what was committed, so a commit must wait for the disk, whatever the server's
+/// default is.
 const DURABLE: &str = "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'";
 /// A database in PostgreSQL.
 pub(crate) struct Postgresql {
@@ -81,7 +85,8 @@ impl Postgresql {
             .fold(owner.cursor, u64::min))
     }
 
-    /// Gives the cursor, and whether the tables are upgraded, to work that reads one snapshot, in which each statement has this time.
+    /// Gives the cursor, and whether the tables are upgraded, to work that reads one snapshot, in
+    /// which each statement has this time.
     fn reading<T>(
         &self,
         (call, statement): (Duration, Duration),

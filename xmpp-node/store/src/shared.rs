@@ -1,4 +1,5 @@
-//! What a database needs beside [`Database`] if it is outside the nodes, so that other clusters can reach it too.
+//! What a database needs beside [`Database`] if it is outside the nodes, so that other clusters can
+//! reach it too.
 
 use std::sync::Arc;
 
@@ -6,12 +7,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Database, Error};
 
-/// A time in which a cluster uses a database. A new one begins when the cluster moves there, and when it is recovered.
+/// A time in which a cluster uses a database. A new one begins when the cluster moves there, and
+/// when it is recovered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Epoch {
     /// A random number other than 0.
     pub id: u64,
-    /// The last record of earlier epochs that stays. A recovered cluster may not know the later ones.
+    /// The last record of earlier epochs that stays. A recovered cluster may not know the later
+    /// ones.
     pub keeps: u64,
 }
 
@@ -35,12 +38,14 @@ pub struct Found {
     pub failures: Vec<String>,
 }
 
-/// A database that all nodes of a cluster share. The first write makes its tables, and takes it for the cluster; no other call does.
+/// A database that all nodes of a cluster share. The first write makes its tables, and takes it for
+/// the cluster; no other call does.
 pub trait Shared: Database {
     /// Where it is, without a secret.
     fn place(&self) -> String;
 
-    /// Reads the cursor. If it is below `needed`, all hosts are compared, and later calls go to the best one.
+    /// Reads the cursor. If it is below `needed`, all hosts are compared, and later calls go to the
+    /// best one.
     ///
     /// # Errors
     /// No host can be reached, or the database belongs to another cluster.
@@ -59,7 +64,8 @@ pub trait Shared: Database {
     fn release(&self) -> Result<(), Error>;
 }
 
-/// The database of PostgreSQL with this connection URL and CA. It does not connect yet. The last of the cluster's `epochs` is the present one.
+/// The database of PostgreSQL with this connection URL and CA. It does not connect yet. The last of
+/// the cluster's `epochs` is the present one.
 ///
 /// # Errors
 /// [`Error::Failed`] with what is wrong in the URL or the CA.

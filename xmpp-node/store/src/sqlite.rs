@@ -1,9 +1,13 @@
-//! The embedded store: one file of SQLite in WAL mode, with one connection that writes and a few that read.
+//! The embedded store: one file of SQLite in WAL mode, with one connection that writes and a few
+//! that read.
 //!
-//! - Rows have one B-tree index, since each further one would double what is written. A page, an id and a time are all found through it.
+//! - Rows have one B-tree index, since each further one would double what is written. A page, an id
+//!   and a time are all found through it.
 //! - Peers, words and the ids of imported messages are found through FTS5: see [`indexing`].
-//! - An erasure of many rows is noted as *pending*. Queries leave those rows out, and [`Database::purge`] deletes them.
-//! - SQLite does not notice changed bytes within a value, so each row has a checksum. Damage thus reaches no client and no other member.
+//! - An erasure of many rows is noted as *pending*. Queries leave those rows out, and
+//!   [`Database::purge`] deletes them.
+//! - SQLite does not notice changed bytes within a value, so each row has a checksum. Damage thus
+//!   reaches no client and no other member.
 //! - Opening reads the schema and one row, whatever the size of the file.
 
 mod indexing;
@@ -25,7 +29,8 @@ use xmpp_core::modules::store::{Answer, Collection, Content, Query, Record, RowI
 
 use crate::{Batch, Database, Error, QUERY_TIME};
 
-/// The latest version of the schema. A new file has version 1, which the previous release can open, until [`Database::index`] upgrades it.
+/// The latest version of the schema. A new file has version 1, which the previous release can open,
+/// until [`Database::index`] upgrades it.
 const VERSION: u32 = 2;
 const SCHEMA: &str = "
     CREATE TABLE store (cluster TEXT NOT NULL, cursor INTEGER NOT NULL) STRICT;
@@ -49,11 +54,13 @@ const UPGRADE: &str = "
     CREATE TABLE indexing (last_document INTEGER NOT NULL, next_collection INTEGER) STRICT;
     INSERT INTO indexing VALUES (0, 0);
     PRAGMA user_version = 2;";
-/// The bits of a key that hold the number of a collection. Its content is above them, so that an expiry visits only that content.
+/// The bits of a key that hold the number of a collection. Its content is above them, so that an
+/// expiry visits only that content.
 const NUMBER_BITS: u32 = 60;
 /// How long the writer waits for readers, unless the WAL is too large.
 const BUSY: Duration = Duration::from_millis(100);
-/// Readers that overlap keep SQLite from beginning its WAL anew. From this size on, the writer waits for them.
+/// Readers that overlap keep SQLite from beginning its WAL anew. From this size on, the writer
+/// waits for them.
 const WAL_BYTES: u64 = 64 << 20;
 /// Connections for reading that stay open.
 const READERS: usize = 4;
@@ -62,7 +69,8 @@ const READERS: usize = 4;
 #[derive(Debug)]
 pub struct Sqlite {
     path: PathBuf,
-    // Readers are closed first, since the last connection removes the WAL, and only the writer may.
+    // Readers are closed first, since the last connection removes the WAL, and only the writer
+    // may.
     readers: Mutex<Vec<Connection>>,
     writer: Mutex<Writer>,
     query_time: Duration,
@@ -73,14 +81,16 @@ struct Writer {
     connection: Connection,
     /// Whether the WAL or the file may still have the text of a deleted row.
     has_remains: bool,
-    /// Whether a collection may have been deleted since the last pass of [`Database::compact`] began.
+    /// Whether a collection may have been deleted since the last pass of [`Database::compact`]
+    /// began.
     is_sparse: bool,
     /// The last row that the running pass has packed.
     packed: Option<i64>,
 }
 
 impl Sqlite {
-    /// The name of the file in its directory. Two more files have this name, followed by `-wal` and `-shm`.
+    /// The name of the file in its directory. Two more files have this name, followed by `-wal` and
+    /// `-shm`.
     pub const FILE: &str = "store.sqlite";
 
     /// Opens the store of a cluster in a directory that exists, and creates it if there is none.
@@ -137,7 +147,8 @@ impl Sqlite {
         })
     }
 
-    /// Answers a query from the store in a directory without writing to it. Its node may be running.
+    /// Answers a query from the store in a directory without writing to it. Its node may be
+    /// running.
     ///
     /// # Errors
     /// The file does not exist or cannot be read.
@@ -195,8 +206,8 @@ impl Database for Sqlite {
 
     fn sync(&self) -> Result<u64, Error> {
         let writer = lock(&self.writer);
-        // SQLite syncs only around a checkpoint, which writes everything a second time. It has no locks on the WAL, which closing
-        // this descriptor would release.
+        // SQLite syncs only around a checkpoint, which writes everything a second time. It has no
+        // locks on the WAL, which closing this descriptor would release.
         let wal = File::open(self.wal())?;
         wal.sync_data()?;
         if wal.metadata()?.len() > WAL_BYTES {

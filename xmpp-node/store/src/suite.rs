@@ -1,4 +1,5 @@
-//! What each database must do. The tests of a database call [`run`] with a function that makes an empty one.
+//! What each database must do. The tests of a database call [`run`] with a function that makes an
+//! empty one.
 
 pub(crate) mod archives;
 mod updates;

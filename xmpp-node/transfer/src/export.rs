@@ -11,7 +11,8 @@ use xmpp_node_api::time::Timestamp;
 use crate::import::chunks;
 use crate::rooms;
 
-/// The most items of a node in one record. So many of the largest stanzas still fit into an answer, even if JSON doubles their length.
+/// The most items of a node in one record. So many of the largest stanzas still fit into an answer,
+/// even if JSON doubles their length.
 const RECORD_ITEMS: usize = 6;
 
 /// The texts that [`record_data`] needs for a part.
@@ -23,7 +24,8 @@ pub fn texts(part: &Part<Text>) -> Vec<Text> {
     }
 }
 
-/// Converts a part; `None` if it is empty. `texts` has the content of each of its [`texts`] that still exists.
+/// Converts a part; `None` if it is empty. `texts` has the content of each of its [`texts`] that
+/// still exists.
 pub fn record_data(part: Part<Text>, texts: Vec<Option<String>>) -> Option<RecordData> {
     let mut texts = texts.into_iter();
     match part {

@@ -1,4 +1,5 @@
-//! Turns the records of an import into commands. What cannot be taken is left out with its reason, and costs no other record anything.
+//! Turns the records of an import into commands. What cannot be taken is left out with its reason,
+//! and costs no other record anything.
 
 mod messages;
 mod repair;
@@ -36,7 +37,8 @@ enum Service {
     Rooms(muc::RoomSettings),
 }
 
-/// The operations on passwords, which need random numbers and the key of the cluster. Errors are reasons for the report.
+/// The operations on passwords, which need random numbers and the key of the cluster. Errors are
+/// reasons for the report.
 pub trait Secrets {
     /// The credentials for a password; `None` in a dry run.
     fn derive(&self, password: &str) -> Result<Option<Credentials>, &'static str>;
@@ -87,7 +89,8 @@ impl Omissions<'_> {
         .collect()
     }
 
-    /// The normalised form of an address that is no element of the record's list, such as that of a member.
+    /// The normalised form of an address that is no element of the record's list, such as that of a
+    /// member.
     fn address(&mut self, text: &str, what: &str) -> Option<Jid> {
         (self.parse)(text)
             .map_err(|_| {

@@ -1,4 +1,5 @@
-//! Turns the converted records of a merge into complete lists for the module `origins`, and its plans into a report.
+//! Turns the converted records of a merge into complete lists for the module `origins`, and its
+//! plans into a report.
 
 mod former;
 mod report;
@@ -46,13 +47,15 @@ enum Password {
     Other,
     /// An import has replaced it.
     Former,
-    /// Only the cluster has one, so the record stands for leftover files or a separate database of archives, and not for the account.
+    /// Only the cluster has one, so the record stands for leftover files or a separate database of
+    /// archives, and not for the account.
     OnlyHere,
 }
 
 impl Outline {
-    /// Takes out of a record what need not be converted: the items of a node, and a password that the user has here. `None` if the
-    /// record has no place in a merge. `matches` checks a password in plain text.
+    /// Takes out of a record what need not be converted: the items of a node, and a password that
+    /// the user has here. `None` if the record has no place in a merge. `matches` checks a
+    /// password in plain text.
     pub fn of(
         record: &mut Record,
         known: &Known,
@@ -143,10 +146,12 @@ fn compare(
     }
 }
 
-/// The lists of one owner, each with the index of its first record. The order of topics puts the account first.
+/// The lists of one owner, each with the index of its first record. The order of topics puts the
+/// account first.
 type Lists = BTreeMap<Topic, (usize, List)>;
 
-/// The commands of a request, each with the index of a record. A list that is too long for the log is added to `left_out`.
+/// The commands of a request, each with the index of a record. A list that is too long for the log
+/// is added to `left_out`.
 pub fn commands(
     router: &Router,
     request: &Merge,

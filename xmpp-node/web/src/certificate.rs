@@ -1,11 +1,12 @@
-//! The certificate of the web pages: files that are reloaded when they change, or a self-signed one for loopback.
+//! The certificate of the web pages: files that are reloaded when they change, or a self-signed one
+//! for loopback.
 //!
-//! The server speaks TLS 1.2 or later, asks browsers for no certificate, and resumes no sessions, so that a replaced
-//! certificate is effective at once.
+//! The server speaks TLS 1.2 or later, asks browsers for no certificate, and resumes no sessions,
+//! so that a replaced certificate is effective at once.
 //!
-//! Pages at other addresses than loopback need a certificate of their own. That of the component port names the XMPP
-//! domain and not the host, so browsers would warn, and people who get used to ignoring such warnings are the greater
-//! risk.
+//! Pages at other addresses than loopback need a certificate of their own. That of the component
+//! port names the XMPP domain and not the host, so browsers would warn, and people who get used to
+//! ignoring such warnings are the greater risk.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -68,8 +69,8 @@ impl Certificate {
         Ok(Self::new(watched.holding(certified(&files)?), Some(files)))
     }
 
-    /// Creates a self-signed certificate for `localhost` and both loopback addresses, which is used until the process
-    /// ends.
+    /// Creates a self-signed certificate for `localhost` and both loopback addresses, which is used
+    /// until the process ends.
     ///
     /// # Errors
     /// The system gives no random numbers.
@@ -142,7 +143,8 @@ impl Certificate {
         }
     }
 
-    /// Reloads the files if the last check was some time ago. A fault is logged, and the old certificate stays.
+    /// Reloads the files if the last check was some time ago. A fault is logged, and the old
+    /// certificate stays.
     fn refresh(&self) {
         let Some(files) = &self.files else { return };
         let mut checked = self.checked.lock().unwrap_or_else(PoisonError::into_inner);

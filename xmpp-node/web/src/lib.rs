@@ -1,5 +1,5 @@
-//! The common parts of the web pages of nodes and bridges. The crate knows neither Raft nor XMPP, and not the content
-//! of the pages.
+//! The common parts of the web pages of nodes and bridges. The crate knows neither Raft nor XMPP,
+//! and not the content of the pages.
 //!
 //! | Module | Contains |
 //! |---|---|
@@ -11,12 +11,12 @@
 //! | [`page`], [`live`] | the frame of a page, and updates of open pages |
 //! | [`log`], [`logs`] | the last lines of the process's log, and their page |
 //!
-//! The server renders all HTML, and the pages work without scripts. The only script replaces changed parts of an open
-//! page.
+//! The server renders all HTML, and the pages work without scripts. The only script replaces
+//! changed parts of an open page.
 //!
 //! # Bounds
-//! 64 connections for each listener and 64 KiB for the body of a request. The other bounds are in the headers of
-//! [`server`], [`passwords`], `throttle`, `sessions` and [`log`].
+//! 64 connections for each listener and 64 KiB for the body of a request. The other bounds are in
+//! the headers of [`server`], [`passwords`], `throttle`, `sessions` and [`log`].
 
 pub mod certificate;
 pub mod expiring;

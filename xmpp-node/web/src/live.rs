@@ -1,8 +1,8 @@
 //! Updates of open pages by server-sent events.
 //!
-//! The event `swap` contains elements that replace those with the same ids. `prepend` contains rows for the top of the
-//! element `#log-rows`. `alive` shows that the connection works. A stream ends with the process or with the visitor's
-//! session.
+//! The event `swap` contains elements that replace those with the same ids. `prepend` contains rows
+//! for the top of the element `#log-rows`. `alive` shows that the connection works. A stream ends
+//! with the process or with the visitor's session.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -66,7 +66,8 @@ impl Site {
                 }
             }
         };
-        // Streams beyond half of the places may be closed for newcomers, so that pages can still be loaded.
+        // Streams beyond half of the places may be closed for newcomers, so that pages can still be
+        // loaded.
         let place = Arc::clone(self.streams()).try_acquire_owned().ok();
         let lasts = place.is_some();
         let events = events.take_until(Box::pin(ended)).map(move |event| {
@@ -87,6 +88,6 @@ impl Site {
 
 /// Time between two checks of the session.
 const LOOK_AGAIN: Duration = Duration::from_secs(2);
-/// Interval of the `alive` events. A page without events for three times as long shows that it is outdated, since the
-/// connection to a lost machine may stay open.
+/// Interval of the `alive` events. A page without events for three times as long shows that it is
+/// outdated, since the connection to a lost machine may stay open.
 const KEEP_ALIVE: Duration = Duration::from_secs(4);

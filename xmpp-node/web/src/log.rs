@@ -1,7 +1,8 @@
-//! Keeps the last lines of this process's log for the web pages, in a ring that a layer of the subscriber fills.
+//! Keeps the last lines of this process's log for the web pages, in a ring that a layer of the
+//! subscriber fills.
 //!
-//! A process has one subscriber and so one ring. It keeps the last 1000 lines that pass the subscriber's filter, each
-//! of at most 512 bytes. Control characters become blanks.
+//! A process has one subscriber and so one ring. It keeps the last 1000 lines that pass the
+//! subscriber's filter, each of at most 512 bytes. Control characters become blanks.
 
 mod repeats;
 
@@ -26,7 +27,8 @@ pub const MAX_LINES: usize = 1000;
 /// The most bytes of a message. Longer ones are truncated and end with an ellipsis.
 pub const MAX_MESSAGE_BYTES: usize = 512;
 
-/// Starts logging: lines that pass the filter go to standard error, as text or JSON, and into the ring.
+/// Starts logging: lines that pass the filter go to standard error, as text or JSON, and into the
+/// ring.
 pub fn start(filter: EnvFilter, json: bool) {
     let lines = fmt::layer().with_writer(std::io::stderr);
     let lines = match json {
@@ -242,15 +244,16 @@ fn cut(message: &str) -> String {
     text
 }
 
-/// Whether the character is harmless. Control characters, line breaks and characters that reverse the text direction
-/// could forge a line.
+/// Whether the character is harmless. Control characters, line breaks and characters that reverse
+/// the text direction could forge a line.
 fn is_text(c: char) -> bool {
     !c.is_control()
         && !matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// Rewrites a log filter that names modules of `krate` by former paths. `moved` has pairs of a former and the present
-/// path, each of which also stands for the modules below it. The first pair that matches counts.
+/// Rewrites a log filter that names modules of `krate` by former paths. `moved` has pairs of a
+/// former and the present path, each of which also stands for the modules below it. The first pair
+/// that matches counts.
 #[must_use]
 pub fn with_present_paths(filter: &str, krate: &str, moved: &[(&str, &str)]) -> String {
     let present = |directive: &str| {

@@ -85,8 +85,8 @@ pub fn rows<'a>(rows: impl IntoIterator<Item = (&'a str, Markup)>) -> Markup {
     }
 }
 
-/// The top of the status page: the state in one sentence, which screen readers announce when it changes, and the worst
-/// faults. `faults` links to all faults.
+/// The top of the status page: the state in one sentence, which screen readers announce when it
+/// changes, and the worst faults. `faults` links to all faults.
 #[must_use]
 pub fn verdict(state: Mood, headline: &str, wrong: &[&str], faults: &str) -> Markup {
     html! {

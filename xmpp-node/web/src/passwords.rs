@@ -1,8 +1,9 @@
-//! The password file of the web pages. Each user has a line `name:$pbkdf2-sha256$i=600000$<salt>$<hash>`, with salt and
-//! hash in base64 without padding. The line of an administrator ends with `:admin`; no line of release 0.2.0 does.
+//! The password file of the web pages. Each user has a line
+//! `name:$pbkdf2-sha256$i=600000$<salt>$<hash>`, with salt and hash in base64 without padding. The
+//! line of an administrator ends with `:admin`; no line of release 0.2.0 does.
 //!
-//! The file is reloaded when it changes, so a new password is valid at once and ends the sessions of the old one. At
-//! most 64 KiB and 100 users are read. Invalid lines are logged and skipped.
+//! The file is reloaded when it changes, so a new password is valid at once and ends the sessions
+//! of the old one. At most 64 KiB and 100 users are read. Invalid lines are logged and skipped.
 
 mod account;
 
@@ -99,8 +100,8 @@ impl Passwords {
         self.entries().is_empty()
     }
 
-    /// Checks a password, one at a time. It does so on a thread of its own, since a node has a single thread for
-    /// everything else. An unknown name takes as long as a known one.
+    /// Checks a password, one at a time. It does so on a thread of its own, since a node has a
+    /// single thread for everything else. An unknown name takes as long as a known one.
     pub(crate) async fn prove(&self, name: &str, password: String) -> Option<Proof> {
         let entry = self
             .entries()
@@ -125,8 +126,8 @@ impl Passwords {
         same.filter(|_| known).map(Proof)
     }
 
-    /// The value of the cookie that marks a browser in which this user has logged in. It grants no access, reveals
-    /// nothing, and becomes invalid with the password.
+    /// The value of the cookie that marks a browser in which this user has logged in. It grants no
+    /// access, reveals nothing, and becomes invalid with the password.
     pub(crate) fn mark(&self, name: &str) -> Option<String> {
         let entries = self.entries();
         let entry = entries.iter().find(|entry| entry.name == name)?;
@@ -175,8 +176,8 @@ fn load(path: &Path) -> Vec<Entry> {
     entries
 }
 
-/// Sets the password of a user in the file at `path`, which is created with mode 0600 or replaced atomically. A new
-/// user is read-only, and an existing one keeps its role.
+/// Sets the password of a user in the file at `path`, which is created with mode 0600 or replaced
+/// atomically. A new user is read-only, and an existing one keeps its role.
 ///
 /// # Errors
 /// [`PasswordError`]
@@ -291,8 +292,9 @@ pub fn write_private(path: &Path, content: &[u8]) -> std::io::Result<()> {
             .open(&beside)?;
         file.write_all(content)?;
         file.sync_all()?;
-        // The owner of the directory runs the program that reads the file, so root gives it the file. The open file is
-        // used, since that program could replace the path. Others must not try: systemd kills a node that makes this system call.
+        // The owner of the directory runs the program that reads the file, so root gives it the
+        // file. The open file is used, since that program could replace the path. Others
+        // must not try: systemd kills a node that makes this system call.
         if file.metadata()?.uid() == 0
             && let Some(owner) = path.parent().and_then(|dir| std::fs::metadata(dir).ok())
         {
@@ -359,9 +361,11 @@ impl Entry {
 const ADMIN: &str = ":admin";
 const SCHEME: &str = "$pbkdf2-sha256$i=";
 const ALGORITHM: pbkdf2::Algorithm = pbkdf2::PBKDF2_HMAC_SHA256;
-/// One comparison takes a processor about a tenth of a second, which slows down guessing with a stolen file.
+/// One comparison takes a processor about a tenth of a second, which slows down guessing with a
+/// stolen file.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(600_000).expect("not zero");
-/// Bounds for hashes from other programs: fewer iterations protect nothing, more would delay log-ins.
+/// Bounds for hashes from other programs: fewer iterations protect nothing, more would delay
+/// log-ins.
 const MIN_ITERATIONS: u32 = 10_000;
 const MAX_ITERATIONS: u32 = 5_000_000;
 const SALT_BYTES: usize = 16;

@@ -1,9 +1,9 @@
 //! Limits the connections of one listener, so that idle connections keep nobody out.
 //!
-//! A connection is *idle* while no request is in progress: from its start, including the TLS handshake, to the end of
-//! its first header, from the start of most responses, and between two requests. If all places are taken, the
-//! connection that has been idle longest is closed. If none is idle, the newcomer waits, and later ones wait in the
-//! kernel's bounded backlog.
+//! A connection is *idle* while no request is in progress: from its start, including the TLS
+//! handshake, to the end of its first header, from the start of most responses, and between two
+//! requests. If all places are taken, the connection that has been idle longest is closed. If none
+//! is idle, the newcomer waits, and later ones wait in the kernel's bounded backlog.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

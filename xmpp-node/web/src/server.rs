@@ -42,8 +42,8 @@ pub const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest wait for open requests when the server stops.
 pub const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Extension of a long-lived response, whose connection keeps its place until the end. Callers must limit the number of
-/// such responses.
+/// Extension of a long-lived response, whose connection keeps its place until the end. Callers must
+/// limit the number of such responses.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lasting;
 
@@ -102,8 +102,8 @@ where
     }
 }
 
-/// Accepts connections until `stop`, limited to that many at once. Then it waits for open requests, at most
-/// [`STOP_TIMEOUT`].
+/// Accepts connections until `stop`, limited to that many at once. Then it waits for open requests,
+/// at most [`STOP_TIMEOUT`].
 pub async fn serve<L: Listener, W: Welcome<L::Io, L::Addr>>(
     mut listener: L,
     welcome: W,

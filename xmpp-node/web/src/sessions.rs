@@ -1,7 +1,8 @@
-//! The sessions of logged-in users. Each has a random token in a cookie, of which only the digest is kept.
+//! The sessions of logged-in users. Each has a random token in a cookie, of which only the digest
+//! is kept.
 //!
-//! A session ends after 12 hours, by logging out, when the password or the role changes, or with the process. There are at most 64;
-//! a new one replaces the one that would end first.
+//! A session ends after 12 hours, by logging out, when the password or the role changes, or with
+//! the process. There are at most 64; a new one replaces the one that would end first.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};

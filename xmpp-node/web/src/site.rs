@@ -1,7 +1,9 @@
-//! A web site with log-in, access control for every page, tokens against forged forms, and security headers.
+//! A web site with log-in, access control for every page, tokens against forged forms, and security
+//! headers.
 //!
-//! Without a session only the log-in, its style sheet and its icon are served. A request that changes something must
-//! come from a page of this site: its `Origin` must be this host, and its form must have the session's token.
+//! Without a session only the log-in, its style sheet and its icon are served. A request that
+//! changes something must come from a page of this site: its `Origin` must be this host, and its
+//! form must have the session's token.
 //!
 //! | Bound | Value |
 //! |---|---|
@@ -88,10 +90,12 @@ enum Refused {
     Forged,
 }
 
-/// Reasons in [`Counts::refused`]: a wrong name or password, an attempt that came too early, a form of another site.
+/// Reasons in [`Counts::refused`]: a wrong name or password, an attempt that came too early, a form
+/// of another site.
 pub const REFUSED: [&str; 3] = ["password", "throttled", "forged"];
 
-/// Serves a site's pages until `stop` of the site. `certificate` is a [`Certificate`](crate::Certificate), or wraps one.
+/// Serves a site's pages until `stop` of the site. `certificate` is a
+/// [`Certificate`](crate::Certificate), or wraps one.
 pub async fn serve<L: Listener<Addr = std::net::SocketAddr>>(
     listener: L,
     certificate: impl Welcome<L::Io, L::Addr, Caller = CameFrom>,
@@ -120,8 +124,8 @@ impl Site {
         }))
     }
 
-    /// Adds access control, log-in and assets to the pages. Each page finds the [`Site`] and its [`Visitor`] in the
-    /// extensions of the request.
+    /// Adds access control, log-in and assets to the pages. Each page finds the [`Site`] and its
+    /// [`Visitor`] in the extensions of the request.
     pub fn router(&self, pages: Router) -> Router {
         let inside = pages
             .merge(logs::router())
@@ -214,7 +218,8 @@ impl Site {
     }
 }
 
-/// Accepts requests of logged-in visitors. Requests that may change something must also come from a form of this site.
+/// Accepts requests of logged-in visitors. Requests that may change something must also come from a
+/// form of this site.
 async fn guard(State(site): State<Site>, mut request: Request, next: Next) -> Response {
     let Some(visitor) = site.visitor(request.headers()) else {
         let wants = request

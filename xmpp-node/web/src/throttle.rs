@@ -1,13 +1,14 @@
 //! Delays log-ins after failures, counted for each source, and for each pair of source and name.
 //!
-//! A name has three free failures from one source, and a source has ten in total. Each further failure doubles the
-//! wait, from 1 s to 60 s. Failures from elsewhere never delay a name, since anyone who knows it could then lock out
-//! its owner. Many users may share an address, so the browsers in which a user has logged in before are a source of
-//! their own. An attempt that comes too early is neither checked nor counted.
+//! A name has three free failures from one source, and a source has ten in total. Each further
+//! failure doubles the wait, from 1 s to 60 s. Failures from elsewhere never delay a name, since
+//! anyone who knows it could then lock out its owner. Many users may share an address, so the
+//! browsers in which a user has logged in before are a source of their own. An attempt that comes
+//! too early is neither checked nor counted.
 //!
-//! The table has at most 1024 entries of 64-bit keyed hashes. A full table drops the entry that would expire first. An
-//! IPv6 network of 64 bits counts as one address, and so does 127.0.0.0/8, since every user of the machine may use all
-//! of it.
+//! The table has at most 1024 entries of 64-bit keyed hashes. A full table drops the entry that
+//! would expire first. An IPv6 network of 64 bits counts as one address, and so does 127.0.0.0/8,
+//! since every user of the machine may use all of it.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -67,7 +68,8 @@ impl Throttle {
         }
     }
 
-    /// Counts an attempt as failed until it is [`proved`](Self::proved), so that parallel attempts gain nothing.
+    /// Counts an attempt as failed until it is [`proved`](Self::proved), so that parallel attempts
+    /// gain nothing.
     pub(crate) fn failed(&mut self, from: Source<'_>, name: &str, now: Instant) {
         for (key, free) in self.keys(from, name) {
             let none = Failures {

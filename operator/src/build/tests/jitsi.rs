@@ -1,4 +1,5 @@
-//! What members and their proxy need for Jitsi. A story in `tests/k8s` runs the proxy's configuration in HAProxy.
+//! What members and their proxy need for Jitsi. A story in `tests/k8s` runs the proxy's
+//! configuration in HAProxy.
 
 use xmpp_node_api::config::Config;
 

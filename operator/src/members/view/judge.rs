@@ -119,7 +119,8 @@ fn pod(
     })
 }
 
-/// The revision that pods should have. It is unknown until the StatefulSet's controller has observed the latest template.
+/// The revision that pods should have. It is unknown until the StatefulSet's controller has
+/// observed the latest template.
 fn current_revision(set: &Object) -> Option<&str> {
     let observed = set.0["status"]["observedGeneration"] == set.0["metadata"]["generation"];
     set.0["status"]["updateRevision"]

@@ -1,5 +1,5 @@
-//! Decisions after mishaps that would cost the data or the service: deleted claims, a lost record, a faulty template, a disk that
-//! hangs.
+//! Decisions after mishaps that would cost the data or the service: deleted claims, a lost record,
+//! a faulty template, a disk that hangs.
 
 use xmpp_node_api::status::{DiskFile, PendingWrite};
 

@@ -61,7 +61,8 @@ impl World {
         world
     }
 
-    /// Runs a reconciliation: applies what it builds, and returns the update that waits, and whether the pods are replaced.
+    /// Runs a reconciliation: applies what it builds, and returns the update that waits, and
+    /// whether the pods are replaced.
     fn reconcile(
         &mut self,
         cluster: &Cluster,
@@ -192,7 +193,8 @@ fn fields_that_do_not_count_change_no_pod() {
     assert_eq!(template(&before), template(&after));
 }
 
-/// The hash of an unchanged spec must not depend on the release, or a new operator would take it for a change by the owner.
+/// The hash of an unchanged spec must not depend on the release, or a new operator would take it
+/// for a change by the owner.
 #[test]
 fn the_hash_of_a_spec_lasts() {
     let hash_of = |which| {

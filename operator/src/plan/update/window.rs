@@ -52,8 +52,8 @@ pub fn describe(window: &UpdateWindow) -> String {
     )
 }
 
-/// Whether a list such as `1-3,5` has a value below `count`. A range may go beyond the end: `22-4` are seven hours. `None` if it is no
-/// such list.
+/// Whether a list such as `1-3,5` has a value below `count`. A range may go beyond the end: `22-4`
+/// are seven hours. `None` if it is no such list.
 fn contains(list: &str, count: u8, value: u8) -> Option<bool> {
     if list == "*" {
         return Some(true);

@@ -1,5 +1,5 @@
-//! The findings in the status of the resource. Every condition that reports a problem is one, also if
-//! this release of the plugin does not know its type.
+//! The findings in the status of the resource. Every condition that reports a problem is one, also
+//! if this release of the plugin does not know its type.
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;

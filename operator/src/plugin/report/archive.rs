@@ -1,4 +1,5 @@
-//! Writes the files of a report into an archive or a folder. It overwrites nothing, and only the user may read the result.
+//! Writes the files of a report into an archive or a folder. It overwrites nothing, and only the
+//! user may read the result.
 
 use std::fs;
 use std::io::{self, Write as _};

@@ -97,7 +97,8 @@ impl Reconciler {
         Ok(())
     }
 
-    /// *Writes.* Brings the Secret of a granted claim up to date. Returns the readings of the secret.
+    /// *Writes.* Brings the Secret of a granted claim up to date. Returns the readings of the
+    /// secret.
     pub(super) async fn write_binding(
         &self,
         ctx: &ReconcileContext<'_>,

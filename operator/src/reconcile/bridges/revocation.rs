@@ -1,7 +1,7 @@
 //! Discards the secrets whose Secrets have the annotation [`REVOKE`].
 //!
-//! The bridge is removed from the cluster first, which ends its streams. Then the Secret is deleted,
-//! so that the next reconciliation generates a new one and adds the bridge again.
+//! The bridge is removed from the cluster first, which ends its streams. Then the Secret is
+//! deleted, so that the next reconciliation generates a new one and adds the bridge again.
 //! The operator cannot replace the value in a `secretRef`, so such a bridge stays out until its
 //! owner has.
 

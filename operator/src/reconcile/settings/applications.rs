@@ -193,8 +193,8 @@ impl Applications {
         Ok(())
     }
 
-    /// The cluster completes addresses and hides secrets, so its answers cannot be compared with the
-    /// spec, only with its earlier answers.
+    /// The cluster completes addresses and hides secrets, so its answers cannot be compared with
+    /// the spec, only with its earlier answers.
     async fn remember_results(&self, run: &mut Run<'_>) -> Result<Vec<ApplicationState>> {
         let all = run.request(call::ListApplications {}).await?;
         for held in &all {

@@ -178,7 +178,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Offers rooms if the spec says nothing about them. Rooms that the cluster has stay as they are.
+    /// Offers rooms if the spec says nothing about them. Rooms that the cluster has stay as they
+    /// are.
     async fn offer_rooms(&mut self) -> Result<(), Fault> {
         let spec = &self.ctx.cluster.spec;
         let domain = RoomsSpec::default().domain_in(spec);
@@ -253,7 +254,8 @@ impl Run<'_> {
     }
 }
 
-/// *Pure.* The ports to which members may connect for the database, the bucket and the directories in force.
+/// *Pure.* The ports to which members may connect for the database, the bucket and the directories
+/// in force.
 pub(in crate::reconcile) fn outgoing_ports(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
     let wanted = chat::wanted(&with_volumes(ctx), &ctx.observed.secrets);
     let wanted = wanted.ok().flatten().map(|it| it.ports);

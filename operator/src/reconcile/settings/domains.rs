@@ -1,5 +1,6 @@
 //! `spec.domains`, `spec.roomServices` and `spec.jitsi`: sends the requests of
-//! [`crate::settings::domains`], and removes what the operator has made and the spec no longer names.
+//! [`crate::settings::domains`], and removes what the operator has made and the spec no longer
+//! names.
 
 mod directories;
 mod jitsi;

@@ -1,5 +1,6 @@
-//! `spec.federation`: sends the settings of [`crate::settings::federation`], the blocked domains and
-//! the abuse address. Without the field, federation is disabled, also if a restored backup had it.
+//! `spec.federation`: sends the settings of [`crate::settings::federation`], the blocked domains
+//! and the abuse address. Without the field, federation is disabled, also if a restored backup had
+//! it.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,8 @@ use crate::settings::federation::{member_fault, parts, remote, summary, wanted};
 /// Key of the cluster's record: the [`Record`].
 const NOTE: &str = "federation";
 
-/// What the operator has set among the settings that administrators can also change. It removes nothing else.
+/// What the operator has set among the settings that administrators can also change. It removes
+/// nothing else.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 struct Record {

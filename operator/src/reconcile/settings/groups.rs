@@ -182,7 +182,8 @@ impl Reconciler {
     }
 }
 
-/// Whether a member exists, and is not the successor of a removed user whom the spec `was_listed` for.
+/// Whether a member exists, and is not the successor of a removed user whom the spec `was_listed`
+/// for.
 async fn is_meant(run: &mut Run<'_>, entry: &Entry, user: &str, was_listed: bool) -> Result<bool> {
     let show = call::ShowUser {
         name: user.to_owned(),

@@ -99,7 +99,8 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
     });
     run.note(NOTE, Some(&before)).await?;
 
-    // The cluster writes addresses in their normal form, so what it made of the spec counts as that.
+    // The cluster writes addresses in their normal form, so what it made of the spec counts as
+    // that.
     let is_same = run.remembers("service", &(asked, &held));
     let Some(request) = change(spec, asked, &held).filter(|_| !is_same) else {
         return Ok(());
@@ -121,7 +122,8 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
         return run.fail("Refused", message);
     }
 
-    // A service that only the reverted edit has created needs no grace period if nobody has used it.
+    // A service that only the reverted edit has created needs no grace period if nobody has used
+    // it.
     let left = held
         .domain
         .filter(|it| is_revert && Some(it) != before.domain.as_ref());
@@ -204,7 +206,8 @@ fn change(spec: &XmppClusterSpec, asked: &RoomsSpec, held: &Rooms) -> Option<Req
     })
 }
 
-/// *Pure.* The requests that make a change while the rooms at `old` keep their grace period; `None` if the level has none.
+/// *Pure.* The requests that make a change while the rooms at `old` keep their grace period; `None`
+/// if the level has none.
 fn requests(
     spec: &XmppClusterSpec,
     policy: Policy,
@@ -239,7 +242,8 @@ fn requests(
     }
 }
 
-/// *Pure.* What else has the wanted domain. The leader would refuse it only after the present rooms have gone out of service.
+/// *Pure.* What else has the wanted domain. The leader would refuse it only after the present rooms
+/// have gone out of service.
 fn holder(spec: &XmppClusterSpec, asked: &RoomsSpec, leader: &NodeStatus) -> Option<&'static str> {
     let wanted = asked.enabled.then(|| asked.domain_in(spec))?;
     let mut bridges = leader.bridges.iter();

@@ -120,7 +120,8 @@ impl<'a> Run<'a> {
         });
     }
 
-    /// Remembers a value that cannot be compared with the cluster, because that hides or normalises it.
+    /// Remembers a value that cannot be compared with the cluster, because that hides or normalises
+    /// it.
     pub(super) fn remember(&mut self, slot: &str, value: &impl Serialize) {
         self.slots.insert(slot.to_owned(), self.hash(value));
     }

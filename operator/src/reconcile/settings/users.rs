@@ -181,7 +181,8 @@ struct Progress<'a> {
 }
 
 impl Progress<'_> {
-    /// Asks the leader for each change, until a request fails for a reason that concerns the whole cluster.
+    /// Asks the leader for each change, until a request fails for a reason that concerns the whole
+    /// cluster.
     async fn make(
         &mut self,
         ctx: &ReconcileContext<'_>,
@@ -254,7 +255,8 @@ async fn held(ctx: &ReconcileContext<'_>, leader: &NodeStatus, needed: bool) -> 
     Ok(held)
 }
 
-/// An event that names some of the changed users. The first one is its subject, so that later events of the same reason stay apart.
+/// An event that names some of the changed users. The first one is its subject, so that later
+/// events of the same reason stay apart.
 fn event(reason: &str, users: &[String]) -> NewEvent {
     NewEvent {
         warning: false,
@@ -283,7 +285,8 @@ fn faulty(cluster: &Cluster, faults: &BTreeMap<String, String>) -> Option<UsersS
     })
 }
 
-/// Whether an error concerns the user alone, and not the whole cluster: such a message begins with the name of the field.
+/// Whether an error concerns the user alone, and not the whole cluster: such a message begins with
+/// the name of the field.
 fn is_of_user(error: &AdminError) -> bool {
     let of_field = ["name", "password"]
         .iter()

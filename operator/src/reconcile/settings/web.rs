@@ -12,7 +12,8 @@ use crate::settings::web::{Entry, Record, Wanted, trim};
 
 /// Key of the cluster's record: the [`Record`] of web accounts.
 const NOTE: &str = "webAccounts";
-/// The maximum number of changes in one reconciliation. A member needs a tenth of a second to hash a password.
+/// The maximum number of changes in one reconciliation. A member needs a tenth of a second to hash
+/// a password.
 const MAX_CHANGES: usize = 10;
 
 pub(super) struct WebAccounts {
@@ -121,7 +122,8 @@ impl Reconciler {
     }
 }
 
-/// The record is a ConfigMap, so the key of its hashes comes from a Secret: that of the internal CA, which grants full access anyway.
+/// The record is a ConfigMap, so the key of its hashes comes from a Secret: that of the internal
+/// CA, which grants full access anyway.
 fn hash_key(ctx: &ReconcileContext<'_>) -> Result<hmac::Key, KeyError> {
     let name = ctx.cluster.names.internal_ca();
     let key = ctx

@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// On Linux alone every address of 127.0.0.0/8 is there without configuration, so the member's fixed port is free on one of them.
+/// On Linux alone every address of 127.0.0.0/8 is there without configuration, so the member's
+/// fixed port is free on one of them.
 #[tokio::test]
 async fn a_manifest_becomes_a_cluster_step_by_step() {
     let mut world = World::new();
@@ -99,7 +100,8 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
     let status = world.server.get("xmppclusters", "xmpp")["status"].clone();
     assert_eq!(status["votes"], "1/1", "{status}");
 
-    // Somebody deletes the StatefulSet, and a volume of a former member is left: only the latter goes.
+    // Somebody deletes the StatefulSet, and a volume of a former member is left: only the latter
+    // goes.
     let claim = |name: &str| {
         let claim = json!({ "metadata": { "labels": {}, "annotations": {
             "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",

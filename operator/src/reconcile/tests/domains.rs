@@ -5,7 +5,8 @@ use serde_json::Value;
 use super::member::Member;
 use super::*;
 
-/// A cluster at rest whose member has this address. The member has the domain `found.test` from the start.
+/// A cluster at rest whose member has this address. The member has the domain `found.test` from the
+/// start.
 pub(super) async fn started(ip: &str) -> (World, Member) {
     started_with(ip, "xmpp-node:0.3.0").await
 }
@@ -30,7 +31,8 @@ pub(super) fn set_fields(world: &mut World, fields: &Value) {
     world.resource.spec = serde_json::from_value(spec).expect("a spec");
 }
 
-/// Sets fields of the spec, and returns the changes that the member is asked for until the cluster rests, each once.
+/// Sets fields of the spec, and returns the changes that the member is asked for until the cluster
+/// rests, each once.
 pub(super) async fn requests(world: &mut World, fields: &Value) -> Vec<String> {
     set_fields(world, fields);
     let mut all = Vec::new();

@@ -1,4 +1,5 @@
-//! No edit of the spec erases anything before its grace period has ended, and a restore does not undo an edit.
+//! No edit of the spec erases anything before its grace period has ended, and a restore does not
+//! undo an edit.
 
 use serde_json::Value;
 

@@ -1,4 +1,5 @@
-//! Federation follows `spec.federation`, restarts no pod, and leaves alone what administrators have blocked.
+//! Federation follows `spec.federation`, restarts no pod, and leaves alone what administrators have
+//! blocked.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

@@ -1,4 +1,5 @@
-//! Changes and reverts every mutable field of the spec, by the table `fields.yaml`. A change takes effect, or a condition says why not.
+//! Changes and reverts every mutable field of the spec, by the table `fields.yaml`. A change takes
+//! effect, or a condition says why not.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,7 +40,8 @@ struct Group {
     /// Further new values that come with each row, by their whole paths.
     #[serde(default)]
     together: Map<String, Value>,
-    /// The condition that explains why the rows have no effect, with its reason or a part of its message.
+    /// The condition that explains why the rows have no effect, with its reason or a part of its
+    /// message.
     says: Option<(String, String)>,
     /// The level of the cluster, if the rows need more than 6.
     level: Option<u16>,
@@ -150,7 +152,8 @@ fn put_secrets(world: &World, secrets: &BTreeMap<String, BTreeMap<String, String
     }
 }
 
-/// What is in effect: the objects of Kubernetes but the operator's records, and what the member has in service.
+/// What is in effect: the objects of Kubernetes but the operator's records, and what the member has
+/// in service.
 pub(super) fn effects(world: &World, member: &Member) -> BTreeMap<String, Value> {
     let mut all = world.server.all();
     all.remove("xmppclusters xmpp");

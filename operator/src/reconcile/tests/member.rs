@@ -1,4 +1,5 @@
-//! A member as far as reconciliations need one: the admin API over TLS, which notes its requests at the API server.
+//! A member as far as reconciliations need one: the admin API over TLS, which notes its requests at
+//! the API server.
 
 mod state;
 
@@ -43,7 +44,8 @@ impl Member {
     }
 }
 
-/// Starts the member `xmpp-0` with the certificate that the operator made. Its cluster is at level 5.
+/// Starts the member `xmpp-0` with the certificate that the operator made. Its cluster is at level
+/// 5.
 pub(super) async fn start(server: &Server, ip: &str) -> Member {
     let listener = TcpListener::bind((ip, ADMIN_PORT)).await;
     let listener = listener.expect("the port is free");

@@ -25,7 +25,8 @@ impl World {
         crate::plan::update::image(&set["spec"]["template"]).to_owned()
     }
 
-    /// Spoils a certificate, and asserts that the next reconciliation renews it and reports the refusal of something else. Returns its writes.
+    /// Spoils a certificate, and asserts that the next reconciliation renews it and reports the
+    /// refusal of something else. Returns its writes.
     async fn goes_on_despite(&mut self, reason: &str) -> Vec<String> {
         let name = "xmpp-node-certificates";
         let mut secret = self.server.get("secrets", name);

@@ -1,4 +1,5 @@
-//! An API server as far as reconciliations need one: the objects of one namespace in memory, and a list of everything that was written.
+//! An API server as far as reconciliations need one: the objects of one namespace in memory, and a
+//! list of everything that was written.
 //!
 //! The resources of other namespaces have that as a prefix, as in `team/secrets`.
 
@@ -166,7 +167,8 @@ async fn answer(State(server): State<Server>, method: Method, uri: Uri, body: St
         return (StatusCode::CREATED, Json(body)).into_response();
     }
     let Some(name) = name.or_else(|| body["metadata"]["name"].as_str()) else {
-        // Every selector of the operator means the cluster's own objects but those of the proxy, and no others have labels here.
+        // Every selector of the operator means the cluster's own objects but those of the proxy,
+        // and no others have labels here.
         let of_resource = content.objects.iter().filter(|((of, _), _)| of == resource);
         let own = of_resource.filter(|(_, one)| one["metadata"]["labels"].is_object());
         let own = own

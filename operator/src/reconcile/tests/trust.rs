@@ -7,7 +7,8 @@ use xmpp_node_client::issue::{Authority, Pair};
 use super::*;
 
 impl World {
-    /// Names a new certificate of `issuer`, with this `ca.crt` beside it. Returns the CA that bridges have when nothing changes any more.
+    /// Names a new certificate of `issuer`, with this `ca.crt` beside it. Returns the CA that
+    /// bridges have when nothing changes any more.
     async fn trusted_with(&mut self, issuer: &Pair, ca: Option<&str>) -> Option<String> {
         let names = [self.resource.spec.domain.clone()];
         let issuer = Authority::load(issuer).expect("a CA");

@@ -1,7 +1,8 @@
-//! This operator takes over healthy clusters of earlier releases, and changes neither their pods nor `Ready`.
+//! This operator takes over healthy clusters of earlier releases, and changes neither their pods
+//! nor `Ready`.
 //!
-//! The files in `upgrade/` hold what the program `xmpp-operator` of each release sent to an API server.
-//! `record.py` in that folder writes such a file.
+//! The files in `upgrade/` hold what the program `xmpp-operator` of each release sent to an API
+//! server. `record.py` in that folder writes such a file.
 
 use std::collections::BTreeMap;
 
@@ -57,7 +58,8 @@ struct Written {
     proxy: Value,
 }
 
-/// A cluster that an earlier release has left at rest, and this operator before its first reconciliation.
+/// A cluster that an earlier release has left at rest, and this operator before its first
+/// reconciliation.
 struct Upgraded {
     world: World,
     member: Member,
@@ -153,7 +155,8 @@ impl Upgraded {
         self.resources()["limits"]["memory"].take()
     }
 
-    /// Checks after each reconciliation that the cluster is ready, and that no pod would be replaced.
+    /// Checks after each reconciliation that the cluster is ready, and that no pod would be
+    /// replaced.
     async fn rests(&mut self) {
         for _ in 0..4 {
             let (writes, _) = self.world.reconcile().await;

@@ -24,7 +24,8 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
             }
         }
     }
-    // A member that restarts may be the one with the full disk, and each restart would repeat the event.
+    // A member that restarts may be the one with the full disk, and each restart would repeat the
+    // event.
     let are_all_known = i32::try_from(statuses.len()).is_ok_and(|it| it >= found.view.replicas);
     let old = conditions.old(KIND).filter(|old| old.status == "False");
     let is_worse = |reason: &str| worst == Pressure::Critical && reason != CRITICAL;

@@ -22,7 +22,8 @@ pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     for ordinal in 0..wanted {
         let pod = found.view.pod(ordinal);
         let Some((pod, machine)) = pod.and_then(|pod| Some((pod, pod.machine.as_ref()?))) else {
-            // The last finding stays while a pod is replaced, or each restart would repeat its event.
+            // The last finding stays while a pod is replaced, or each restart would repeat its
+            // event.
             return match conditions.old(KIND).filter(|old| old.status != "Unknown") {
                 Some(old) => conditions.made.push(old.clone()),
                 None => conditions.set(KIND, None, "NotScheduled", "a pod is not scheduled yet"),

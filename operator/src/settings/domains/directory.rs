@@ -1,4 +1,5 @@
-//! Turns the directory of a domain, with the Secrets that it names, into its settings for the leader.
+//! Turns the directory of a domain, with the Secrets that it names, into its settings for the
+//! leader.
 
 use xmpp_node_api::admin::{Directory, Hook, Ldap, LdapTls, Oidc};
 

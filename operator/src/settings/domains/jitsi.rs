@@ -1,4 +1,5 @@
-//! Turns `spec.jitsi` and the settings of Jitsi's chart into the request that sets Jitsi up, and tells whether its programs are there.
+//! Turns `spec.jitsi` and the settings of Jitsi's chart into the request that sets Jitsi up, and
+//! tells whether its programs are there.
 
 mod merge;
 mod obstacles;
@@ -32,7 +33,8 @@ pub(crate) fn request(
     Ok((request, merged.contradiction))
 }
 
-/// *Pure.* The variables of the chart by which the settings differ from those that the spec alone would give.
+/// *Pure.* The variables of the chart by which the settings differ from those that the spec alone
+/// would give.
 #[must_use]
 pub fn adopted_variables(asked: &JitsiSpec, secrets: &Secrets) -> Vec<&'static str> {
     let merged = settings(asked, secrets);
@@ -224,7 +226,8 @@ fn relay_secret(name: &str, secrets: &Secrets) -> Result<Secret, Fault> {
     value(&format!("{AT}.relays.secretName"), secrets, name, key)
 }
 
-/// *Pure.* The condition that tells whether jicofo and a videobridge are there. `members` are the statuses of all members.
+/// *Pure.* The condition that tells whether jicofo and a videobridge are there. `members` are the
+/// statuses of all members.
 #[must_use]
 pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStatus]) -> Verdict {
     let told = |holds, reason: &str, message| Verdict {

@@ -1,7 +1,9 @@
-//! The operator's record of the domains, the room services and the Jitsi that the spec has asked for.
+//! The operator's record of the domains, the room services and the Jitsi that the spec has asked
+//! for.
 //!
-//! The operator removes only what it has made, and so notes that it makes something before it does. What was there before follows the
-//! spec as long as that names it, and then stays. Removals stay in the record, since a restore may undo them.
+//! The operator removes only what it has made, and so notes that it makes something before it does.
+//! What was there before follows the spec as long as that names it, and then stays. Removals stay
+//! in the record, since a restore may undo them.
 
 use std::collections::BTreeMap;
 use std::fmt;

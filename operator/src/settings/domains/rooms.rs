@@ -1,11 +1,13 @@
 //! Finds the persistent rooms that a request would erase on the side. Pure.
 //!
-//! A room service ends the rooms of tenants that its new wildcard does not cover. Jitsi takes over existing services, and ends their rooms
-//! when it leaves them. Neither has a grace period, so the operator does not send such a request.
+//! A room service ends the rooms of tenants that its new wildcard does not cover. Jitsi takes over
+//! existing services, and ends their rooms when it leaves them. Neither has a grace period, so the
+//! operator does not send such a request.
 
 use xmpp_node_api::admin::{Jitsi, JitsiStatus, Request, RoomService, Rooms};
 
-/// *Pure.* The addresses of the persistent rooms in `held` that the request would end, or hand over to Jitsi.
+/// *Pure.* The addresses of the persistent rooms in `held` that the request would end, or hand over
+/// to Jitsi.
 #[must_use]
 pub fn endangered(request: &Request, held: &Rooms, jitsi: Option<&JitsiStatus>) -> Vec<String> {
     let is_of_jitsi = |service: &RoomService| {

@@ -22,7 +22,8 @@ pub fn domain_of(name: &str) -> Option<&str> {
     name.split_once('@').map(|(_, domain)| domain)
 }
 
-/// Marks the entries of users who stay without being wanted, and deletes them after the grace period.
+/// Marks the entries of users who stay without being wanted, and deletes them after the grace
+/// period.
 pub fn age(record: &mut Record, wanted: &WantedUsers, spec: &XmppClusterSpec, now: Timestamp) {
     let sources = spec.user_sources();
     let mut named = taken(spec);

@@ -44,7 +44,8 @@ impl World {
         }
     }
 
-    /// The requests of one reconciliation. With `dies` the reconciliation ends before it writes the record for the second time.
+    /// The requests of one reconciliation. With `dies` the reconciliation ends before it writes the
+    /// record for the second time.
     fn reconcile(&mut self, users: &[(&str, Option<&str>)], dies: bool) -> Vec<String> {
         let changes = changes(&wanted(users), &self.record, &self.held, self.policy);
         self.record.users.extend(changes.before);

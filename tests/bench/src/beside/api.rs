@@ -1,6 +1,7 @@
 //! A back end sends messages to connected users by `send_message`, and the server archives them.
 //!
-//! Each text begins with the time at which it was due, so recipients and the webhook know its delay.
+//! Each text begins with the time at which it was due, so recipients and the webhook know its
+//! delay.
 
 mod arrivals;
 mod back_end;

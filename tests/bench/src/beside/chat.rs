@@ -16,7 +16,8 @@ use crate::load::{self, Ends, Load, Mode};
 use crate::record::{Figure, Figures};
 use crate::server::Server;
 
-/// Whether the user with this number is at the partner of the server. The users 0 and 1 are a pair, and so on.
+/// Whether the user with this number is at the partner of the server. The users 0 and 1 are a pair,
+/// and so on.
 pub(super) type Placement = fn(usize) -> bool;
 
 /// All users are at the server itself.
@@ -112,7 +113,8 @@ async fn upload(
     Ok(bytes?.into_iter().sum())
 }
 
-/// Asking a node costs it CPU time, so the time is read first, and holds only if all was stored by then.
+/// Asking a node costs it CPU time, so the time is read first, and holds only if all was stored by
+/// then.
 pub(super) async fn until_stored<T>(server: &Server, read: impl Fn() -> T) -> Result<T> {
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -129,5 +131,6 @@ pub(super) async fn until_stored<T>(server: &Server, read: impl Fn() -> T) -> Re
 /// The users who chat, in pairs.
 pub(super) const USERS: usize = 20;
 const FILE_BYTES: usize = 1 << 20;
-/// The time in which our stores usually sync a record. The peers wait as long, so all pay for the same time at rest.
+/// The time in which our stores usually sync a record. The peers wait as long, so all pay for the
+/// same time at rest.
 const SYNCED: Duration = Duration::from_millis(1300);

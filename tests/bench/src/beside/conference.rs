@@ -1,7 +1,9 @@
-//! Conferences as Jitsi Meet holds them, in ordinary rooms: participants enter by the clock with presences of 2 kB, which all others get.
+//! Conferences as Jitsi Meet holds them, in ordinary rooms: participants enter by the clock with
+//! presences of 2 kB, which all others get.
 //!
-//! With Jingle (XEP-0166), the focus sends each newcomer a `session-initiate` of 30 kB, gets a `session-accept` of 10 kB, and sends a
-//! `source-add` of 3 kB to each who has accepted before. These go through the room, and each has its result. One focus serves many rooms.
+//! With Jingle (XEP-0166), the focus sends each newcomer a `session-initiate` of 30 kB, gets a
+//! `session-accept` of 10 kB, and sends a `source-add` of 3 kB to each who has accepted before.
+//! These go through the room, and each has its result. One focus serves many rooms.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
@@ -30,7 +32,8 @@ pub(super) struct Conferences {
 }
 
 impl Conferences {
-    /// Lets all enter `within` this time. The latency is that from the planned entering until the participant's own presence has come.
+    /// Lets all enter `within` this time. The latency is that from the planned entering until the
+    /// participant's own presence has come.
     pub(super) async fn measure(self, server: &Server, within: Duration) -> Result<Figures> {
         let (domain, turn) = (server.rooms().await?, server.clients().await?.next_number());
         let name = |number| format!("c{turn}-{number}@{domain}");
@@ -131,7 +134,8 @@ enum Heard {
 }
 
 impl Inbox {
-    /// Counts a stanza of an occupant, and answers a request. Returns the sender of a stanza that is new.
+    /// Counts a stanza of an occupant, and answers a request. Returns the sender of a stanza that
+    /// is new.
     fn read(&mut self, stanza: &Element, out: &mut BytesMut) -> Option<(String, Heard)> {
         let is_whole = stanza.bytes().len() >= PRESENCE;
         let heard = match (stanza.name(), &*self.tally.type_of(stanza)) {
@@ -154,7 +158,8 @@ impl Inbox {
     }
 }
 
-/// What the focus sends. `accepted` has the participants of each room who have accepted their sessions.
+/// What the focus sends. `accepted` has the participants of each room who have accepted their
+/// sessions.
 fn direct(
     from: &str,
     heard: Heard,
@@ -180,7 +185,8 @@ fn request(to: &str, id: &str, jingle: &str, out: &mut BytesMut) {
     out.extend_from_slice(format!("<iq to='{to}' type='set' id='{id}'>{jingle}</iq>").as_bytes());
 }
 
-/// The contents of the stanzas. As real ones, they consist of many small elements, which cost a parser more than text.
+/// The contents of the stanzas. As real ones, they consist of many small elements, which cost a
+/// parser more than text.
 struct Texts {
     presence: String,
     initiate: String,
@@ -231,6 +237,7 @@ fn repeat(element: impl Fn(usize) -> String, bytes: usize) -> String {
 const FOCUS: &str = "focus";
 /// Our server lets no client into more rooms.
 const ROOMS_OF_FOCUS: usize = 100;
-/// The bytes of a presence, and of a `session-accept`. Of what a participant is asked, only a `session-initiate` is longer than that.
+/// The bytes of a presence, and of a `session-accept`. Of what a participant is asked, only a
+/// `session-initiate` is longer than that.
 const PRESENCE: usize = 2000;
 const ACCEPT: usize = 10_000;

@@ -1,6 +1,8 @@
-//! The parts with thousands of streams. Each has servers of its own, on which every client is another user.
+//! The parts with thousands of streams. Each has servers of its own, on which every client is
+//! another user.
 //!
-//! The clients log in anew for each turn, so that those of one server do not disturb the turn of another.
+//! The clients log in anew for each turn, so that those of one server do not disturb the turn of
+//! another.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{PermissionsExt as _, symlink};

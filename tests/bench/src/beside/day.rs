@@ -1,6 +1,7 @@
 //! A working day of a company: the morning's login, then chat in pairs and in rooms.
 //!
-//! A day changes the data, and a server with a company needs much memory. So each server is loaded anew for each round, and runs alone.
+//! A day changes the data, and a server with a company needs much memory. So each server is loaded
+//! anew for each round, and runs alone.
 
 mod desk;
 mod script;
@@ -85,8 +86,8 @@ enum Program<'a> {
     Peer(Peer),
 }
 
-/// Notes each phase as soon as it has ended. Notes their sum only if the server did all the work: it delivered every stanza that was
-/// due, delivered no message twice, and has complete archives.
+/// Notes each phase as soon as it has ended. Notes their sum only if the server did all the work:
+/// it delivered every stanza that was due, delivered no message twice, and has complete archives.
 async fn measure(day: &Day<'_>, mut note: impl FnMut(&str, Figures)) -> Result<()> {
     day.warm_up().await?;
     day.server.calm().await;
@@ -123,7 +124,8 @@ async fn measure(day: &Day<'_>, mut note: impl FnMut(&str, Figures)) -> Result<(
     Ok(())
 }
 
-/// Measures from the first stanza until all that are due have arrived, and the server has stored everything.
+/// Measures from the first stanza until all that are due have arrived, and the server has stored
+/// everything.
 async fn phase(
     day: &Day<'_>,
     work: impl Future<Output = Result<Vec<Duration>>>,

@@ -31,7 +31,8 @@ pub(super) async fn cost(binary: &Path, plan: &Plan, say: &dyn Fn(&str)) -> Resu
     Ok(turns.record)
 }
 
-/// The throughput of one cluster and of two. Each cluster is confined to one core, which stands for its own hosts.
+/// The throughput of one cluster and of two. Each cluster is confined to one core, which stands for
+/// its own hosts.
 pub(super) async fn growth(binary: &Path, plan: &Plan, say: &dyn Fn(&str)) -> Result<Record> {
     let server = Server::ours_federated(binary, USERS).await?;
     for (side, core) in server.sides().zip(two_cores()?) {
@@ -56,7 +57,8 @@ pub(super) async fn growth(binary: &Path, plan: &Plan, say: &dyn Fn(&str)) -> Re
     Ok(turns.record)
 }
 
-/// A [`Placement`] in which so many pairs have a user at each server. The other pairs alternate between the servers.
+/// A [`Placement`] in which so many pairs have a user at each server. The other pairs alternate
+/// between the servers.
 const fn federating(pairs: usize, user: usize) -> bool {
     match user / 2 < pairs {
         true => user % 2 == 1,

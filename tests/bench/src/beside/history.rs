@@ -1,7 +1,9 @@
-//! Measures clusters whose stores have few and many messages, by turns: a page of the archive, memory, and the start of a node.
+//! Measures clusters whose stores have few and many messages, by turns: a page of the archive,
+//! memory, and the start of a node.
 //!
-//! Sending millions of messages would take long. So they are written into the store of a stopped node, whose file the others get too.
-//! The stores are then ahead of the journal, and would not take new messages; none are sent.
+//! Sending millions of messages would take long. So they are written into the store of a stopped
+//! node, whose file the others get too. The stores are then ahead of the journal, and would not
+//! take new messages; none are sent.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -61,7 +63,8 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Messages with numbers from 0, which go to one user after the other. So each row of a page is in another block of the file.
+/// Messages with numbers from 0, which go to one user after the other. So each row of a page is in
+/// another block of the file.
 struct History {
     messages: u64,
     bytes: usize,
@@ -221,7 +224,8 @@ fn file(lab: &Lab, node: usize) -> PathBuf {
     dir.join("store").join(Sqlite::FILE)
 }
 
-/// The messages are a second apart, from the year 2020 on. Their tags take as many bytes as real ones.
+/// The messages are a second apart, from the year 2020 on. Their tags take as many bytes as real
+/// ones.
 const fn id(number: u64) -> RowId {
     RowId {
         time: 1_600_000_000_000 + 1000 * number,
@@ -240,5 +244,6 @@ const ARCHIVES: u64 = USERS as u64;
 const PAGE: u64 = 50;
 /// The messages of one transaction.
 const BATCH: u64 = 10_000;
-/// Keeps the pages below the bytes a second that a node answers, which would otherwise decide their time.
+/// Keeps the pages below the bytes a second that a node answers, which would otherwise decide their
+/// time.
 const PAUSE: Duration = Duration::from_millis(5);

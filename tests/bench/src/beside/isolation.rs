@@ -1,4 +1,5 @@
-//! Measures what other users notice while one user, or 100 guests, send expensive requests without a pause.
+//! Measures what other users notice while one user, or 100 guests, send expensive requests without
+//! a pause.
 //!
 //! Each case has a new cluster of three nodes with chat, guests and default limits.
 
@@ -37,7 +38,8 @@ const INTERVAL: Duration = Duration::from_millis(20);
 /// Its answer shows that all earlier stanzas are applied.
 const FENCE: &str = "<iq type='get' id='fence'><ping xmlns='urn:xmpp:ping'/></iq>";
 
-/// Greedy clients parse much. On a thread of lower priority, that does not count as latency of the cluster.
+/// Greedy clients parse much. On a thread of lower priority, that does not count as latency of the
+/// cluster.
 static GREEDY: LazyLock<Runtime> = LazyLock::new(|| {
     let mut builder = Builder::new_multi_thread();
     builder
@@ -238,7 +240,8 @@ async fn prepare(client: &mut Client, stanzas: &str) -> Result<()> {
     }
 }
 
-/// Sends the requests in turn, by the clock. Returns the time from when each was due until its answer; `None` if it failed.
+/// Sends the requests in turn, by the clock. Returns the time from when each was due until its
+/// answer; `None` if it failed.
 async fn ask(
     client: Client,
     requests: Vec<String>,

@@ -1,4 +1,5 @@
-//! The morning's login: each user logs in, fetches the roster and sends presence, until all have the presence of all their contacts.
+//! The morning's login: each user logs in, fetches the roster and sends presence, until all have
+//! the presence of all their contacts.
 
 use std::sync::Arc;
 use std::time::Instant;

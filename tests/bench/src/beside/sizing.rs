@@ -1,4 +1,5 @@
-//! Measures a cluster that holds a company while nobody is online: memory, snapshots, disk space, and failover beside an empty cluster.
+//! Measures a cluster that holds a company while nobody is online: memory, snapshots, disk space,
+//! and failover beside an empty cluster.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -123,7 +124,8 @@ fn disk(lab: &Lab) -> Result<Figures> {
     .into())
 }
 
-/// The longest gap between two bridges, one of which is on the leader, and the time until that node is back.
+/// The longest gap between two bridges, one of which is on the leader, and the time until that node
+/// is back.
 async fn kill_leader(server: &Server) -> Result<Figures> {
     let lab = server.lab().context("the cluster is ours")?;
     let (leader, ends) = (

@@ -16,7 +16,8 @@ use crate::record::{Figure, Figures};
 use crate::report::{milliseconds, quantile};
 use crate::server::Server;
 
-/// What all clients have received. The task of each client holds a reference for as long as its stream lasts.
+/// What all clients have received. The task of each client holds a reference for as long as its
+/// stream lasts.
 #[derive(Default)]
 pub(super) struct Tally {
     arrived: AtomicU64,
@@ -48,7 +49,8 @@ impl Tally {
         kind.into_owned()
     }
 
-    /// Waits for so many stanzas, or until the server rests without having sent them. The load has `begun` with the `meter`.
+    /// Waits for so many stanzas, or until the server rests without having sent them. The load has
+    /// `begun` with the `meter`.
     pub(super) async fn figures(
         &self,
         server: &Server,

@@ -207,7 +207,8 @@ impl<'a> Turns<'a> {
         .await;
     }
 
-    /// Filling a large room takes much longer than measuring it, so its occupants stay for all rates and rounds.
+    /// Filling a large room takes much longer than measuring it, so its occupants stay for all
+    /// rates and rounds.
     pub(super) async fn rooms(&mut self) {
         let plan = self.plan;
         for talks in plan.talks.chunk_by(|one, next| one.has_rooms_of(*next)) {
@@ -295,5 +296,6 @@ pub(super) fn deliveries(measured: &Measured) -> Figures {
 const WARM_UP: Duration = Duration::from_millis(500);
 /// ejabberd still works for a while after it has opened its ports.
 const STARTED: Duration = Duration::from_secs(3);
-/// A turn that takes so much longer than planned has failed. A peer needs minutes for a large conference.
+/// A turn that takes so much longer than planned has failed. A peer needs minutes for a large
+/// conference.
 const OVERDUE: Duration = Duration::from_secs(400);

@@ -1,8 +1,8 @@
-//! `xmpp-bench-failover` kills and freezes nodes of a cluster under load, and prints the gaps in the deliveries between
-//! bridges.
+//! `xmpp-bench-failover` kills and freezes nodes of a cluster under load, and prints the gaps in
+//! the deliveries between bridges.
 //!
-//! Exits with 1 if a message was lost, duplicated or out of order, or if not all faults were made. Missed aims are only
-//! printed.
+//! Exits with 1 if a message was lost, duplicated or out of order, or if not all faults were made.
+//! Missed aims are only printed.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -11,16 +11,16 @@ use clap::Parser;
 use xmpp_bench::failover::{Plan, Selection, run};
 use xmpp_bench::report::{Output, conclude, time};
 
-/// Kills and freezes nodes of a cluster of three under load. Each fault waits until the cluster has recovered from the
-/// last one.
+/// Kills and freezes nodes of a cluster of three under load. Each fault waits until the cluster has
+/// recovered from the last one.
 #[derive(Debug, Parser)]
 #[command(version)]
 struct Arguments {
     /// Kinds of the faults, separated by commas.
     #[arg(long, value_enum, default_value = "all", value_delimiter = ',')]
     kind: Vec<Selection>,
-    /// Delay the bytes between nodes by this round trip, and measure the latency before the first fault. Bridges stay
-    /// near all nodes.
+    /// Delay the bytes between nodes by this round trip, and measure the latency before the first
+    /// fault. Bridges stay near all nodes.
     #[arg(long, value_name = "TIME", value_parser = time)]
     round_trip: Option<Duration>,
     /// Number of faults of each kind.

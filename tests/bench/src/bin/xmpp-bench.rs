@@ -1,7 +1,9 @@
-//! `xmpp-bench` sends messages through clusters of one and of three nodes, and prints throughput, latency, CPU time per
-//! message, and memory. It also compares three nodes with other servers and other builds, and writes docs/reference/benchmarks.md.
+//! `xmpp-bench` sends messages through clusters of one and of three nodes, and prints throughput,
+//! latency, CPU time per message, and memory. It also compares three nodes with other servers and
+//! other builds, and writes docs/reference/benchmarks.md.
 //!
-//! Exits with 1 if a message was lost, duplicated or out of order, or if a measurement failed. Missed aims are only printed.
+//! Exits with 1 if a message was lost, duplicated or out of order, or if a measurement failed.
+//! Missed aims are only printed.
 
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
@@ -23,22 +25,24 @@ use xmpp_bench::scale::{CAUSES, Series};
 use xmpp_bench::server::Transport;
 use xmpp_bench::trace;
 
-/// Measures clusters of real nodes on loopback, with pairs of bridges that use TLS. The nodes run the program that
-/// `XMPP_NODE_BIN` names, or else the `xmpp-node` beside this one.
+/// Measures clusters of real nodes on loopback, with pairs of bridges that use TLS. The nodes run
+/// the program that `XMPP_NODE_BIN` names, or else the `xmpp-node` beside this one.
 #[derive(Debug, Parser)]
 #[command(version, group = clap::ArgGroup::new("comparison").multiple(true))]
 struct Arguments {
     /// Size of a cluster; give it several times to measure several clusters [default: 1 and 3].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=7), default_values = ["1", "3"])]
     nodes: Vec<u8>,
-    /// `window:N` keeps N messages on their way in each direction of each pair. `rate:N` sends N messages per second in
-    /// total [default: window:64, rate:1000 and rate:5000; beside other servers also rate:100 and rate:20000; in
-    /// the part `archive` rate:100, rate:500 and window:4; in the part `federation` rate:100 and window:16; the parts
-    /// `chatter`, `busy`, `feed`, `large` and `clusters` have one each].
+    /// `window:N` keeps N messages on their way in each direction of each pair. `rate:N` sends N
+    /// messages per second in total [default: window:64, rate:1000 and rate:5000; beside other
+    /// servers also rate:100 and rate:20000; in the part `archive` rate:100, rate:500 and
+    /// window:4; in the part `federation` rate:100 and window:16; the parts `chatter`, `busy`,
+    /// `feed`, `large` and `clusters` have one each].
     #[arg(long, value_name = "MODE", value_delimiter = ',')]
     mode: Vec<Mode>,
-    /// Duration of the measurement of each mode, and the time within which people enter conferences [default: 10s; in the
-    /// part `idle` 30s, in which each client is pinged once].
+    /// Duration of the measurement of each mode, and the time within which people enter
+    /// conferences [default: 10s; in the part `idle` 30s, in which each client is pinged
+    /// once].
     #[arg(long = "for", value_name = "TIME", value_parser = time)]
     measure: Option<Duration>,
     /// Number of pairs of bridges, each on two nodes.
@@ -50,7 +54,8 @@ struct Arguments {
     /// Number of idle clients on one node [default: 10000; in a comparison 3000 on each server].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=100_000))]
     clients: Option<u32>,
-    /// Number of clients in each of the parts from `chatter` to `idle` [default: as `--part` says].
+    /// Number of clients in each of the parts from `chatter` to `idle` [default: as `--part`
+    /// says].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(2..=100_000), requires = "part")]
     crowd: Option<u32>,
     /// Number of people in the company of the parts `day` and `sizing`.
@@ -74,20 +79,24 @@ struct Arguments {
     /// In the part `day`, measure only the servers of `--beside`.
     #[arg(long, requires = "beside")]
     peers_only: bool,
-    /// Maximum duration of the parts `day` and `sizing` on one server, including the loading of the company.
+    /// Maximum duration of the parts `day` and `sizing` on one server, including the loading of
+    /// the company.
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = time)]
     timeout: Duration,
     /// Number of clients whose node is killed while they receive messages.
     #[arg(long, value_name = "N", default_value = "200", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     returning: u32,
-    /// Show these clients a certificate with an RSA key of so many bits, which `openssl` makes [default: a key on P-256].
+    /// Show these clients a certificate with an RSA key of so many bits, which `openssl` makes
+    /// [default: a key on P-256].
     #[arg(long, value_name = "BITS", value_parser = clap::value_parser!(u32).range(2048..=4096))]
     rsa: Option<u32>,
-    /// Compare three nodes with these servers, which Debian has as packages; without a name, with all.
+    /// Compare three nodes with these servers, which Debian has as packages; without a name, with
+    /// all.
     #[arg(long, value_name = "SERVER", value_delimiter = ',', num_args = 0.., group = "comparison")]
     beside: Option<Vec<Peer>>,
-    /// Compare with this other build of `xmpp-node`, or the one in this folder; can be given several times. Unless a part from
-    /// `day` to `idle` is given, or `archive` without `--beside`, this adds the part `builds`.
+    /// Compare with this other build of `xmpp-node`, or the one in this folder; can be given
+    /// several times. Unless a part from `day` to `idle` is given, or `archive` without
+    /// `--beside`, this adds the part `builds`.
     #[arg(
         long,
         value_name = "PATH",
@@ -95,17 +104,19 @@ struct Arguments {
         required_if_eq("part", "builds")
     )]
     build: Vec<PathBuf>,
-    /// In the parts from `chatter` to `idle`, compare with this build when its streams always have so many threads of their own.
+    /// In the parts from `chatter` to `idle`, compare with this build when its streams always have
+    /// so many threads of their own.
     #[arg(long, value_name = "N", requires = "part")]
     threads: Option<u8>,
     /// Compare with this build too when its services for chat are on.
     #[arg(long, requires = "build")]
     chat: bool,
-    /// Messages in the stores of the part `history`; each number gets a cluster. Ten million take 13 GB of disk.
+    /// Messages in the stores of the part `history`; each number gets a cluster. Ten million take
+    /// 13 GB of disk.
     #[arg(long, value_name = "N", value_delimiter = ',', default_value = "100000,10000000", value_parser = clap::value_parser!(u64).range(beside::FEWEST..=1_000_000_000))]
     messages: Vec<u64>,
-    /// Measure the cost against the number of nodes, bytes, bridges, clients, rooms or users; without a name, against
-    /// all. Sizes may follow, as in `users:1000,10000`.
+    /// Measure the cost against the number of nodes, bytes, bridges, clients, rooms or users;
+    /// without a name, against all. Sizes may follow, as in `users:1000,10000`.
     #[arg(long, value_name = "WHAT", num_args = 0.., default_missing_values = CAUSES, group = "comparison", required_if_eq("part", "scale"))]
     scale: Vec<Series>,
     /// The parts of a comparison [default: with `--beside`, those from rest to federation].
@@ -117,8 +128,8 @@ struct Arguments {
     /// Kills of the leader in the part `failover`.
     #[arg(long, value_name = "N", default_value = "200", value_parser = clap::value_parser!(u32).range(1..))]
     kills: u32,
-    /// Keep each part of a comparison in this folder, as JSON and as a plot, and write the figures of all parts that are
-    /// there into FOLDER.md.
+    /// Keep each part of a comparison in this folder, as JSON and as a plot, and write the figures
+    /// of all parts that are there into FOLDER.md.
     #[arg(long, value_name = "FOLDER", requires = "comparison")]
     keep: Option<PathBuf>,
     /// Measure nothing, but write plots and page again from the JSON in this folder.
@@ -134,8 +145,9 @@ struct Arguments {
     /// How often each server gets each load in a comparison; medians are shown.
     #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u8).range(1..=100))]
     rounds: u8,
-    /// What is said in chat rooms: 100x10@1000 is 100 rooms of 10 occupants, and 1000 messages per second in all. `none`
-    /// measures no rooms [default: 100x10 at 10, 100 and 1000, and 1x500 at 1, 10 and 50].
+    /// What is said in chat rooms: 100x10@1000 is 100 rooms of 10 occupants, and 1000 messages per
+    /// second in all. `none` measures no rooms [default: 100x10 at 10, 100 and 1000, and 1x500
+    /// at 1, 10 and 50].
     #[arg(long = "rooms", value_name = "TALK", value_parser = talk, value_delimiter = ',', default_values = [
         "100x10@10", "100x10@100", "100x10@1000", "1x500@1", "1x500@10", "1x500@50"
     ])]
@@ -160,7 +172,8 @@ fn given_or<T: Clone>(given: Vec<T>, usual: &[T]) -> Vec<T> {
     }
 }
 
-/// The nodes inherit the environment, which a program with threads can change safely only by starting anew.
+/// The nodes inherit the environment, which a program with threads can change safely only by
+/// starting anew.
 fn set_log_filter() -> std::io::Result<()> {
     if std::env::var_os("XMPP_LOG").is_some_and(|filter| filter == trace::LOG_FILTER) {
         return Ok(());

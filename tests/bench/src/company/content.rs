@@ -1,4 +1,5 @@
-//! Generates what the people and rooms of a company have stored: PEP nodes, archives and offline messages, as modern clients write them.
+//! Generates what the people and rooms of a company have stored: PEP nodes, archives and offline
+//! messages, as modern clients write them.
 
 use std::iter::repeat_with;
 use std::ops::Range;
@@ -18,7 +19,8 @@ use crate::population::hex;
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Node {
     pub(crate) name: String,
-    /// A private node has many items, which only its owner may read. Any other has one item, which is open to all.
+    /// A private node has many items, which only its owner may read. Any other has one item, which
+    /// is open to all.
     is_private: bool,
     /// IDs and payloads.
     pub(crate) items: Vec<(String, String)>,
@@ -124,7 +126,8 @@ impl Company {
         READ_MARKERS.min(self.rooms[person].len() + self.people - 1)
     }
 
-    /// The serial numbers of the messages in a personal archive, and those of last night among them.
+    /// The serial numbers of the messages in a personal archive, and those of last night among
+    /// them.
     pub(crate) const fn archived(&self) -> (Range<u64>, Range<u64>) {
         let end = if self.is_lean { 5 } else { 20 };
         (0..end, end - 5..end)

@@ -1,4 +1,5 @@
-//! Loads a company into a cluster of ours through the admin request `import`, and restarts the nodes.
+//! Loads a company into a cluster of ours through the admin request `import`, and restarts the
+//! nodes.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -27,7 +28,8 @@ use super::{Company, GROUP, address, full_name, room_address, room_title, team};
 use crate::population::{ITERATIONS, SALT, keys};
 use crate::server::Server;
 
-/// The restart drops the memory that the import has left behind, as the peers start after their data was written.
+/// The restart drops the memory that the import has left behind, as the peers start after their
+/// data was written.
 pub(crate) async fn load(server: &Server, company: &Company, say: &dyn Fn(&str)) -> Result<()> {
     let lab = server.lab().context("the cluster is ours")?;
     server.rooms().await?;
@@ -61,7 +63,8 @@ pub(crate) async fn load(server: &Server, company: &Company, say: &dyn Fn(&str))
     healthy(lab).await.map(drop)
 }
 
-/// Keeps the default limits and budgets, and sets the expected number of users only if it exceeds the default.
+/// Keeps the default limits and budgets, and sets the expected number of users only if it exceeds
+/// the default.
 async fn set_size(lab: &Lab, people: u32) -> Result<()> {
     let client = lab.cluster.client(healthy(lab).await?);
     let expected_users = (people > Size::DEFAULT_USERS).then_some(people);
@@ -270,7 +273,8 @@ fn owned_by(owner: &str, all: Vec<RecordData>) -> Vec<Record> {
 
 /// The timeout of steps whose duration grows with the company.
 const SLOW: Duration = Duration::from_secs(600);
-/// In this file, a node records that it has purged its log. Releases before 0.4.0 have no such file.
+/// In this file, a node records that it has purged its log. Releases before 0.4.0 have no such
+/// file.
 const SCRUBBED: &str = "snapshots/scrubbed.json";
 const RETRY: Duration = Duration::from_secs(120);
 /// People between two lines of progress.

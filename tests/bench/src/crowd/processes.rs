@@ -1,4 +1,5 @@
-//! Idle clients in processes of their own, since one process may not have files and ports for tens of thousands.
+//! Idle clients in processes of their own, since one process may not have files and ports for tens
+//! of thousands.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -37,7 +38,8 @@ pub struct Processes {
 }
 
 impl Processes {
-    /// Connects clients to the leader. Those for which it may not open files go to the following nodes.
+    /// Connects clients to the leader. Those for which it may not open files go to the following
+    /// nodes.
     ///
     /// # Errors
     /// If a client is refused, or all nodes together may not open so many files.

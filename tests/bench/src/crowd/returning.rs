@@ -43,7 +43,8 @@ pub struct Return {
     pub probe_ms: f64,
 }
 
-/// Kills the node of the clients while each receives messages, and measures how they resume at the next node.
+/// Kills the node of the clients while each receives messages, and measures how they resume at the
+/// next node.
 ///
 /// # Errors
 /// If a session is not resumed.
@@ -56,7 +57,8 @@ pub async fn back(lab: &Lab, clients: usize, messages: usize) -> Result<Return> 
         .0)
 }
 
-/// The same for users who exist, each with so many `resources`. Also returns what the other nodes spend from the kill on.
+/// The same for users who exist, each with so many `resources`. Also returns what the other nodes
+/// spend from the kill on.
 pub(crate) async fn back_as(
     lab: &Lab,
     all: &Arc<Clients>,
@@ -132,8 +134,8 @@ pub(crate) async fn back_as(
     Ok((returned, spent))
 }
 
-/// Asks the nodes that are left whether they are ready, until it is `over`. Returns how often they were not, and the
-/// longest wait.
+/// Asks the nodes that are left whether they are ready, until it is `over`. Returns how often they
+/// were not, and the longest wait.
 async fn probe(lab: &Lab, victim: usize, over: &CancellationToken) -> Result<(usize, Duration)> {
     let (mut not_ready, mut longest) = (0, Duration::ZERO);
     while over.run_until_cancelled(sleep(PROBE)).await.is_some() {
@@ -185,8 +187,8 @@ impl Session {
         })
     }
 
-    /// Tries until the session is resumed. The pauses grow, as those of real clients do: thousands that tried again at
-    /// once would take the processors from the nodes.
+    /// Tries until the session is resumed. The pauses grow, as those of real clients do: thousands
+    /// that tried again at once would take the processors from the nodes.
     async fn resume(&self, handled: u32, retries: &mut u32) -> Result<Client> {
         let (began, mut pause) = (Instant::now(), FIRST_PAUSE);
         loop {
@@ -214,7 +216,8 @@ impl Session {
     }
 }
 
-/// The longest wait for anything. Thousands of signatures with a long RSA key take a minute on a small machine.
+/// The longest wait for anything. Thousands of signatures with a long RSA key take a minute on a
+/// small machine.
 const PATIENCE: Duration = Duration::from_secs(180);
 /// Pause between two requests for `/readyz`.
 const PROBE: Duration = Duration::from_millis(20);

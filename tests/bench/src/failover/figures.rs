@@ -265,7 +265,8 @@ mod tests {
             (90.0, 500.0, 500.0)
         );
         let met: Vec<_> = report.aims.iter().map(|aim| aim.met).collect();
-        // Leader on: median, p99; leader elsewhere: both; follower on: median of 80 is not below; freeze on, elsewhere.
+        // Leader on: median, p99; leader elsewhere: both; follower on: median of 80 is not below;
+        // freeze on, elsewhere.
         assert_eq!(met, [true, false, true, true, false, true, false]);
         let text = report.text();
         assert!(

@@ -1,4 +1,5 @@
-//! One direction of a pair. It sends numbered messages with their planned time, and counts the received ones.
+//! One direction of a pair. It sends numbered messages with their planned time, and counts the
+//! received ones.
 
 use std::fmt::Write as _;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -53,7 +54,8 @@ impl Direction {
         }
     }
 
-    /// The next message, `<message …><body>number due padding</body></message>`. Only one task of a direction sends.
+    /// The next message, `<message …><body>number due padding</body></message>`. Only one task of a
+    /// direction sends.
     pub(super) fn next(&self, due: Instant) -> Bytes {
         const TAIL: &str = "</body></message>";
         let number = self.sent.fetch_add(1, Ordering::Relaxed);

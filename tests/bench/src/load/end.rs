@@ -48,7 +48,8 @@ impl Ends {
         }
     }
 
-    /// Connects each end, and lets the directions count what arrives. Returns the sender of each direction, then all other ends.
+    /// Connects each end, and lets the directions count what arrives. Returns the sender of each
+    /// direction, then all other ends.
     pub(super) async fn open(self, directions: &[Arc<Direction>]) -> Result<Vec<End>> {
         let incoming = (0..directions.len()).map(|end| Arc::clone(&directions[partner(end)]));
         let mut ends = Vec::new();

@@ -43,8 +43,8 @@ pub(super) fn start(
     tasks
 }
 
-/// Moments at a rate per second. The thread sleeps until each, with a precision of about 50 us; a timer of the runtime
-/// has one of 1 or 2 ms.
+/// Moments at a rate per second. The thread sleeps until each, with a precision of about 50 us; a
+/// timer of the runtime has one of 1 or 2 ms.
 pub(crate) fn ticks(rate: f64) -> impl Iterator<Item = Instant> {
     let start = Instant::now();
     (0_u32..)

@@ -1,7 +1,9 @@
-//! The least that a replicated log can do: two relays, a leader and a follower, that deliver bytes once both have synced them.
+//! The least that a replicated log can do: two relays, a leader and a follower, that deliver bytes
+//! once both have synced them.
 //!
-//! They exchange only the messages that Raft needs on the path of a stanza, over TLS. They read no XML, keep no state, have no
-//! third node and no timers, and survive nothing. They serve one pair of bridges.
+//! They exchange only the messages that Raft needs on the path of a stanza, over TLS. They read no
+//! XML, keep no state, have no third node and no timers, and survive nothing. They serve one pair
+//! of bridges.
 
 use std::fs::File;
 use std::mem::take;

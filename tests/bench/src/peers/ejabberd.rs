@@ -1,5 +1,5 @@
-//! Configures ejabberd. The nodes of its cluster find one another by their addresses, without the daemon `epmd`, and talk
-//! to each other without TLS.
+//! Configures ejabberd. The nodes of its cluster find one another by their addresses, without the
+//! daemon `epmd`, and talk to each other without TLS.
 
 mod company;
 
@@ -18,8 +18,8 @@ use xmpp_tests::crowd::PASSWORD;
 use super::{Link, Site, postgresql};
 use crate::population::{ITERATIONS, Population, SALT, keys};
 
-/// Writes the configuration, and returns the command that runs a node. The nodes of a cluster talk to each other at the
-/// port `distribution`.
+/// Writes the configuration, and returns the command that runs a node. The nodes of a cluster talk
+/// to each other at the port `distribution`.
 pub(super) fn command(site: &Site<'_>, distribution: Option<u16>) -> Result<Command> {
     let (dir, address) = (site.dir, site.ports.tls.ip());
     let config = dir.join("ejabberd.yml");
@@ -64,8 +64,8 @@ pub(super) fn command(site: &Site<'_>, distribution: Option<u16>) -> Result<Comm
     Ok(command)
 }
 
-/// Expressions of Erlang that write users and rosters into the tables of Mnesia. Rosters are held in memory, as ours are; by default
-/// each is read from a file.
+/// Expressions of Erlang that write users and rosters into the tables of Mnesia. Rosters are held
+/// in memory, as ours are; by default each is read from a file.
 fn populate(domain: &str, population: Population) -> String {
     let [stored, server] = keys().map(|key| BASE64_STANDARD.encode(key));
     let (salt, users) = (BASE64_STANDARD.encode(SALT), population.users);
@@ -168,7 +168,8 @@ fn serve_api(all: &mut Value, site: &Site<'_>) {
     });
 }
 
-/// The domains are IP addresses, which the certificate does not name, so ejabberd falls back to dialback.
+/// The domains are IP addresses, which the certificate does not name, so ejabberd falls back to
+/// dialback.
 fn federate(all: &mut Value, site: &Site<'_>, link: &Link<'_>) {
     all["s2s_access"] = "all".into();
     all["s2s_use_starttls"] = "required".into();
@@ -182,8 +183,8 @@ fn federate(all: &mut Value, site: &Site<'_>, link: &Link<'_>) {
     }
 }
 
-/// The folder with the package's `ejabberd-VERSION`, which is in the one of the processor's architecture, unless
-/// `ERL_LIBS` names another.
+/// The folder with the package's `ejabberd-VERSION`, which is in the one of the processor's
+/// architecture, unless `ERL_LIBS` names another.
 fn library() -> Option<PathBuf> {
     if let Some(named) = std::env::var_os("ERL_LIBS") {
         return Some(named.into());

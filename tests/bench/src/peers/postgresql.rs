@@ -19,7 +19,8 @@ pub(super) struct Postgresql {
 }
 
 impl Postgresql {
-    /// Starts a server whose database [`NAME`] has the tables of this file. A large one gets more memory and rarer checkpoints.
+    /// Starts a server whose database [`NAME`] has the tables of this file. A large one gets more
+    /// memory and rarer checkpoints.
     pub(super) async fn start(port: u16, schema: &str, is_large: bool) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         if geteuid().is_root() {

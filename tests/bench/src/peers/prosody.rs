@@ -100,8 +100,8 @@ muc_room_cache_size = 10000
     Ok(command)
 }
 
-/// Writes a module that replaces DNS with the address of the other server, and returns the settings for federation. They end
-/// with a host for the name that clients indicate in TLS.
+/// Writes a module that replaces DNS with the address of the other server, and returns the settings
+/// for federation. They end with a host for the name that clients indicate in TLS.
 fn federation(dir: &Path, link: &Link<'_>) -> Result<String> {
     let Link {
         port,
@@ -156,8 +156,9 @@ fn roster_file(items: &str) -> String {
     format!("return {{ [false] = {{ version = 1, pending = {{}} }}; {items} }}")
 }
 
-/// Prosody commits twice for each message. With SQLite's default journal, each commit creates a file, syncs four times and deletes the
-/// file. With a write-ahead log it syncs once, and is as durable. Prosody 0.12 has no setting for that, but the database remembers it.
+/// Prosody commits twice for each message. With SQLite's default journal, each commit creates a
+/// file, syncs four times and deletes the file. With a write-ahead log it syncs once, and is as
+/// durable. Prosody 0.12 has no setting for that, but the database remembers it.
 pub(super) fn use_write_ahead_log(dir: &Path) -> Result<()> {
     let script = "local db = assert(require('DBI').Connect('SQLite3', 'prosody.sqlite')); db:autocommit(true); \
         local set = assert(db:prepare('PRAGMA journal_mode = WAL')); assert(set:execute()); assert(set:fetch()[1] == 'wal')";

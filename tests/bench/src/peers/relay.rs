@@ -1,7 +1,9 @@
-//! A process that copies bytes between two bridges and reads none of them: what sockets, TLS and the load itself cost.
+//! A process that copies bytes between two bridges and reads none of them: what sockets, TLS and
+//! the load itself cost.
 //!
-//! It accepts every handshake. A bridge with an odd number waits for the next one with an even number. Two such
-//! processes form the bare log: the leader has the odd bridges, and the follower dials it for each even one.
+//! It accepts every handshake. A bridge with an odd number waits for the next one with an even
+//! number. Two such processes form the bare log: the leader has the odd bridges, and the follower
+//! dials it for each even one.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::process::Command;
@@ -25,8 +27,8 @@ use super::bare_log::{Disk, follow, lead};
 
 type Stream = Either<TlsStream<TcpStream>, TcpStream>;
 
-/// The command that makes `xmpp-bench` call [`serve`], in a process whose CPU time can be told from that of the load.
-/// A node of the bare log gets the port on which its leader awaits the follower.
+/// The command that makes `xmpp-bench` call [`serve`], in a process whose CPU time can be told from
+/// that of the load. A node of the bare log gets the port on which its leader awaits the follower.
 pub(super) fn command(site: &Site<'_>, link: Option<u16>) -> Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
     command

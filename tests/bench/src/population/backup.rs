@@ -1,7 +1,8 @@
-//! Gives a cluster of ours its users and rosters at once: a router in this process makes the state, and the cluster is restored from it.
+//! Gives a cluster of ours its users and rosters at once: a router in this process makes the state,
+//! and the cluster is restored from it.
 //!
-//! The admin API would spend 7 ms on each password. The state has the level of release 0.2.0, which every later build reads; the
-//! cluster then rises to the newest level of its build.
+//! The admin API would spend 7 ms on each password. The state has the level of release 0.2.0, which
+//! every later build reads; the cluster then rises to the newest level of its build.
 
 use std::fs;
 
@@ -125,7 +126,8 @@ struct State {
 }
 
 impl State {
-    /// Lets a user approve the subscription of each contact, in advance if need be, and subscribe to it (RFC 6121, 3).
+    /// Lets a user approve the subscription of each contact, in advance if need be, and subscribe
+    /// to it (RFC 6121, 3).
     fn subscribe(&mut self, number: usize, population: Population) -> Result<()> {
         let (name, session) = (user(number), SessionId(number as u128 + 1));
         let account = self.router.user(&name).context("the user is missing")?;

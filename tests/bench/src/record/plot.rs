@@ -1,5 +1,6 @@
-//! Plots a record: a panel for each figure, a band for each case, and in it a dot for the median of each server, on a
-//! line from its lowest round to its highest. The axes are logarithmic, so equal ratios are equally long.
+//! Plots a record: a panel for each figure, a band for each case, and in it a dot for the median of
+//! each server, on a line from its lowest round to its highest. The axes are logarithmic, so equal
+//! ratios are equally long.
 
 use anyhow::Result;
 use plotters::coord::Shift;

@@ -1,4 +1,5 @@
-//! Starts two equal servers with archives that federate on loopback. They have fixed addresses for each other, and use no DNS.
+//! Starts two equal servers with archives that federate on loopback. They have fixed addresses for
+//! each other, and use no DNS.
 
 use std::fs;
 use std::iter::once;

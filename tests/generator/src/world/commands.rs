@@ -1,4 +1,5 @@
-//! The commands of administrators and nodes. The grammar has most of them as JSON; those that depend on the state are made here.
+//! The commands of administrators and nodes. The grammar has most of them as JSON; those that
+//! depend on the state are made here.
 
 use serde::Deserialize;
 use xmpp_core::framer::Limits;
@@ -61,7 +62,8 @@ impl World {
         self.propose(command);
     }
 
-    /// An actor, and a command in which `%session` stands for the fields that name its stream. A module's name may precede it.
+    /// An actor, and a command in which `%session` stands for the fields that name its stream. A
+    /// module's name may precede it.
     fn of_session(&mut self, argument: &str) {
         let (actor, json) = argument.split_once(' ').expect(argument);
         if let Some(id) = self.session(actor)

@@ -40,7 +40,8 @@ impl World {
         self.submit_remote(None, read(text).expect(text));
     }
 
-    /// Prepares a stanza like an incoming stream, but leaves the checks of its addresses and of the policy to `apply`.
+    /// Prepares a stanza like an incoming stream, but leaves the checks of its addresses and of the
+    /// policy to `apply`.
     fn submit_remote(&mut self, pair: Option<(&str, &str)>, mut stanza: Stanza) {
         let reject = stanza.reject();
         let invalid = stanza.normalise_for_rooms(

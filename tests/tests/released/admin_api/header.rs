@@ -13,7 +13,8 @@ use xmpp_node_api::admin::{AdminError, Decision, Request, Response};
 use xmpp_node_api::version;
 use xmpp_node_client::admin::{AdminClient, Endpoint};
 
-/// Answers with the fields of a [`Decision`]. To a reader of other types, they look like new fields.
+/// Answers with the fields of a [`Decision`]. To a reader of other types, they look like new
+/// fields.
 struct Decides;
 
 impl Control for Decides {

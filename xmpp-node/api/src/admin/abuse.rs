@@ -1,4 +1,5 @@
-//! What administrators need to find and stop abuse: single messages and files, and the top consumers of shared resources.
+//! What administrators need to find and stop abuse: single messages and files, and the top
+//! consumers of shared resources.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -6,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::Secret;
 use crate::time::Timestamp;
 
-/// A search in a user's archive, or in a room's archive and history. Messages must match all given conditions.
+/// A search in a user's archive, or in a room's archive and history. Messages must match all given
+/// conditions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MessageSearch {
@@ -31,7 +33,8 @@ pub struct MessageSearch {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
-    /// Selects only messages after the one with this ID, and returns the oldest instead of the newest.
+    /// Selects only messages after the one with this ID, and returns the oldest instead of the
+    /// newest.
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,

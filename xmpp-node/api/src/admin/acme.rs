@@ -18,17 +18,21 @@ pub struct Acme {
     /// The email address at which the CA can contact you.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// The CA certificates that the directory's TLS certificate is verified with, in PEM; by default those of the system.
+    /// The CA certificates that the directory's TLS certificate is verified with, in PEM; by
+    /// default those of the system.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
-    /// The port on which members answer HTTP-01 challenges. Default 80; another port requires a proxy on port 80.
+    /// The port on which members answer HTTP-01 challenges. Default 80; another port requires a
+    /// proxy on port 80.
     pub port: u16,
-    /// Whether to order certificates without first testing that each name leads to a member. Default `false`.
+    /// Whether to order certificates without first testing that each name leads to a member.
+    /// Default `false`.
     pub skip_check: bool,
     /// The names that get no certificate, at most 100.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exclude: Vec<String>,
-    /// How often the settings were stored. If `set_acme` has this field, it fails with `conflict` unless the number is current.
+    /// How often the settings were stored. If `set_acme` has this field, it fails with `conflict`
+    /// unless the number is current.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<u64>,
 }

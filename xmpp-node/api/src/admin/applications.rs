@@ -29,7 +29,8 @@ pub struct Application {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub domains: Vec<String>,
     /// The user as whom it sends, which is created without a password if it does not exist. By
-    /// default, it keeps its user. An empty string, or a new application, gets one with its own name.
+    /// default, it keeps its user. An empty string, or a new application, gets one with its own
+    /// name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The room or user to which its incoming hook posts. A name without `@` is a room. An
@@ -74,7 +75,8 @@ pub struct ApplicationState {
 )]
 #[serde(rename_all = "snake_case")]
 pub enum Scope {
-    /// Manage users and their rosters. This includes setting passwords, and so taking accounts over.
+    /// Manage users and their rosters. This includes setting passwords, and so taking accounts
+    /// over.
     Users,
     /// Manage rooms.
     Rooms,

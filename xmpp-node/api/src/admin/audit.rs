@@ -27,7 +27,8 @@ pub(super) fn login(login: &JitsiLogin) -> Option<String> {
     Some(format!("directory={}", directory.described()))
 }
 
-/// Summarizes the login methods. A directory's location is included because the directory receives passwords.
+/// Summarizes the login methods. A directory's location is included because the directory receives
+/// passwords.
 pub(super) fn domain(domain: &Domain, keep: &[DomainPart]) -> String {
     let part = |part, new: Option<String>| match keep.contains(&part) {
         true => "kept".to_owned(),

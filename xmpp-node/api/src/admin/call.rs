@@ -1,6 +1,8 @@
-//! The declaration of each admin request. Each is a variant of [`Request`], and a struct that implements [`Call`].
+//! The declaration of each admin request. Each is a variant of [`Request`], and a struct that
+//! implements [`Call`].
 //!
-//! A declaration has the name, the fields, the response type and all of these properties, whose expressions can use the fields:
+//! A declaration has the name, the fields, the response type and all of these properties, whose
+//! expressions can use the fields:
 //!
 //! | Property | Meaning |
 //! |---|---|
@@ -11,8 +13,9 @@
 //! | `object`, `change` | the texts for the audit log, if any |
 //! | `scopes`, `names` | only if applications may make the request: the scopes, of which they need one, and each field that names a user, a room or a domain (`names.rs`) |
 //!
-//! A new request, or a new field of a released one, has `#[cfg(feature = "v0_5")]` directly after its
-//! comment. Without the feature, `check`, `object` and `change` see the default of such a field.
+//! A new request, or a new field of a released one, has `#[cfg(feature = "v0_5")]` directly after
+//! its comment. Without the feature, `check`, `object` and `change` see the default of such a
+//! field.
 //!
 //! Length: one table of all requests.
 
@@ -41,12 +44,14 @@ declare::requests! {
     "join" Join {
         /// Peer address of a member. On the command line, the port defaults to 7222.
         address: HostPort,
-        /// Up to 4096 bridges that must exist in the cluster with these secrets. Otherwise the join fails.
+        /// Up to 4096 bridges that must exist in the cluster with these secrets. Otherwise the join
+        /// fails.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         bridges: Vec<KnownBridge>,
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [known_fault(bridges)], object: [address], change: [];
-    /// Connects to other members after all addresses have changed. Returns when all given addresses are reached.
+    /// Connects to other members after all addresses have changed. Returns when all given addresses
+    /// are reached.
     "reach" Reach {
         /// The members' peer addresses, at least one and at most 32.
         addresses: Vec<HostPort>,
@@ -56,8 +61,9 @@ declare::requests! {
     /// Compares the logs of the reachable members after the quorum was lost.
     "survivors" Survivors {} -> super::Survivors,
         role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
-    /// Makes this node the only member after a permanent loss of quorum. Other members lose any data that this node
-    /// lacks, and rejoin as new members. Returns before the node is ready. Fails if there is a leader.
+    /// Makes this node the only member after a permanent loss of quorum. Other members lose any
+    /// data that this node lacks, and rejoin as new members. Returns before the node is ready.
+    /// Fails if there is a leader.
     "recover" Recover {} -> Done,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Adds a member that receives the log but does not vote. Returns when it has caught up.
@@ -73,7 +79,8 @@ declare::requests! {
         change: [];
     /// Replaces the set of voters in one joint consensus change.
     "change_voters" ChangeVoters {
-        /// The voters: one or more members that have caught up. An even number is allowed but adds no fault tolerance.
+        /// The voters: one or more members that have caught up. An even number is allowed but adds
+        /// no fault tolerance.
         ids: BTreeSet<NodeId>,
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [count("ids", ids.len(), 1..=MAX_VOTERS)], object: [],
@@ -91,8 +98,8 @@ declare::requests! {
         to: Option<Member>,
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [], object: [audit::member(to.as_ref()?)], change: [];
-    /// Raises the cluster level. Members then cannot be downgraded to a release that does not support the level.
-    /// Also succeeds if the cluster is already at this level.
+    /// Raises the cluster level. Members then cannot be downgraded to a release that does not
+    /// support the level. Also succeeds if the cluster is already at this level.
     "raise_level" RaiseLevel {
         /// The new level, which all members must support.
         to: u16,
@@ -104,7 +111,8 @@ declare::requests! {
         name: String,
     } -> Decision,
         role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
-    /// Starts or stops draining. A draining node rejects new streams and redirects existing streams.
+    /// Starts or stops draining. A draining node rejects new streams and redirects existing
+    /// streams.
     "drain" Drain {
         /// `true` starts draining; `false` stops it.
         on: bool,
@@ -191,13 +199,15 @@ declare::requests! {
         reveal: bool,
     } -> Vec<Bridge>,
         role: if *reveal { Admin } else { Reader }, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Adds a user or changes a password. The cluster stores only SCRAM salts and keys, never the password.
+    /// Adds a user or changes a password. The cluster stores only SCRAM salts and keys, never the
+    /// password.
     "put_user" PutUser {
         /// The user's address. The domain can be omitted for the first domain.
         name: String,
         /// The password.
         password: Secret,
-        /// Whether to replace the password of an existing user. If false, the request fails if the user exists.
+        /// Whether to replace the password of an existing user. If false, the request fails if the
+        /// user exists.
         #[serde(default)]
         replace: bool,
     } -> Done,
@@ -205,7 +215,8 @@ declare::requests! {
         object: [name], change: [replace.then_some("password")?],
         scopes: [Users], names: [address("name", name)];
     /// Removes a user, closes the user's streams, and returns errors for the queued stanzas.
-    /// For an application, it disables the user and erases the data after 7 days, unless `enable_user` restores the user.
+    /// For an application, it disables the user and erases the data after 7 days, unless
+    /// `enable_user` restores the user.
     "remove_user" RemoveUser {
         /// Name of the user.
         name: String,
@@ -230,7 +241,8 @@ declare::requests! {
     "set_user" SetUser {
         /// Name of the user.
         name: String,
-        /// The name shown to members of the user's groups. An empty string removes it. Unchanged if omitted.
+        /// The name shown to members of the user's groups. An empty string removes it. Unchanged if
+        /// omitted.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         display_name: Option<String>,
         /// All groups of the user, at most 16. Unchanged if omitted.
@@ -260,14 +272,14 @@ declare::requests! {
         name: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
-    /// Adds a user of the domain's directory or login hook, without a password, so that the user can get messages,
-    /// contacts and rooms before the first login.
+    /// Adds a user of the domain's directory or login hook, without a password, so that the user
+    /// can get messages, contacts and rooms before the first login.
     #[cfg(feature = "v0_5")]
     "provision_user" ProvisionUser {
         /// Name of the user.
         name: String,
-        /// The `user_id` that the login hook reports for this person. If omitted, the first login with the name gets
-        /// the account.
+        /// The `user_id` that the login hook reports for this person. If omitted, the first login
+        /// with the name gets the account.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         user_id: Option<String>,
     } -> Done,
@@ -286,7 +298,8 @@ declare::requests! {
     "put_roster_item" PutRosterItem(body: Box<RosterChange>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [roster::change(body)], object: [body.name], change: [],
         scopes: [Users], names: [user("name", &mut body.name), peer("contact", &mut body.contact)];
-    /// Removes a contact, and ends the subscriptions in both directions. Also succeeds if there is no such contact.
+    /// Removes a contact, and ends the subscriptions in both directions. Also succeeds if there is
+    /// no such contact.
     #[cfg(feature = "v0_5")]
     "remove_roster_item" RemoveRosterItem {
         /// Name of the user.
@@ -296,7 +309,8 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("contact", address_fault(contact))],
         object: [name], change: [], scopes: [Users], names: [user("name", name), peer("contact", contact)];
-    /// Ends one session of a user. The client can log in again. Also succeeds if the session does not exist.
+    /// Ends one session of a user. The client can log in again. Also succeeds if the session does
+    /// not exist.
     "end_session" EndSession {
         /// Name of the user.
         name: String,
@@ -306,7 +320,8 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), resource_fault(resource)],
         object: [format!("{name}/{resource}")], change: [],
         scopes: [Users], names: [user("name", name)];
-    /// Enables the default room service or changes its permissions. Changing its domain destroys its rooms.
+    /// Enables the default room service or changes its permissions. Changing its domain destroys
+    /// its rooms.
     "serve_rooms" ServeRooms {
         /// The domain of the rooms; by default `conference.<XMPP domain>`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -347,8 +362,9 @@ declare::requests! {
         /// The room's owners, admins, members and outcasts.
         #[serde(default)]
         affiliations: Affiliations,
-        /// Whether all local members get a bookmark that joins the room automatically, and lose it with the
-        /// membership. Until this is set, only those do whom an administrator adds to a private room.
+        /// Whether all local members get a bookmark that joins the room automatically, and lose it
+        /// with the membership. Until this is set, only those do whom an administrator adds to a
+        /// private room.
         #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bookmark: Option<bool>,
@@ -367,8 +383,9 @@ declare::requests! {
         /// The affiliations to change.
         #[serde(default)]
         affiliations: Affiliations,
-        /// Whether all local members get a bookmark that joins the room automatically, and lose it with the
-        /// membership. Until this is set, only those do whom an administrator adds to a private room.
+        /// Whether all local members get a bookmark that joins the room automatically, and lose it
+        /// with the membership. Until this is set, only those do whom an administrator adds to a
+        /// private room.
         #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bookmark: Option<bool>,
@@ -398,7 +415,8 @@ declare::requests! {
         domain: Option<String>,
     } -> Box<GroupDetails>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [name], change: [];
-    /// Creates or changes a group. Members get and lose their contacts, rooms and bookmarks accordingly.
+    /// Creates or changes a group. Members get and lose their contacts, rooms and bookmarks
+    /// accordingly.
     #[cfg(feature = "v0_5")]
     "set_group" SetGroup(body: Box<GroupChange>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [body.fault()], object: [body.name], change: [];
@@ -419,7 +437,8 @@ declare::requests! {
     "set_limits" SetLimits(body: LimitChange) -> ClusterLimits,
         role: Admin, writes: true, runs: CaughtUp, check: [budgets_fault(body)], object: [],
         change: [serde_json::to_string(body).ok()?];
-    /// Sets the expected number of users, from which the default limits and budgets follow. Requires level 6.
+    /// Sets the expected number of users, from which the default limits and budgets follow.
+    /// Requires level 6.
     "set_size" SetSize {
         /// 1 to 1 000 000. If omitted, the default of 10 000 is restored.
         #[serde(default)]
@@ -449,11 +468,13 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::domain(domain, keeps_login(keep)).err()],
         object: [domain.name], change: [audit::domain(domain, keep)];
-    /// Removes a domain and ends its sessions. The first domain is instead reset to the configuration files.
+    /// Removes a domain and ends its sessions. The first domain is instead reset to the
+    /// configuration files.
     "remove_domain" RemoveDomain {
         /// The domain.
         name: String,
-        /// Whether to remove the domain's users and their data. If false, the domain must have no users.
+        /// Whether to remove the domain's users and their data. If false, the domain must have no
+        /// users.
         #[serde(default)]
         users: bool,
     } -> Done,
@@ -477,36 +498,39 @@ declare::requests! {
     "set_jitsi" SetJitsi(body: Box<Jitsi>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::jitsi(body).err()], object: [body.domain],
         change: [audit::login(&body.login)?];
-    /// Ends all conferences and removes the objects created by `set_jitsi`, except domains with other users. It also
-    /// succeeds if Jitsi is not set up.
+    /// Ends all conferences and removes the objects created by `set_jitsi`, except domains with
+    /// other users. It also succeeds if Jitsi is not set up.
     "remove_jitsi" RemoveJitsi {} -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [];
     /// Shows Jitsi's conferences and videobridges.
     "show_jitsi" ShowJitsi {} -> Box<JitsiDetails>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Replaces the chat settings, and enables the store if a service requires it. Stored data is kept.
+    /// Replaces the chat settings, and enables the store if a service requires it. Stored data is
+    /// kept.
     "set_chat" SetChat(body: Box<Chat>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [chat::check(body)], object: [], change: [];
     /// Shows the chat settings, without secrets.
     "show_chat" ShowChat {} -> Box<Chat>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Changes the settings of the web client and of the pages of invitations. Omitted fields keep their values, which
-    /// the status shows as `web_apps.client`. Requires level 7.
+    /// Changes the settings of the web client and of the pages of invitations. Omitted fields keep
+    /// their values, which the status shows as `web_apps.client`. Requires level 7.
     #[cfg(feature = "v0_5")]
     "set_web_client" SetWebClient {
         /// Whether members serve the web client under `/chat/` while chat is enabled.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         enabled: Option<bool>,
-        /// The name that the pages show, with at most 100 characters. If it is empty, they show the domain.
+        /// The name that the pages show, with at most 100 characters. If it is empty, they show the
+        /// domain.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         organization: Option<String>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
         check: [field("organization", organization.as_deref().and_then(chat::organization_fault))], object: [], change: [];
-    /// Sets how long a disconnected session with a push registration remains resumable. Requires level 6.
+    /// Sets how long a disconnected session with a push registration remains resumable. Requires
+    /// level 6.
     "set_push_timeout" SetPushTimeout {
-        /// 0 to 2 592 000 (30 days); with 0, the usual resumption timeout applies. If omitted, the default is restored: 72
-        /// hours, unless `detach_timeout` is configured.
+        /// 0 to 2 592 000 (30 days); with 0, the usual resumption timeout applies. If omitted, the
+        /// default is restored: 72 hours, unless `detach_timeout` is configured.
         #[serde(default)]
         seconds: Option<u32>,
     } -> Done,
@@ -535,14 +559,15 @@ declare::requests! {
         /// Whether the backup is one of a series. The first such report starts the monitoring.
         #[serde(default)]
         scheduled: bool,
-        /// The age at which the last backup is too old; 0 turns monitoring off. If omitted, the current value is
-        /// kept, which is 36 hours at first.
+        /// The age at which the last backup is too old; 0 turns monitoring off. If omitted, the
+        /// current value is kept, which is 36 hours at first.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         max_age_seconds: Option<u32>,
     } -> Done,
         role: Backup, writes: true, runs: Locally, check: [], object: [], change: [];
-    /// Moves the store to a database without downtime, or creates it there. Returns when the database is checked; the
-    /// status shows the progress. Naming the current database cancels a move and updates its password and CA.
+    /// Moves the store to a database without downtime, or creates it there. Returns when the
+    /// database is checked; the status shows the progress. Naming the current database cancels a
+    /// move and updates its password and CA.
     "move_store" MoveStore {
         /// The PostgreSQL connection URL in libpq format. If omitted, each node uses SQLite.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -553,11 +578,13 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [store::check(postgresql.as_ref(), ca.as_deref())],
         object: [], change: [];
-    /// Resumes a store that has a gap, accepting the loss of the records that no reachable member has.
+    /// Resumes a store that has a gap, accepting the loss of the records that no reachable member
+    /// has.
     "accept_store_gap" AcceptStoreGap {} -> Done,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
-    /// Disables the targets immediately and erases their data after a grace period. Also succeeds for a target that
-    /// does not exist. A repeated request can extend the grace period or set it to 0, but cannot otherwise shorten it.
+    /// Disables the targets immediately and erases their data after a grace period. Also succeeds
+    /// for a target that does not exist. A repeated request can extend the grace period or set it
+    /// to 0, but cannot otherwise shorten it.
     "schedule_erasure" ScheduleErasure {
         /// The targets, at most 1000.
         targets: Vec<ErasureTarget>,
@@ -566,14 +593,16 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [grace_fault(*grace_seconds), targets_fault(targets)],
         object: [audit::list(targets)], change: [];
-    /// Cancels pending erasures and restores the targets with all their data. Also succeeds if no erasure is pending.
+    /// Cancels pending erasures and restores the targets with all their data. Also succeeds if no
+    /// erasure is pending.
     "cancel_erasure" CancelErasure {
         /// The targets, at most 1000.
         targets: Vec<ErasureTarget>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [targets_fault(targets)], object: [audit::list(targets)],
         change: [];
-    /// Erases pending targets immediately, including the users of a domain. Other targets are ignored.
+    /// Erases pending targets immediately, including the users of a domain. Other targets are
+    /// ignored.
     "erase_now" EraseNow {
         /// The targets, at most 1000.
         targets: Vec<ErasureTarget>,
@@ -587,12 +616,13 @@ declare::requests! {
     "measure_erasure" MeasureErasure(body: ErasureScope) -> ErasureSize,
         role: Reader, writes: false, runs: CaughtUp, check: [targets_fault(&body.targets), rooms_fault(&body.rooms)],
         object: [], change: [];
-    /// Locks out all devices of a user in one step: ends their sessions and push registrations, and replaces the password or
-    /// disables the user.
+    /// Locks out all devices of a user in one step: ends their sessions and push registrations, and
+    /// replaces the password or disables the user.
     "lock_out_user" LockOutUser {
         /// Name of the user.
         name: String,
-        /// The new password. If omitted, the user is disabled. Must be omitted in a domain with a directory.
+        /// The new password. If omitted, the user is disabled. Must be omitted in a domain with a
+        /// directory.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         password: Option<Secret>,
     } -> Done,
@@ -600,7 +630,8 @@ declare::requests! {
         check: [address(name), field("password", password.as_ref().and_then(secret_fault))], object: [name],
         change: [],
         scopes: [Users], names: [user("name", name)];
-    /// Gives a user a new name in the same domain, with all data, contacts and room affiliations, and ends the user's sessions.
+    /// Gives a user a new name in the same domain, with all data, contacts and room affiliations,
+    /// and ends the user's sessions.
     "rename_user" RenameUser {
         /// Name of the user.
         name: String,
@@ -609,8 +640,8 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("new_name", address_fault(new_name))],
         object: [name], change: [format!("new_name={new_name}")];
-    /// Revokes a device of a user: ends its tokens, its session and its push registration. A device that has stored the password
-    /// can log in again. Also succeeds if the device does not exist.
+    /// Revokes a device of a user: ends its tokens, its session and its push registration. A device
+    /// that has stored the password can log in again. Also succeeds if the device does not exist.
     "revoke_device" RevokeDevice {
         /// Name of the user.
         name: String,
@@ -620,9 +651,11 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), device_fault(device)], object: [name],
         change: [format!("device={device}")],
         scopes: [Users], names: [user("name", name)];
-    /// Creates a single-use link with which a person creates an account. It replaces an earlier link for the same name.
+    /// Creates a single-use link with which a person creates an account. It replaces an earlier
+    /// link for the same name.
     "invite_user" InviteUser {
-        /// The new user's address. The domain can be omitted for the first domain. By default, the person chooses a name.
+        /// The new user's address. The domain can be omitted for the first domain. By default, the
+        /// person chooses a name.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         name: Option<String>,
         /// The domain in which the person chooses a name; by default the first domain.
@@ -639,7 +672,8 @@ declare::requests! {
         #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         groups: Vec<String>,
-        /// Up to 16 further persistent rooms, of which the new user gets a membership and a bookmark.
+        /// Up to 16 further persistent rooms, of which the new user gets a membership and a
+        /// bookmark.
         #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         rooms: Vec<String>,
@@ -648,8 +682,8 @@ declare::requests! {
         check: [invitations::invitee(name.as_deref(), domain.as_deref()), invitations::lifetime(*valid_seconds), count("rooms", rooms.len(), 0..=16)],
         object: [name.as_ref().or(domain.as_ref())?], change: [],
         scopes: [Users], names: [invitee(name, domain), room("rooms", rooms)];
-    /// Creates a single-use link with which a user sets a new password, which ends the user's sessions. It replaces an
-    /// earlier link for that user.
+    /// Creates a single-use link with which a user sets a new password, which ends the user's
+    /// sessions. It replaces an earlier link for that user.
     "reset_password" ResetPassword {
         /// Name of the user.
         name: String,
@@ -679,7 +713,8 @@ declare::requests! {
         /// The full addresses and the domains of the users who may invite new users, at most 100.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         inviters: Option<Vec<String>>,
-        /// The public URL of the HTTPS port, for landing pages. An empty string restores the default, the URL for files.
+        /// The public URL of the HTTPS port, for landing pages. An empty string restores the
+        /// default, the URL for files.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         url: Option<String>,
     } -> Done,
@@ -701,7 +736,8 @@ declare::requests! {
     "find_messages" FindMessages(body: Box<MessageSearch>) -> MessagePage,
         role: Admin, writes: false, runs: CaughtUp, check: [abuse::search(body)], object: [body.owner], change: [],
         scopes: [History], names: [address("owner", &mut body.owner)];
-    /// Deletes one message from the archive of a user, or from the archive and the history of a room.
+    /// Deletes one message from the archive of a user, or from the archive and the history of a
+    /// room.
     "delete_message" DeleteMessage {
         /// The address of the user or the room.
         owner: String,
@@ -749,7 +785,8 @@ declare::requests! {
     /// Shows the federation settings, and the ports and certificates of each member.
     "show_federation" ShowFederation {} -> Box<FederationState>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Changes federation settings atomically. Members open or close their ports shortly afterwards. Requires level 6.
+    /// Changes federation settings atomically. Members open or close their ports shortly
+    /// afterwards. Requires level 6.
     "change_federation" ChangeFederation(body: Box<FederationChange>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [],
         change: [audit::list(body.domains.iter().map(|(name, it)| it.mode.map_or_else(|| name.clone(), |mode| format!("{name}={}", mode.name()))))];
@@ -760,7 +797,8 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [count("domains", domains.len(), 1..=MAX_BLOCKED_PER_REQUEST)],
         object: [audit::list(domains)], change: [];
-    /// Removes domains from the list of blocked domains. Also succeeds for a domain that is not listed.
+    /// Removes domains from the list of blocked domains. Also succeeds for a domain that is not
+    /// listed.
     "unblock_domains" UnblockDomains {
         /// The domains, 1 to 200.
         domains: Vec<String>,
@@ -777,11 +815,13 @@ declare::requests! {
         remote: Option<String>,
     } -> FederationLinks,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Tests federation with a remote domain in both directions, from this node. Takes up to 45 seconds.
+    /// Tests federation with a remote domain in both directions, from this node. Takes up to 45
+    /// seconds.
     "try_federation" TryFederation {
         /// The remote domain.
         remote: String,
-        /// The local domain, room service or bridge; by default the first domain that may reach `remote`.
+        /// The local domain, room service or bridge; by default the first domain that may reach
+        /// `remote`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         local: Option<String>,
     } -> FederationTrial,
@@ -801,7 +841,8 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [],
         object: [format!("{} to {}", body.records.first()?.owner, body.records.last()?.owner)],
         change: [format!("records={} dry_run={}", body.records.len(), body.dry_run)];
-    /// Imports the rights and settings of users and rooms, and follows what has changed in their source.
+    /// Imports the rights and settings of users and rooms, and follows what has changed in their
+    /// source.
     "merge_import" MergeImport(body: Box<merge::Merge>) -> Box<Merged>,
         role: Admin, writes: true, runs: CaughtUp, check: [abuse::text("source", &body.source)],
         object: [body.source],
@@ -840,16 +881,18 @@ declare::requests! {
         domain: Option<String>,
     } -> Box<Settings>,
         role: Admin, writes: false, runs: CaughtUp, check: [], object: [domain.as_ref()?], change: [];
-    /// Replaces the ACME settings, and retries all failing names. Returns before certificates are issued.
+    /// Replaces the ACME settings, and retries all failing names. Returns before certificates are
+    /// issued.
     "set_acme" SetAcme(body: Box<Acme>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [acme::check(body)], object: [body.directory],
         change: [format!("enabled={} terms_accepted={}", body.enabled, body.terms_accepted)];
-    /// Makes all members present this node's certificate from the cluster's CA to clients. Changes nothing if they
-    /// already share one.
+    /// Makes all members present this node's certificate from the cluster's CA to clients. Changes
+    /// nothing if they already share one.
     #[cfg(feature = "v0_5")]
     "share_certificate" ShareCertificate {} -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [];
-    /// Shows this node's floating addresses, and whether its host may hold them. It is cheap enough for a health check.
+    /// Shows this node's floating addresses, and whether its host may hold them. It is cheap enough
+    /// for a health check.
     #[cfg(feature = "v0_5")]
     "show_floating" ShowFloating {} -> Box<crate::status::FloatingStatus>,
         role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
@@ -890,8 +933,8 @@ declare::requests! {
     "put_application" PutApplication {
         /// The settings.
         application: Box<Application>,
-        /// All valid tokens, one or two, the newer one last. By default, the application keeps its tokens, and the node
-        /// generates one for a new application.
+        /// All valid tokens, one or two, the newer one last. By default, the application keeps its
+        /// tokens, and the node generates one for a new application.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         tokens: Option<Vec<Secret>>,
         /// Whether a single given token or signing secret starts a rotation: the newest other one
@@ -901,7 +944,8 @@ declare::requests! {
     } -> Box<ApplicationState>,
         role: Admin, writes: true, runs: CaughtUp, check: [application.fault(), applications::tokens(tokens.as_deref())],
         object: [application.name], change: [];
-    /// Adds a second token to an application and returns it. Fails if the application already has two.
+    /// Adds a second token to an application and returns it. Fails if the application already has
+    /// two.
     #[cfg(feature = "v0_5")]
     "rotate_application" RotateApplication {
         /// Name of the application.
@@ -938,7 +982,8 @@ declare::requests! {
         role: Option<WebRole>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [name], change: [];
-    /// Removes a web account from all members and their password files. Also succeeds if the account does not exist.
+    /// Removes a web account from all members and their password files. Also succeeds if the
+    /// account does not exist.
     "remove_web_account" RemoveWebAccount {
         /// The account's name.
         name: String,
@@ -947,7 +992,8 @@ declare::requests! {
     /// Lists the accounts of the web pages.
     "list_web_accounts" ListWebAccounts {} -> Vec<WebAccount>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Reloads certificates and keys. The response lists changed or overridden configuration keys, or is `{}`.
+    /// Reloads certificates and keys. The response lists changed or overridden configuration keys,
+    /// or is `{}`.
     "reload" Reload {} -> Reloaded,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
 }

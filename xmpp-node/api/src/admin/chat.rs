@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Secret;
 
-/// The chat services. All are disabled in a new cluster. In a request, omitted services default to enabled, except
-/// uploads.
+/// The chat services. All are disabled in a new cluster. In a request, omitted services default to
+/// enabled, except uploads.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Chat {
@@ -14,7 +14,8 @@ pub struct Chat {
     pub archive: bool,
     /// Archive retention in days, 1 to 36500. By default, messages are kept indefinitely.
     pub archive_days: Option<u32>,
-    /// Daily quota per user for messages and other data added to the store, in bytes. Default 100 MiB.
+    /// Daily quota per user for messages and other data added to the store, in bytes. Default 100
+    /// MiB.
     pub archive_daily_bytes: Option<u64>,
     /// Whether to enable PEP (XEP-0163), which OMEMO, bookmarks, avatars and vCards require.
     pub pep: bool,
@@ -44,13 +45,17 @@ impl Default for Chat {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Upload {
-    /// The public URL of the nodes' HTTPS port, such as `https://chat.example.test`. Files are served under `/upload`.
+    /// The public URL of the nodes' HTTPS port, such as `https://chat.example.test`. Files are
+    /// served under `/upload`.
     pub url: String,
-    /// Maximum file size. Default 64 MiB or the lower of the two quotas, or 1 GiB with an S3 bucket.
+    /// Maximum file size. Default 64 MiB or the lower of the two quotas, or 1 GiB with an S3
+    /// bucket.
     pub file_bytes: Option<u64>,
-    /// Daily upload quota per user; a bridge has ten times as much. Default ten times the maximum file size.
+    /// Daily upload quota per user; a bridge has ten times as much. Default ten times the maximum
+    /// file size.
     pub daily_bytes: Option<u64>,
-    /// Maximum total size of all files. Default 4 MiB per user but at least 4 GiB, or no limit with an S3 bucket.
+    /// Maximum total size of all files. Default 4 MiB per user but at least 4 GiB, or no limit
+    /// with an S3 bucket.
     pub total_bytes: Option<u64>,
     /// File retention in days. Default 30.
     pub days: u32,
@@ -114,11 +119,13 @@ pub struct UploadBucket {
     /// The key prefix in the bucket, such as `chat/files`; none by default. Requires level 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prefix: Option<String>,
-    /// CA certificates in PEM format to trust for the endpoint, in addition to the system CAs. Requires level 6.
+    /// CA certificates in PEM format to trust for the endpoint, in addition to the system CAs.
+    /// Requires level 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
     /// The id of the access key.
     pub access_key_id: String,
-    /// The secret access key; always empty in responses. An empty value with an unchanged key ID keeps the stored key.
+    /// The secret access key; always empty in responses. An empty value with an unchanged key ID
+    /// keeps the stored key.
     pub secret_access_key: Secret,
 }

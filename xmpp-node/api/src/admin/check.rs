@@ -1,4 +1,5 @@
-//! Checks of requests that need no knowledge of the cluster: bounds on what a request adds to the replicated state.
+//! Checks of requests that need no knowledge of the cluster: bounds on what a request adds to the
+//! replicated state.
 
 pub(super) mod abuse;
 pub(super) mod acme;
@@ -35,7 +36,8 @@ pub(super) const MAX_ROOM_LISTS: usize = 100;
 /// Maximum number of bridges in a join request, which is also the maximum per cluster.
 const MAX_KNOWN_BRIDGES: usize = 4096;
 
-/// The range of a budget. Snapshots stay within their size limit even if all budgets are at the maximum.
+/// The range of a budget. Snapshots stay within their size limit even if all budgets are at the
+/// maximum.
 const BUDGET_BYTES: RangeInclusive<u64> = 1 << 16..=8 << 30;
 
 pub(super) fn first<const N: usize>(faults: [Option<Fault>; N]) -> Option<Fault> {
@@ -134,7 +136,8 @@ pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {
     })
 }
 
-/// The name of a bridge is one label of a DNS name, so it is never the XMPP domain or below another bridge.
+/// The name of a bridge is one label of a DNS name, so it is never the XMPP domain or below another
+/// bridge.
 fn bridge_fault(name: &str) -> Option<&'static str> {
     let dotted = name
         .contains('.')

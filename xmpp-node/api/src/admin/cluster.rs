@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Queue limits and module budgets. The limits correspond to the keys of the same names in `[limits]`.
+/// Queue limits and module budgets. The limits correspond to the keys of the same names in
+/// `[limits]`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterLimits {
     /// Maximum number of stanzas queued for one session.
@@ -37,7 +38,8 @@ pub struct LimitChange {
     pub session_queue_bytes: Option<usize>,
     /// Maximum number of bytes queued for all sessions together.
     pub state_bytes: Option<usize>,
-    /// Budgets in bytes by module name; `null` restores the default, which follows from the expected number of users.
+    /// Budgets in bytes by module name; `null` restores the default, which follows from the
+    /// expected number of users.
     pub budgets: BTreeMap<String, Option<u64>>,
 }
 

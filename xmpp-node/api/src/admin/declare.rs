@@ -154,7 +154,8 @@ macro_rules! requests {
                 )*}
             }
 
-            /// The object of the request, for the audit log. The text is not validated or truncated.
+            /// The object of the request, for the audit log. The text is not validated or
+            /// truncated.
             pub fn audit_object(&self) -> Option<String> {
                 match self {$(
                     $(#[cfg $cfg])?
@@ -241,7 +242,8 @@ macro_rules! responses {
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
         #[serde(untagged)]
         pub enum Response {
-            /// The request succeeded; a change of the cluster is committed and applied. `{}` on the wire.
+            /// The request succeeded; a change of the cluster is committed and applied. `{}` on the
+            /// wire.
             Done {},
             $($(#[doc = $doc])+ $(#[cfg $cfg])? $variant($type),)*
             /// Certificates were reloaded, but changed settings were not.

@@ -69,11 +69,11 @@ pub struct Ldap {
     pub bind_password: Option<Secret>,
     /// The base DN for user searches.
     pub base: String,
-    /// The user search filter, with `%u` for the user name. The name is read from the first attribute compared with
-    /// `%u`. Default `(uid=%u)`.
+    /// The user search filter, with `%u` for the user name. The name is read from the first
+    /// attribute compared with `%u`. Default `(uid=%u)`.
     pub filter: String,
-    /// The attribute that identifies a person, used to detect renames and reused names. Defaults to the server's id of the entry,
-    /// such as `entryUUID` or `objectGUID`.
+    /// The attribute that identifies a person, used to detect renames and reused names. Defaults
+    /// to the server's id of the entry, such as `entryUUID` or `objectGUID`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id_attribute: Option<String>,
     /// The base DN for group searches; by default `base`.
@@ -156,17 +156,19 @@ pub struct Oidc {
     /// The groups whose members have each other in their rosters, or `*` for all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub shared_groups: Vec<String>,
-    /// The claim that permanently identifies a person, such as `oid`. Default `sub`. Requires level 6.
+    /// The claim that permanently identifies a person, such as `oid`. Default `sub`. Requires
+    /// level 6.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id_claim: Option<String>,
-    /// Further domains of addresses in the name claim. The part before the `@` is the user name. Requires level 6.
+    /// Further domains of addresses in the name claim. The part before the `@` is the user name.
+    /// Requires level 6.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub name_domains: Vec<String>,
     /// Claims that each token must have, each with one of the listed values. Requires level 6.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub required_claims: BTreeMap<String, Vec<String>>,
-    /// Whether a token without the groups claim removes its user from all shared groups. By default, the groups are
-    /// kept. Requires level 6.
+    /// Whether a token without the groups claim removes its user from all shared groups. By
+    /// default, the groups are kept. Requires level 6.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub clear_groups_without_claim: bool,
 }
@@ -218,7 +220,8 @@ pub struct DirectoryStatus {
     /// Up to 10 problems of the last synchronization, such as a full group.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<String>,
-    /// Up to 100 accounts that this node has found in conflict with the directory, at logins or synchronizations.
+    /// Up to 100 accounts that this node has found in conflict with the directory, at logins or
+    /// synchronizations.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub conflicts: Vec<DirectoryConflict>,
 }

@@ -7,8 +7,8 @@ use super::{Directory, DirectoryStatus, RoomSettings, Secret};
 use crate::config::{RelayKind, Transport};
 use crate::time::Timestamp;
 
-/// A user domain. Settings for the first domain override `clients.anonymous` and `[clients.token]` in the configuration files, unless
-/// the request keeps [`DomainPart::Anonymous`].
+/// A user domain. Settings for the first domain override `clients.anonymous` and `[clients.token]`
+/// in the configuration files, unless the request keeps [`DomainPart::Anonymous`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Domain {
@@ -21,7 +21,8 @@ pub struct Domain {
     /// The settings for token authentication.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tokens: Option<Tokens>,
-    /// The directory that authenticates users. If set, `passwords` applies only to users outside the directory.
+    /// The directory that authenticates users. If set, `passwords` applies only to users outside
+    /// the directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub directory: Option<Directory>,
     /// The certificate presented to clients. Defaults to the node's certificate.
@@ -47,8 +48,9 @@ pub enum DomainPart {
     Relays,
     /// [`Domain::directory`].
     Directory,
-    /// [`Domain::anonymous`]. If the request also omits tokens, a first domain that reads both settings from the configuration files
-    /// continues to read them. Below level 6, the value is copied from the responding node's file.
+    /// [`Domain::anonymous`]. If the request also omits tokens, a first domain that reads both
+    /// settings from the configuration files continues to read them. Below level 6, the value
+    /// is copied from the responding node's file.
     Anonymous,
 }
 
@@ -58,7 +60,8 @@ pub enum DomainPart {
 pub struct Tokens {
     /// The source of the keys.
     pub keys: TokenKeys,
-    /// The only accepted algorithm, such as `RS256`. By default, all algorithms that match the key are accepted.
+    /// The only accepted algorithm, such as `RS256`. By default, all algorithms that match the key
+    /// are accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub algorithm: Option<String>,
     /// The accepted values of `iss`. An empty list or `*` accepts any issuer.
@@ -82,7 +85,8 @@ pub enum TokenKeys {
     Jwks(Secret),
     /// The URL of a key set (JWKS).
     JwksUrl(String),
-    /// The URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid, hexadecimal>.pem`.
+    /// The URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid,
+    /// hexadecimal>.pem`.
     KeyServer(String),
 }
 
@@ -142,10 +146,11 @@ pub struct DomainStatus {
     pub name: String,
     /// Whether this is the first domain, `xmpp.domain`.
     pub first: bool,
-    /// Whether the settings are replicated. If false, this is the first domain, configured by the responding node's
-    /// file.
+    /// Whether the settings are replicated. If false, this is the first domain, configured by the
+    /// responding node's file.
     pub replicated: bool,
-    /// Whether `anonymous` and `tokens` come from the responding node's file, even if the other settings are replicated.
+    /// Whether `anonymous` and `tokens` come from the responding node's file, even if the other
+    /// settings are replicated.
     pub anonymous_from_file: bool,
     /// See [`Domain::passwords`].
     pub passwords: bool,
@@ -160,11 +165,13 @@ pub struct DomainStatus {
     /// The domain's directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectoryStatus>,
-    /// The number of imported users without SCRAM-SHA-256 keys. If nonzero, the domain does not offer SCRAM-SHA-256.
+    /// The number of imported users without SCRAM-SHA-256 keys. If nonzero, the domain does not
+    /// offer SCRAM-SHA-256.
     pub lack_sha256: u64,
     /// The number of imported users without keys for SCRAM-SHA-1.
     pub lack_sha1: u64,
-    /// Up to ten users without SCRAM-SHA-1 keys, if other users force the domain to offer only SCRAM-SHA-1.
+    /// Up to ten users without SCRAM-SHA-1 keys, if other users force the domain to offer only
+    /// SCRAM-SHA-1.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_offer: Vec<String>,
     /// When the domain's certificate expires; absent if the domain uses the node's certificate.
@@ -174,7 +181,8 @@ pub struct DomainStatus {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_lifetime_seconds: Option<u64>,
-    /// Whether the domain uses the node's certificate although that certificate is not valid for the domain.
+    /// Whether the domain uses the node's certificate although that certificate is not valid for
+    /// the domain.
     pub lacks_certificate: bool,
     /// The number of relays configured for the domain.
     pub relays: u32,
@@ -195,18 +203,21 @@ pub struct RoomService {
     /// The addresses that own all rooms, at most 100.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub owners: Vec<String>,
-    /// The addresses and domains that may use the service in addition to `owners`, at most 100; unrestricted by default.
+    /// The addresses and domains that may use the service in addition to `owners`, at most 100;
+    /// unrestricted by default.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub senders: Vec<String>,
     /// The default settings for new rooms. A password is not allowed.
     pub defaults: RoomSettings,
-    /// The room configuration fields that owners cannot change, without the prefix `muc#roomconfig_`, such as `persistentroom`.
+    /// The room configuration fields that owners cannot change, without the prefix
+    /// `muc#roomconfig_`, such as `persistentroom`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fixed: Vec<String>,
     /// Whether a new room is open before its owner has configured it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub unlocked: bool,
-    /// A pattern for tenant domains, such as `conference.*.example.test`. `*` replaces one label other than the first. Tenants have separate rooms.
+    /// A pattern for tenant domains, such as `conference.*.example.test`. `*` replaces one label
+    /// other than the first. Tenants have separate rooms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wildcard: Option<String>,
 }

@@ -1,4 +1,5 @@
-//! Erasures with a grace period: the target goes out of service at once, and its data is kept until a deadline.
+//! Erasures with a grace period: the target goes out of service at once, and its data is kept until
+//! a deadline.
 
 use std::fmt;
 use std::str::FromStr;
@@ -13,7 +14,8 @@ pub const MAX_GRACE_SECONDS: u64 = 3650 * 86_400;
 /// The maximum number of targets in one request.
 pub const MAX_ERASURE_TARGETS: usize = 1000;
 
-/// The target of an erasure. The text form is `user/ann`, `room-service/DOMAIN`, `domain/DOMAIN`, `archive/DAYS` or `files/DAYS`.
+/// The target of an erasure. The text form is `user/ann`, `room-service/DOMAIN`, `domain/DOMAIN`,
+/// `archive/DAYS` or `files/DAYS`.
 #[derive(
     Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]

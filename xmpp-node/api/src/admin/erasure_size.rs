@@ -45,7 +45,8 @@ pub struct ErasureSize {
     pub rooms: u64,
     /// Number of archived messages. A message between two users is stored in both archives.
     pub messages: u64,
-    /// Whether the store could not count all archives in time, so that `messages` is a lower bound.
+    /// Whether the store could not count all archives in time, so that `messages` is a lower
+    /// bound.
     pub incomplete: bool,
     /// Number of stanzas queued for the users.
     pub waiting: u64,
@@ -54,8 +55,8 @@ pub struct ErasureSize {
 }
 
 impl ErasureSize {
-    /// The amounts as a human-readable list, such as `1 user, 20 archived messages`; `None` if nothing would be erased.
-    /// `bytes` formats a size.
+    /// The amounts as a human-readable list, such as `1 user, 20 archived messages`; `None` if
+    /// nothing would be erased. `bytes` formats a size.
     #[must_use]
     pub fn described(&self, bytes: impl Fn(u64) -> String) -> Option<String> {
         let count = |number: u64, what: &str| match number {

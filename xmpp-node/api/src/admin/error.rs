@@ -69,7 +69,8 @@ impl std::error::Error for AdminError {}
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ErrorCode {
-    /// Only the leader can handle the request. Send it to the leader, or retry if there is no leader.
+    /// Only the leader can handle the request. Send it to the leader, or retry if there is no
+    /// leader.
     NotLeader,
     /// The node does not belong to a cluster yet.
     NotInitialized,
@@ -93,11 +94,13 @@ pub enum ErrorCode {
     UnknownRequest,
     /// The request is malformed or inconsistent.
     Invalid,
-    /// The request conflicts with the current state, such as a change in progress or a different cluster ID.
+    /// The request conflicts with the current state, such as a change in progress or a different
+    /// cluster ID.
     Conflict,
     /// The caller does not have the required permissions.
     Forbidden,
-    /// The request cannot be processed now: there is no quorum or connection, or a limit is reached.
+    /// The request cannot be processed now: there is no quorum or connection, or a limit is
+    /// reached.
     Unavailable,
     /// The request timed out. It may still take effect later.
     Timeout,

@@ -119,7 +119,8 @@ pub struct Webhook {
     /// The format of the requests. Default `standard`.
     #[serde(default)]
     pub format: WebhookFormat,
-    /// The CA certificates that the receiver is verified with, in PEM; by default those of the system.
+    /// The CA certificates that the receiver is verified with, in PEM; by default those of the
+    /// system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
     /// The value of the header `Authorization`; empty for none. By default the current value is

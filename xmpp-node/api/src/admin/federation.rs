@@ -1,4 +1,5 @@
-//! Federation with other XMPP servers: its settings, its links, the trial of a link, and spam reports.
+//! Federation with other XMPP servers: its settings, its links, the trial of a link, and spam
+//! reports.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,13 +23,16 @@ pub struct Federation {
     pub room_services: BTreeSet<String>,
     /// The domains of the bridges that federate.
     pub bridges: BTreeSet<String>,
-    /// CA certificates in PEM format that are trusted for remote servers, in addition to the system CAs.
+    /// CA certificates in PEM format that are trusted for remote servers, in addition to the
+    /// system CAs.
     pub ca: String,
-    /// By remote domain, the certificates and CAs in PEM format that are trusted only for that domain and its subdomains.
+    /// By remote domain, the certificates and CAs in PEM format that are trusted only for that
+    /// domain and its subdomains.
     #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub trusted: BTreeMap<String, String>,
-    /// The private or loopback networks in which DNS may place remote servers, such as `10.0.0.0/8`.
+    /// The private or loopback networks in which DNS may place remote servers, such as
+    /// `10.0.0.0/8`.
     pub allowed_networks: BTreeSet<String>,
     /// The addresses that replace DNS, by remote domain.
     pub addresses: BTreeMap<String, RemoteAddress>,
@@ -40,7 +44,8 @@ pub struct Federation {
 pub struct FederationPolicy {
     /// The mode.
     pub mode: FederationMode,
-    /// The remote domains of the mode `list`, with their subdomains. In any mode, they have no daily storage quota.
+    /// The remote domains of the mode `list`, with their subdomains. In any mode, they have no
+    /// daily storage quota.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub allow: BTreeSet<String>,
     /// Whether the mode `list` also allows push notifications through any app server.
@@ -106,8 +111,8 @@ pub struct FederationChange {
     /// Replaces the additional CA certificates, in PEM format. An empty string removes them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
-    /// Replaces the certificates and CAs that are trusted only for each of these remote domains and its subdomains, in PEM format.
-    /// `null` removes them. Requires level 7.
+    /// Replaces the certificates and CAs that are trusted only for each of these remote domains
+    /// and its subdomains, in PEM format. `null` removes them. Requires level 7.
     #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub trusted: BTreeMap<String, Option<String>>,
@@ -158,7 +163,8 @@ impl FederationPolicy {
 }
 
 impl Federation {
-    /// The change that turns these settings into `wanted`. It equals the default if nothing differs.
+    /// The change that turns these settings into `wanted`. It equals the default if nothing
+    /// differs.
     #[must_use]
     pub fn change_to(&self, wanted: &Self) -> FederationChange {
         let toggled = |old: &BTreeSet<String>, new: &BTreeSet<String>| {

@@ -68,7 +68,8 @@ pub struct GroupChange {
     /// The domain of its members; by default the first domain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domain: Option<String>,
-    /// Whether all users of the domain who can log in are members. A domain can have one such group.
+    /// Whether all users of the domain who can log in are members. A domain can have one such
+    /// group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub everyone: Option<bool>,
     /// The users to add, at most 100. The domain can be omitted.

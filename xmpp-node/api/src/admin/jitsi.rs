@@ -20,18 +20,19 @@ pub struct Jitsi {
     pub hidden_domain: Option<String>,
     /// The domain of conferences. Default `muc.<domain>`.
     pub muc_domain: Option<String>,
-    /// The domain of the rooms in which videobridges and others announce themselves. Default `internal-muc.<domain>`.
+    /// The domain of the rooms in which videobridges and others announce themselves. Default
+    /// `internal-muc.<domain>`.
     pub internal_muc_domain: Option<String>,
     /// The Jitsi service accounts. Accounts for jicofo and the videobridge are required.
     pub accounts: Vec<JitsiAccount>,
-    /// Whether an empty password in `accounts` keeps the existing password. If true, a domain that keeps its directory
-    /// also keeps its `passwords` setting.
+    /// Whether an empty password in `accounts` keeps the existing password. If true, a domain that
+    /// keeps its directory also keeps its `passwords` setting.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub keeps_passwords: bool,
     /// How participants authenticate.
     pub login: JitsiLogin,
-    /// Whether to keep the existing LDAP settings that have no Jitsi variable: groups, ID attribute, synchronization
-    /// interval and `passwords`.
+    /// Whether to keep the existing LDAP settings that have no Jitsi variable: groups, ID
+    /// attribute, synchronization interval and `passwords`.
     pub keeps_ldap_settings: bool,
     /// Whether participants without a password or token may log in to the guest domain.
     pub guests: bool,
@@ -170,8 +171,8 @@ pub enum JitsiLogin {
     },
 }
 
-/// Declares [`JitsiFeatures`] with the default of each feature. Those of level 6 are omitted while they are off, because release 0.3.0
-/// rejects unknown fields.
+/// Declares [`JitsiFeatures`] with the default of each feature. Those of level 6 are omitted while
+/// they are off, because release 0.3.0 rejects unknown fields.
 macro_rules! features {
     ($($(#[$text:meta])* $name:ident = $default:literal,)* @level_6 $($(#[$more:meta])* $new:ident,)*) => {
         /// The conference settings.
@@ -179,7 +180,8 @@ macro_rules! features {
         #[serde(default, deny_unknown_fields)]
         pub struct JitsiFeatures {
             $($(#[$text])* pub $name: bool,)*
-            /// Maximum number of participants per conference, excluding Jitsi services: 1 to 1000. Default 1000.
+            /// Maximum number of participants per conference, excluding Jitsi services: 1 to 1000.
+            /// Default 1000.
             pub max_participants: Option<u32>,
             $($(#[$more])* #[serde(skip_serializing_if = "std::ops::Not::not")] pub $new: bool,)*
         }
@@ -237,7 +239,8 @@ features! {
     validate_nicks = true,
     /// While chat is restricted, the server rejects messages from non-moderators. Default off.
     filter_messages = false,
-    /// Guests wait in the lobby until a host (a participant with a token or password) joins. Default off.
+    /// Guests wait in the lobby until a host (a participant with a token or password) joins.
+    /// Default off.
     wait_for_host = false,
     /// With `wait_for_host`, every host is a moderator. Default on.
     hosts_are_moderators = true,
@@ -245,22 +248,22 @@ features! {
     token_affiliation = false,
     /// All participants are moderators. Default off.
     all_moderators = false,
-    /// The claim `sub` of a token must be `*` or the tenant (the domain if there is no tenant). Default off.
+    /// The claim `sub` of a token must be `*` or the tenant (the domain if there is no tenant).
+    /// Default off.
     verify_subject = false,
     @level_6
     /// Every conference starts with the lobby enabled.
     /// Requires cluster level 6. Default off.
     lobby_autostart,
-    /// Every conference starts with the lobby enabled, and a token whose `context.room.lobby_autostart` is false
-    /// disables that lobby.
-    /// Requires cluster level 6. Default off.
+    /// Every conference starts with the lobby enabled, and a token whose
+    /// `context.room.lobby_autostart` is false disables that lobby. Requires cluster level 6.
+    /// Default off.
     token_lobby_autostart,
     /// A token whose `context.user.lobby_bypass` is true bypasses the lobby.
     /// Requires cluster level 6. Default off.
     token_lobby_bypass,
-    /// A token whose `context.user.lobby` is true enables the lobby, and its holder waits there. All other tokens
-    /// bypass the lobby.
-    /// Requires cluster level 6. Default off.
+    /// A token whose `context.user.lobby` is true enables the lobby, and its holder waits there.
+    /// All other tokens bypass the lobby. Requires cluster level 6. Default off.
     token_lobby_on_demand,
     /// Tokens that are valid for all rooms, or whose `sub` is `*`, cannot enter a conference.
     /// Requires cluster level 6. Default off.
@@ -335,8 +338,8 @@ pub struct Conference {
     pub lobby: bool,
     /// The number of breakout rooms.
     pub breakout_rooms: u64,
-    /// The participants, including those in breakout rooms and the lobby, but excluding Jitsi's service accounts that
-    /// own all rooms.
+    /// The participants, including those in breakout rooms and the lobby, but excluding Jitsi's
+    /// service accounts that own all rooms.
     pub participants: Vec<Participant>,
 }
 

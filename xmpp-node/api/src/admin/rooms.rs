@@ -107,14 +107,16 @@ pub struct RoomSettings {
     /// The roles whose presence all occupants see.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub broadcast_presence: Option<Vec<RoleName>>,
-    /// Whether new messages are stored in the room's history and, if the cluster has archives, in its archive.
+    /// Whether new messages are stored in the room's history and, if the cluster has archives, in
+    /// its archive.
     #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub archived: Option<bool>,
 }
 
 impl RoomSettings {
-    /// These settings for a private room, which apps can encrypt: members-only, unlisted and non-anonymous.
+    /// These settings for a private room, which apps can encrypt: members-only, unlisted and
+    /// non-anonymous.
     #[must_use]
     pub fn private(self) -> Self {
         Self {
@@ -213,11 +215,13 @@ pub struct Affiliation {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// Whether this member may have become one by registering a nickname. Setting the affiliation clears this.
+    /// Whether this member may have become one by registering a nickname. Setting the affiliation
+    /// clears this.
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub self_registered: bool,
-    /// Whether this membership comes from a group, and ends with it. Setting the affiliation clears this.
+    /// Whether this membership comes from a group, and ends with it. Setting the affiliation
+    /// clears this.
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub by_group: bool,

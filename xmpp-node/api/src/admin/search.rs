@@ -1,7 +1,7 @@
 //! Searches for users and rooms, whose results come in pages.
 //!
-//! Results are sorted by domain and name. A page begins after an address, so one that is added or removed meanwhile makes no other
-//! appear twice or not at all.
+//! Results are sorted by domain and name. A page begins after an address, so one that is added or
+//! removed meanwhile makes no other appear twice or not at all.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -52,7 +52,8 @@ pub struct UserPage {
     /// The value of `after` for the next page; absent on the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
-    /// The total number of users in the cluster, or in an application's domains, regardless of filters.
+    /// The total number of users in the cluster, or in an application's domains, regardless of
+    /// filters.
     pub total: u64,
 }
 
@@ -65,6 +66,7 @@ pub struct RoomPage {
     /// The value of `after` for the next page; absent on the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
-    /// The total number of rooms in the cluster, or in an application's domains, regardless of filters.
+    /// The total number of rooms in the cluster, or in an application's domains, regardless of
+    /// filters.
     pub total: u64,
 }

@@ -38,7 +38,8 @@ impl Serialize for Secret {
     }
 }
 
-/// Serializes a value with `REDACTED` in place of each [`Secret`] that is not empty, however deeply it is nested.
+/// Serializes a value with `REDACTED` in place of each [`Secret`] that is not empty, however deeply
+/// it is nested.
 #[derive(Debug)]
 pub struct Redacted<'a, T>(pub &'a T);
 

@@ -19,7 +19,8 @@ pub struct NewMessage {
     /// message comes from the domain by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
-    /// The sender's nick in a room. Defaults to the sender's present or reserved nick, or its name.
+    /// The sender's nick in a room. Defaults to the sender's present or reserved nick, or its
+    /// name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nick: Option<String>,
     /// Further child elements of the message.

@@ -9,7 +9,8 @@ use super::{Chat, Directory, Jitsi, RoomService, Tokens};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Settings {
-    /// The domain's token settings. If they come from the node's configuration file, the key is empty.
+    /// The domain's token settings. If they come from the node's configuration file, the key is
+    /// empty.
     pub tokens: Option<Tokens>,
     /// The directory of the domain.
     pub directory: Option<Directory>,

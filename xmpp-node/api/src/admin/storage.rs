@@ -26,8 +26,8 @@ pub struct Storage {
     /// Free disk space of this node in bytes, if available.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub free_bytes: Option<u64>,
-    /// When this node last sent a complete backup. Backups from other members are not included, and the file may no
-    /// longer exist.
+    /// When this node last sent a complete backup. Backups from other members are not included,
+    /// and the file may no longer exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup: Option<Timestamp>,
 }
@@ -50,8 +50,9 @@ pub struct FileUsage {
 pub struct UploadState {
     /// Whether clients can upload files.
     pub enabled: bool,
-    /// The latest settings; absent if uploads were never configured. If uploads to an S3 bucket were disabled before level 6 and the bucket has no
-    /// files, only `days` is kept, and `url` is empty.
+    /// The latest settings; absent if uploads were never configured. If uploads to an S3 bucket
+    /// were disabled before level 6 and the bucket has no files, only `days` is kept, and
+    /// `url` is empty.
     pub settings: Option<super::Upload>,
     /// The limits in force, with defaults applied; absent while uploads are disabled.
     #[cfg(feature = "v0_5")]

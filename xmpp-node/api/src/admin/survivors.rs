@@ -12,12 +12,13 @@ pub struct Survivors {
     pub name: String,
     /// The position of this member's last log entry.
     pub end: Place,
-    /// Whether this member was the leader when it lost quorum. If so, it has all accepted data, unless the others
-    /// elected a new leader.
+    /// Whether this member was the leader when it lost quorum. If so, it has all accepted data,
+    /// unless the others elected a new leader.
     pub led: bool,
     /// Number of log entries that another member reported and this member lacks.
     pub lacks: u64,
-    /// Number of records that are missing from both the store and the journal. A recovery loses them.
+    /// Number of records that are missing from both the store and the journal. A recovery loses
+    /// them.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub store_lacks: u64,
     /// This member has all data accepted before this time.

@@ -1,6 +1,8 @@
-//! What users and rooms have, in the form in which it is imported from other servers and exported to them.
+//! What users and rooms have, in the form in which it is imported from other servers and exported
+//! to them.
 //!
-//! XML is given as text: one element that declares all namespaces that it needs. Addresses need not be normalised.
+//! XML is given as text: one element that declares all namespaces that it needs. Addresses need not
+//! be normalised.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +17,8 @@ pub const MAX_IMPORT_BYTES: usize = 4 << 20;
 
 /// Records to import, in order. A user or room must precede its data.
 ///
-/// An import removes nothing and can be repeated. It replaces a user's previously imported data until the user's first login.
-/// After that login, and for rooms, it only adds missing data.
+/// An import removes nothing and can be repeated. It replaces a user's previously imported data
+/// until the user's first login. After that login, and for rooms, it only adds missing data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Import {
@@ -51,7 +53,8 @@ pub struct Imported {
 pub struct LeftOut {
     /// The index of the record.
     pub record: usize,
-    /// The index in the record's list of contacts, addresses, items or messages; absent if the whole record was skipped.
+    /// The index in the record's list of contacts, addresses, items or messages; absent if the
+    /// whole record was skipped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub item: Option<usize>,
     /// The cause and the fix. Identical causes have identical texts.
@@ -62,7 +65,8 @@ pub struct LeftOut {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Exported {
-    /// The records. The user or the room comes first and the archive last; the items of a node may be in consecutive records.
+    /// The records. The user or the room comes first and the archive last; the items of a node may
+    /// be in consecutive records.
     pub records: Vec<Record>,
     /// The value of `after` for the next page; absent on the last one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -91,7 +95,8 @@ pub enum RecordData {
     Contacts(Vec<Contact>),
     /// Blocked addresses (XEP-0191).
     Blocked(Vec<String>),
-    /// An element of private storage (XEP-0049). Bookmarks must precede the PEP node that also contains them.
+    /// An element of private storage (XEP-0049). Bookmarks must precede the PEP node that also
+    /// contains them.
     Private(String),
     /// The vCard of a user or a room (XEP-0054).
     Vcard(String),
@@ -105,7 +110,8 @@ pub enum RecordData {
     Archive(Vec<Message>),
 }
 
-/// A user. A user without keys or a password can log in only through a directory or with a certificate.
+/// A user. A user without keys or a password can log in only through a directory or with a
+/// certificate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UserData {
@@ -207,7 +213,8 @@ pub struct Contact {
 pub struct PepNode {
     /// The PEP node's name.
     pub name: String,
-    /// The configuration values by field name, such as `pubsub#access_model`. Omitted fields use their defaults.
+    /// The configuration values by field name, such as `pubsub#access_model`. Omitted fields use
+    /// their defaults.
     pub config: BTreeMap<String, Vec<String>>,
     /// The bare addresses with the affiliation `member`.
     pub members: Vec<String>,
@@ -238,6 +245,7 @@ pub struct Message {
     pub id: String,
     /// When the server received the message.
     pub time: Timestamp,
-    /// The `<message/>` in `jabber:client`. In a room archive, `from` is the occupant's address in the room.
+    /// The `<message/>` in `jabber:client`. In a room archive, `from` is the occupant's address in
+    /// the room.
     pub stanza: String,
 }

@@ -15,7 +15,8 @@ pub struct UserInvitation {
     pub id: String,
     /// What the link permits.
     pub kind: InvitationKind,
-    /// The user to create or reset, the inviter of a contact, or the domain if the invitee chooses a name.
+    /// The user to create or reset, the inviter of a contact, or the domain if the invitee chooses
+    /// a name.
     pub address: String,
     /// The user who created the invitation; absent if an administrator did.
     #[serde(default, skip_serializing_if = "Option::is_none")]

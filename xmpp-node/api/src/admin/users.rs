@@ -41,11 +41,13 @@ pub struct UserDetails {
     /// Whether the user is managed by the domain's directory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub directory: bool,
-    /// The mechanisms for which password keys are stored, such as `SCRAM-SHA-256`; empty if the user has no password.
+    /// The mechanisms for which password keys are stored, such as `SCRAM-SHA-256`; empty if the
+    /// user has no password.
     pub keys: Vec<String>,
     /// The user's sessions, sorted by resource.
     pub devices: Vec<Device>,
-    /// The devices that have identified themselves at login (SASL2), with or without a session. The latest login comes first.
+    /// The devices that have identified themselves at login (SASL2), with or without a session.
+    /// The latest login comes first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known_devices: Vec<KnownDevice>,
     /// Number of stanzas queued for offline delivery.
@@ -147,7 +149,8 @@ pub struct KnownDevice {
     /// The name of the phone or computer, as reported by the client.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub name: String,
-    /// The resource of its current or last session; absent if another client has taken that resource.
+    /// The resource of its current or last session; absent if another client has taken that
+    /// resource.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resource: Option<String>,
     /// When it last logged in.

@@ -10,7 +10,8 @@ pub struct WebAccount {
     pub name: String,
     /// The account's role.
     pub role: WebRole,
-    /// Whether the account is replicated with this password and role. If false, it comes from the node's password file.
+    /// Whether the account is replicated with this password and role. If false, it comes from the
+    /// node's password file.
     pub replicated: bool,
 }
 

@@ -1,4 +1,5 @@
-//! `[clients.token]` and `[[relay]]`: what web apps need beside a WebSocket, and the checks of both.
+//! `[clients.token]` and `[[relay]]`: what web apps need beside a WebSocket, and the checks of
+//! both.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,26 +12,30 @@ use super::{Clients, domain_fault};
 use crate::admin::{Secret, TokenKeys, Tokens};
 use crate::time::duration_text;
 
-/// `[clients.token]`: the tokens (JWT) required from clients without a password. A client passes its token as `token`
-/// in the WebSocket URL. The claim `room` names the room that the client may enter, or is `*` for all rooms.
+/// `[clients.token]`: the tokens (JWT) required from clients without a password. A client passes
+/// its token as `token` in the WebSocket URL. The claim `room` names the room that the client may
+/// enter, or is `*` for all rooms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Token {
-    /// File with the key for verifying tokens: a secret for HS256, HS384 or HS512, or a public key in PEM.
-    /// Default none; exactly one of `key`, `jwks`, `jwks_url` and `key_server` is required. The file is reloaded when
-    /// it changes.
+    /// File with the key for verifying tokens: a secret for HS256, HS384 or HS512, or a public key
+    /// in PEM. Default none; exactly one of `key`, `jwks`, `jwks_url` and `key_server` is
+    /// required. The file is reloaded when it changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
-    /// File with a set of keys (JWKS, RFC 7517). Default none. The file is reloaded when it changes.
+    /// File with a set of keys (JWKS, RFC 7517). Default none. The file is reloaded when it
+    /// changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jwks: Option<PathBuf>,
     /// URL of a key set (JWKS). Default none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jwks_url: Option<String>,
-    /// URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. Default none.
+    /// URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. Default
+    /// none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key_server: Option<String>,
-    /// The only algorithm that is accepted, such as `RS256`. Default none: all algorithms that match the key are accepted.
+    /// The only algorithm that is accepted, such as `RS256`. Default none: all algorithms that
+    /// match the key are accepted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub algorithm: Option<String>,
     /// The accepted values of `iss`. Default none: all are accepted.
@@ -39,7 +44,8 @@ pub struct Token {
     /// The accepted values of `aud`. Default none: all are accepted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub audiences: Vec<String>,
-    /// Whether to accept tokens without a `room` claim. Such tokens are valid for all rooms. Default false.
+    /// Whether to accept tokens without a `room` claim. Such tokens are valid for all rooms.
+    /// Default false.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub room_optional: bool,
     /// An additional value for `audiences`. Default none.
@@ -50,8 +56,8 @@ pub struct Token {
     pub issuer: Option<String>,
 }
 
-/// `[[relay]]`: a STUN or TURN server for audio and video calls. Clients discover relays by XEP-0215. Add one section
-/// for each relay.
+/// `[[relay]]`: a STUN or TURN server for audio and video calls. Clients discover relays by
+/// XEP-0215. Add one section for each relay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Relay {
@@ -66,8 +72,9 @@ pub struct Relay {
     /// `udp` or `tcp`. Default `udp`, and `tcp` for `turns`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transport: Option<Transport>,
-    /// File with the secret shared with the TURN server (`static-auth-secret` in coturn). The node derives a password
-    /// for each client from this secret. Default none: clients get no password. The file is reloaded when it changes.
+    /// File with the secret shared with the TURN server (`static-auth-secret` in coturn). The node
+    /// derives a password for each client from this secret. Default none: clients get no
+    /// password. The file is reloaded when it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<PathBuf>,
     /// Lifetime of a derived TURN password. Default 24h; 1m to 720h.
@@ -203,7 +210,8 @@ impl Clients {
 }
 
 impl Token {
-    /// Converts to a domain's token settings, without `issuer` and `audience`. File-based keys are left empty.
+    /// Converts to a domain's token settings, without `issuer` and `audience`. File-based keys are
+    /// left empty.
     #[must_use]
     pub fn rules(&self) -> Tokens {
         let keys = match (&self.jwks_url, &self.key_server) {
@@ -234,7 +242,8 @@ impl Token {
     }
 }
 
-/// Validates a web origin in the form that browsers send: scheme, host and, unless it is the default, port.
+/// Validates a web origin in the form that browsers send: scheme, host and, unless it is the
+/// default, port.
 fn origin_fault(origin: &str) -> Option<&'static str> {
     let host = origin
         .strip_prefix("https://")

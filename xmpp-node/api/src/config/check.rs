@@ -208,7 +208,8 @@ impl Config {
         faults
     }
 
-    /// One file defines the trusted peers. Only CA-issued certificates contain roles, which the admin port requires.
+    /// One file defines the trusted peers. Only CA-issued certificates contain roles, which the
+    /// admin port requires.
     fn check_trust(&self, note: &mut impl FnMut(&str, Option<&str>)) {
         let Peer {
             ca,
@@ -417,7 +418,8 @@ impl Range {
     }
 }
 
-/// The ranges of a table with rows `field: constructor(least, most),`. Each key is the name of its field.
+/// The ranges of a table with rows `field: constructor(least, most),`. Each key is the name of its
+/// field.
 macro_rules! ranges {
     ($section:ident, $($field:ident: $range:ident($least:expr, $most:expr),)*) => {
         [$($range(stringify!($field), $section.$field, $least, $most)),*]

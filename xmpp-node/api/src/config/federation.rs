@@ -26,30 +26,36 @@ pub struct File {
     pub federation: Federation,
 }
 
-/// `[federation]`: the listeners for remote servers. They are open only while federation is enabled for the cluster.
+/// `[federation]`: the listeners for remote servers. They are open only while federation is enabled
+/// for the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Federation {
-    /// Address and port of the STARTTLS listener, or `"off"`. It is open only while [federation](../how-to/federation.md) is
-    /// enabled. Default port 5269: the IP address is that of `clients.listen`, and the `--port-offset` of `xmpp init` is added to the port.
+    /// Address and port of the STARTTLS listener, or `"off"`. It is open only while
+    /// [federation](../how-to/federation.md) is enabled. Default port 5269: the IP address is
+    /// that of `clients.listen`, and the `--port-offset` of `xmpp init` is added to the port.
     #[serde(deserialize_with = "explicit")]
     pub listen: Option<Option<SocketAddr>>,
-    /// Address and port of the direct TLS listener (XEP-0368), or `"off"`. Default port 5270: the address is chosen as for
-    /// `listen`.
+    /// Address and port of the direct TLS listener (XEP-0368), or `"off"`. Default port 5270: the
+    /// address is chosen as for `listen`.
     #[serde(deserialize_with = "explicit")]
     pub direct_listen: Option<Option<SocketAddr>>,
-    /// IP addresses and networks of the proxies that send the address of a remote server by the PROXY protocol, version 1 or 2; at
-    /// most 256. Default none.
+    /// IP addresses and networks of the proxies that send the address of a remote server by the
+    /// PROXY protocol, version 1 or 2; at most 256. Default none.
     pub trusted_proxies: Vec<Network>,
-    /// Maximum number of connections from remote servers. They do not count towards `limits.connections`. At three quarters of
-    /// this limit, a new stream replaces one of the domain that has the most. Default 2 048; 1 to 100 000.
+    /// Maximum number of connections from remote servers. They do not count towards
+    /// `limits.connections`. At three quarters of this limit, a new stream replaces one of the
+    /// domain that has the most. Default 2 048; 1 to 100 000.
     pub streams: u32,
-    /// Maximum number of connections from one IP address or IPv6 /64 network. Default 256; 1 to 100 000.
+    /// Maximum number of connections from one IP address or IPv6 /64 network. Default 256; 1 to
+    /// 100 000.
     pub streams_per_address: u32,
-    /// Maximum number of streams from one remote domain. At this limit, a new stream replaces the oldest. Default 128; 1 to 100 000.
+    /// Maximum number of streams from one remote domain. At this limit, a new stream replaces the
+    /// oldest. Default 128; 1 to 100 000.
     pub streams_per_domain: u32,
-    /// Rate limit for one remote domain on this node, in stanzas per second. All remote domains together may send four times as
-    /// many. Excess stanzas are delayed, not rejected. Default 10 000; 1 to 1 000 000.
+    /// Rate limit for one remote domain on this node, in stanzas per second. All remote domains
+    /// together may send four times as many. Excess stanzas are delayed, not rejected. Default
+    /// 10 000; 1 to 1 000 000.
     pub stanzas_per_second: u32,
     /// The same in bytes per second. Default 8 388 608; 1 024 to 1 073 741 824.
     pub bytes_per_second: u64,
@@ -116,7 +122,8 @@ impl File {
         ] {
             note(range.name, range.fault().as_deref());
         }
-        // A default address is not checked: a node without federation may use that port for something else.
+        // A default address is not checked: a node without federation may use that port for
+        // something else.
         let explicit = [
             ("federation.listen", section.listen.flatten()),
             ("federation.direct_listen", section.direct_listen.flatten()),
@@ -130,7 +137,8 @@ impl File {
         faults
     }
 
-    /// The number by which both the component port and the peer port are above their defaults, or 0.
+    /// The number by which both the component port and the peer port are above their defaults, or
+    /// 0.
     fn port_offset(&self) -> u16 {
         let above = |set: SocketAddr, usual: SocketAddr| set.port().checked_sub(usual.port());
         let component = above(self.config.component.listen, super::component_listen());

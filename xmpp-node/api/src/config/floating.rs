@@ -5,7 +5,8 @@ use std::net::{IpAddr, SocketAddr};
 use super::Config;
 use super::check::MAX_ADDRESSES;
 
-/// The further listeners that the `floating` addresses add to the listener at `own`. Clients connect to the address `main`.
+/// The further listeners that the `floating` addresses add to the listener at `own`. Clients
+/// connect to the address `main`.
 pub fn floating_listeners(
     floating: &[IpAddr],
     main: IpAddr,

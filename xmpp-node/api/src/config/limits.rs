@@ -7,68 +7,78 @@ use serde::{Deserialize, Serialize};
 use super::check::{Fault, Range, ranges};
 use crate::time::duration_text;
 
-/// The largest value of `limits.max_stanza_bytes`; the frames between nodes are only a little larger.
+/// The largest value of `limits.max_stanza_bytes`; the frames between nodes are only a little
+/// larger.
 pub const MOST_STANZA_BYTES: usize = 1 << 20;
 
 /// Resource limits. Sizes are in bytes. The range of each field is checked at startup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
-    /// Maximum size of a stanza, in bytes as sent. Default 262 144; 10 000 (RFC 6120, 13.12) to 1 048 576. A larger one
-    /// closes the stream with `policy-violation`. Other servers may send 512 KiB, unless you lower this value.
+    /// Maximum size of a stanza, in bytes as sent. Default 262 144; 10 000 (RFC 6120, 13.12) to 1
+    /// 048 576. A larger one closes the stream with `policy-violation`. Other servers may send
+    /// 512 KiB, unless you lower this value.
     pub max_stanza_bytes: usize,
     /// Maximum nesting depth of XML elements. Default 64; 8 to 256.
     pub max_depth: usize,
     /// Maximum number of concurrent streams of all kinds. The default follows the
-    /// [expected number of users](../how-to/capacity.md#expected-users). Default 10 000; 1 to 1 000 000.
+    /// [expected number of users](../how-to/capacity.md#expected-users). Default 10 000; 1 to 1
+    /// 000 000.
     pub connections: usize,
-    /// Maximum number of concurrent streams per IP address. In all limits, an IPv6 /64 network counts as one address. 0
-    /// means three quarters of `connections`, but at least 1 000. Default 0; 0 to `connections`.
+    /// Maximum number of concurrent streams per IP address. In all limits, an IPv6 /64 network
+    /// counts as one address. 0 means three quarters of `connections`, but at least 1 000.
+    /// Default 0; 0 to `connections`.
     // Releases up to 0.2.0 refuse 0, here and in `unauthenticated_per_address`.
     #[serde(skip_serializing_if = "is_unset")]
     pub connections_per_address: usize,
-    /// Maximum number of concurrent authentications, counted separately for bridges and clients. At the limit, a new
-    /// client waits, and a new bridge replaces the oldest attempt from the address with the most attempts. Default 512;
-    /// 1 to `connections`.
+    /// Maximum number of concurrent authentications, counted separately for bridges and clients.
+    /// At the limit, a new client waits, and a new bridge replaces the oldest attempt from the
+    /// address with the most attempts. Default 512; 1 to `connections`.
     pub unauthenticated: usize,
-    /// Maximum number of unauthenticated connections per IP address, including waiting clients. Additional connections
-    /// are closed. 0 means 256 for bridges and no limit for waiting clients. Default 0; 0 to 1 000 000.
+    /// Maximum number of unauthenticated connections per IP address, including waiting clients.
+    /// Additional connections are closed. 0 means 256 for bridges and no limit for waiting
+    /// clients. Default 0; 0 to 1 000 000.
     #[serde(skip_serializing_if = "is_unset")]
     pub unauthenticated_per_address: usize,
-    /// Number of failed handshakes per bridge and IP address that triggers a backoff. The backoff starts at
-    /// `timing.handshake_backoff` and doubles with each additional failure. Attempts during the backoff are rejected with
-    /// `policy-violation`. Default 5; 1 to 1 000.
+    /// Number of failed handshakes per bridge and IP address that triggers a backoff. The backoff
+    /// starts at `timing.handshake_backoff` and doubles with each additional failure. Attempts
+    /// during the backoff are rejected with `policy-violation`. Default 5; 1 to 1 000.
     pub failed_handshakes: usize,
-    /// Maximum number of failed handshakes per IP address, over all bridges. Above it, bridges that have never
-    /// authenticated from this address share one attempt per `timing.handshake_backoff`. At most `failed_handshakes`
-    /// failures are counted per bridge. Default 100; 1 to 1 000 000.
+    /// Maximum number of failed handshakes per IP address, over all bridges. Above it, bridges
+    /// that have never authenticated from this address share one attempt per
+    /// `timing.handshake_backoff`. At most `failed_handshakes` failures are counted per
+    /// bridge. Default 100; 1 to 1 000 000.
     pub failed_handshakes_per_address: usize,
-    /// Maximum number of failed handshakes per bridge, over all addresses. Above it, the backoff for an address starts
-    /// at its first failure. Addresses without failures are never delayed. Default 20; 1 to 1 000 000.
+    /// Maximum number of failed handshakes per bridge, over all addresses. Above it, the backoff
+    /// for an address starts at its first failure. Addresses without failures are never
+    /// delayed. Default 20; 1 to 1 000 000.
     pub failed_handshakes_per_bridge: usize,
-    /// Timeout for authenticating a new connection, including the TLS handshake. Time spent in the node's queues does not
-    /// count. Default 10s; 100ms to 1m.
+    /// Timeout for authenticating a new connection, including the TLS handshake. Time spent in the
+    /// node's queues does not count. Default 10s; 100ms to 1m.
     #[serde(with = "duration_text")]
     pub handshake_timeout: Duration,
-    /// Maximum number of stanzas queued for one session. The value is read when the cluster is initialised; `xmpp
-    /// cluster limits` changes it later. Default 10 000; 1 to 1 000 000. The sender of a stanza to a full queue gets
-    /// `resource-constraint`.
+    /// Maximum number of stanzas queued for one session. The value is read when the cluster is
+    /// initialised; `xmpp cluster limits` changes it later. Default 10 000; 1 to 1 000 000.
+    /// The sender of a stanza to a full queue gets `resource-constraint`.
     pub session_queue_stanzas: usize,
-    /// Maximum number of bytes queued for one session. The value is read when the cluster is initialised; `xmpp cluster
-    /// limits` changes it later. Default 16 777 216; 65 536 to 1 073 741 824, and at least twice `max_stanza_bytes`.
+    /// Maximum number of bytes queued for one session. The value is read when the cluster is
+    /// initialised; `xmpp cluster limits` changes it later. Default 16 777 216; 65 536 to 1
+    /// 073 741 824, and at least twice `max_stanza_bytes`.
     pub session_queue_bytes: usize,
-    /// Maximum number of bytes queued for all sessions together. The value is read when the cluster is initialised;
-    /// `xmpp cluster limits` changes it later. The default grows with the expected number of users. Default 268 435 456;
-    /// 1 048 576 to 68 719 476 736, and at least `session_queue_bytes`.
+    /// Maximum number of bytes queued for all sessions together. The value is read when the
+    /// cluster is initialised; `xmpp cluster limits` changes it later. The default grows with
+    /// the expected number of users. Default 268 435 456; 1 048 576 to 68 719 476 736, and at
+    /// least `session_queue_bytes`.
     pub state_bytes: usize,
-    /// Maximum number of stanzas per session that are received but not yet accepted. At the limit, the node stops
-    /// reading from the socket. Default 256; 1 to 65 536.
+    /// Maximum number of stanzas per session that are received but not yet accepted. At the limit,
+    /// the node stops reading from the socket. Default 256; 1 to 65 536.
     pub session_window_stanzas: usize,
-    /// Maximum number of bytes per session that are received but not yet accepted. Default 1 048 576; 10 000 to 67 108
-    /// 864, and at least `max_stanza_bytes`.
+    /// Maximum number of bytes per session that are received but not yet accepted. Default 1 048
+    /// 576; 10 000 to 67 108 864, and at least `max_stanza_bytes`.
     pub session_window_bytes: usize,
-    /// Log size in bytes that triggers a snapshot. The threshold increases if the snapshot is large or there are very
-    /// many users and sessions. Default 8 388 608; 1 048 576 to 17 179 869 184.
+    /// Log size in bytes that triggers a snapshot. The threshold increases if the snapshot is
+    /// large or there are very many users and sessions. Default 8 388 608; 1 048 576 to 17 179
+    /// 869 184.
     pub snapshot_log_bytes: usize,
 }
 
@@ -100,11 +110,12 @@ fn is_unset(limit: &usize) -> bool {
 }
 
 impl Limits {
-    /// Maximum number of concurrent bridge authentications per address, if `unauthenticated_per_address` is 0.
+    /// Maximum number of concurrent bridge authentications per address, if
+    /// `unauthenticated_per_address` is 0.
     pub const BRIDGES_OF_ADDRESS: usize = 256;
 
-    /// Maximum number of streams per address. The default lets all clients of a failed node reconnect through one proxy,
-    /// and leaves capacity for other clients.
+    /// Maximum number of streams per address. The default lets all clients of a failed node
+    /// reconnect through one proxy, and leaves capacity for other clients.
     #[must_use]
     pub fn connections_of_address(&self) -> usize {
         match self.connections_per_address {
@@ -113,8 +124,8 @@ impl Limits {
         }
     }
 
-    /// Every numeric limit with its key, for the metric `xmpp_limit{name=".."}`. `handshake_timeout` is in
-    /// milliseconds.
+    /// Every numeric limit with its key, for the metric `xmpp_limit{name=".."}`.
+    /// `handshake_timeout` is in milliseconds.
     pub fn entries(&self) -> impl Iterator<Item = (&'static str, u64)> {
         let in_force = Self {
             connections_per_address: self.connections_of_address(),

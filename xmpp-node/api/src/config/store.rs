@@ -8,11 +8,12 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Store {
-    /// Directory for the store, such as a second volume; must exist. The store is moved there at the next start. Default `node.dir`.
+    /// Directory for the store, such as a second volume; must exist. The store is moved there at
+    /// the next start. Default `node.dir`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dir: Option<PathBuf>,
-    /// Minimum free disk space in bytes. In `node.dir`, the store also reserves space for two snapshots. Default 268
-    /// 435 456.
+    /// Minimum free disk space in bytes. In `node.dir`, the store also reserves space for two
+    /// snapshots. Default 268 435 456.
     pub reserve_bytes: u64,
 }
 
@@ -29,8 +30,8 @@ impl Store {
     /// The disk space in bytes that the store leaves free, given the size of the last snapshot.
     #[must_use]
     pub const fn reserve(&self, snapshot_bytes: u64) -> u64 {
-        // The default reserve has space for snapshots of this size. A full store lets the journal in them grow to it, and must not
-        // need more space for that before it goes on.
+        // The default reserve has space for snapshots of this size. A full store lets the journal
+        // in them grow to it, and must not need more space for that before it goes on.
         const COVERED: u64 = 64 << 20;
         let snapshots = match self.dir {
             Some(_) => 0,

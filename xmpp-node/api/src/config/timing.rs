@@ -12,53 +12,59 @@ use crate::time::duration_text;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Timing {
-    /// How long a disconnected session keeps its queue. After this timeout, the senders of queued stanzas receive
-    /// errors. Default 30s; 1s to 1h, and at least `quorum_grace`. XEP-0198 announces it as `max`. `[clients]` can
-    /// override it for clients. If neither section sets this key, the timeout is 10m for chat clients, and for
-    /// all clients after a node failure, except that it is always 60s in Jitsi's domains.
+    /// How long a disconnected session keeps its queue. After this timeout, the senders of queued
+    /// stanzas receive errors. Default 30s; 1s to 1h, and at least `quorum_grace`. XEP-0198
+    /// announces it as `max`. `[clients]` can override it for clients. If neither section sets
+    /// this key, the timeout is 10m for chat clients, and for all clients after a node
+    /// failure, except that it is always 60s in Jitsi's domains.
     #[serde(with = "duration_text")]
     pub detach_timeout: Duration,
     /// How long a node without a quorum keeps its streams before it closes them. Default 5s;
-    /// 500ms to 10m, and at least four times `election_max`, so that no ordinary election closes a stream.
+    /// 500ms to 10m, and at least four times `election_max`, so that no ordinary election closes a
+    /// stream.
     #[serde(with = "duration_text")]
     pub quorum_grace: Duration,
-    /// Interval of the leader's heartbeats. Default 50ms; 10ms to 5s. Disk write latency must be well below this
-    /// interval. While a quorum responds, the interval is doubled if `silence` and `election_max` are at least six
-    /// times as long.
+    /// Interval of the leader's heartbeats. Default 50ms; 10ms to 5s. Disk write latency must be
+    /// well below this interval. While a quorum responds, the interval is doubled if `silence`
+    /// and `election_max` are at least six times as long.
     #[serde(with = "duration_text")]
     pub heartbeat: Duration,
-    /// Minimum election timeout: the time without a heartbeat before a follower starts an election. Default 150ms; 50ms to 30s, and at
-    /// least twice `heartbeat`.
+    /// Minimum election timeout: the time without a heartbeat before a follower starts an
+    /// election. Default 150ms; 50ms to 30s, and at least twice `heartbeat`.
     #[serde(with = "duration_text")]
     pub election_min: Duration,
     /// Maximum election timeout. Default 300ms; 100ms to 1m, and
     /// above `election_min`. Failover from an unresponsive leader takes up to twice as long.
     #[serde(with = "duration_text")]
     pub election_max: Duration,
-    /// Time without messages after which a node is considered down, and after which an isolated node stops writing.
-    /// Default 300ms; 100ms to 1m, and at least three times `heartbeat`.
+    /// Time without messages after which a node is considered down, and after which an isolated
+    /// node stops writing. Default 300ms; 100ms to 1m, and at least three times `heartbeat`.
     #[serde(with = "duration_text")]
     pub silence: Duration,
-    /// Time within which a component must respond to a ping. Otherwise it is marked `unconfirmed`. Default 10s; 1s to
-    /// 10m.
+    /// Time within which a component must respond to a ping. Otherwise it is marked `unconfirmed`.
+    /// Default 10s; 1s to 10m.
     #[serde(with = "duration_text")]
     pub barrier_timeout: Duration,
-    /// Idle time after which the node pings a component or client. The response must arrive within 10 s. Default 30s;
-    /// 5s to 1h. XEP-0478 announces it as `idle-seconds`. `[clients]` can override it for clients.
+    /// Idle time after which the node pings a component or client. The response must arrive within
+    /// 10 s. Default 30s; 5s to 1h. XEP-0478 announces it as `idle-seconds`. `[clients]` can
+    /// override it for clients.
     #[serde(with = "duration_text")]
     pub idle_timeout: Duration,
-    /// Initial backoff for a bridge after too many failed handshakes; see `limits.failed_handshakes`. Default 1s; 100ms
-    /// to 1m.
+    /// Initial backoff for a bridge after too many failed handshakes; see
+    /// `limits.failed_handshakes`. Default 1s; 100ms to 1m.
     #[serde(with = "duration_text")]
     pub handshake_backoff: Duration,
-    /// Maximum backoff after failed handshakes. Default 30s; 100ms to 1h, and at least `handshake_backoff`.
+    /// Maximum backoff after failed handshakes. Default 30s; 100ms to 1h, and at least
+    /// `handshake_backoff`.
     #[serde(with = "duration_text")]
     pub handshake_backoff_max: Duration,
-    /// Maximum duration of a graceful shutdown, from the signal to the exit of the process. Default 10s; 1s to 10m.
+    /// Maximum duration of a graceful shutdown, from the signal to the exit of the process.
+    /// Default 10s; 1s to 10m.
     #[serde(with = "duration_text")]
     pub stop_timeout: Duration,
-    /// Delay before the leader raises the cluster to the highest level that all members support. After that, members
-    /// cannot be downgraded. `"0ms"` disables this; use `xmpp cluster level raise` instead. Default 12h; 0ms to 720h.
+    /// Delay before the leader raises the cluster to the highest level that all members support.
+    /// After that, members cannot be downgraded. `"0ms"` disables this; use `xmpp cluster
+    /// level raise` instead. Default 12h; 0ms to 720h.
     // Releases before 0.2.0 refuse the key, so the operator must not write it without need.
     #[serde(with = "duration_text", skip_serializing_if = "is_usual_raise")]
     pub raise_level_after: Duration,

@@ -13,7 +13,8 @@ pub struct PrivateCertificate {
     /// The SHA-256 fingerprint of the CA, if that CA is limited to the cluster's domains.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_fingerprint: Option<String>,
-    /// Whether each member has its own certificate, although `share_certificate` could change that.
+    /// Whether each member has its own certificate, although `share_certificate` could change
+    /// that.
     pub per_member: bool,
 }
 

@@ -21,7 +21,8 @@ pub struct BackupResults {
     pub last_success: Option<Timestamp>,
     /// Whether a scheduled backup has failed since then.
     pub failed: bool,
-    /// The age at which the last backup is too old; 0 if monitoring is off. Absent until the first scheduled backup.
+    /// The age at which the last backup is too old; 0 if monitoring is off. Absent until the first
+    /// scheduled backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_age_seconds: Option<u32>,
 }

@@ -1,4 +1,5 @@
-//! The resources that fill up, and the one rule that says when to warn of them. Metrics, the doctor and the operator all use it.
+//! The resources that fill up, and the one rule that says when to warn of them. Metrics, the doctor
+//! and the operator all use it.
 //!
 //! | | Warning | Critical |
 //! |---|---|---|
@@ -26,9 +27,11 @@ pub struct Capacity {
     pub name: String,
     /// Current usage. On a disk, only the node's own data counts.
     pub used: u64,
-    /// The usage at which requests are rejected. On a disk, this is `used` plus the free space above the reserve.
+    /// The usage at which requests are rejected. On a disk, this is `used` plus the free space
+    /// above the reserve.
     pub limit: u64,
-    /// Whole days until the limit is reached; absent unless usage has grown steadily for several days.
+    /// Whole days until the limit is reached; absent unless usage has grown steadily for several
+    /// days.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub days_left: Option<u32>,
 }
@@ -49,7 +52,8 @@ pub enum Resource {
     State,
     /// The queued stanzas, measured against the threshold at which offline messages bounce.
     Offline,
-    /// The stanzas that wait for other servers, measured against the threshold at which only short queues can grow.
+    /// The stanzas that wait for other servers, measured against the threshold at which only short
+    /// queues can grow.
     Routes,
     /// The journal of records that are not yet synced to the stores.
     Journal,
@@ -82,7 +86,8 @@ pub enum Pressure {
 pub struct BackupVolume {
     /// When a member received the report.
     pub reported: Timestamp,
-    /// Size in bytes of the retained backups plus the next backup, estimated from the newest backup.
+    /// Size in bytes of the retained backups plus the next backup, estimated from the newest
+    /// backup.
     pub needed_bytes: u64,
     /// Current size in bytes of the cluster's backups, plus the free space.
     pub available_bytes: u64,
@@ -101,8 +106,9 @@ impl Capacity {
         }
     }
 
-    /// A disk on which the node uses `own` bytes and must leave `reserve` of the `free` bytes unused. Data of other programs does not
-    /// count as used, so a large shared disk causes no warning.
+    /// A disk on which the node uses `own` bytes and must leave `reserve` of the `free` bytes
+    /// unused. Data of other programs does not count as used, so a large shared disk causes no
+    /// warning.
     #[must_use]
     pub const fn of_disk(resource: Resource, own: u64, free: u64, reserve: u64) -> Self {
         let limit = own.saturating_add(free.saturating_sub(reserve));
@@ -171,7 +177,8 @@ impl Resource {
 }
 
 impl NodeStatus {
-    /// The capacities that need attention. For releases up to 0.3, they are derived from the disk status and the budgets.
+    /// The capacities that need attention. For releases up to 0.3, they are derived from the disk
+    /// status and the budgets.
     #[must_use]
     pub fn low_capacities(&self) -> Vec<Capacity> {
         let mut all = self.capacities.clone();

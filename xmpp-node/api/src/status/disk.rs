@@ -14,7 +14,8 @@ pub struct DiskStatus {
     pub sync_p50_us: u64,
     /// 99th percentile of the duration, in microseconds.
     pub sync_p99_us: u64,
-    /// The configured `timing.heartbeat` in microseconds. Sync latency should be well below this value.
+    /// The configured `timing.heartbeat` in microseconds. Sync latency should be well below this
+    /// value.
     pub heartbeat_us: u64,
     /// Free space in the data directory in bytes, if available.
     #[serde(default, skip_serializing_if = "Option::is_none")]

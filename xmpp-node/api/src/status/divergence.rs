@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 
-/// A state mismatch between members. The affected node stops serving and voting, and leaves its data unchanged.
+/// A state mismatch between members. The affected node stops serving and voting, and leaves its
+/// data unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Divergence {
     /// Names of the members whose states differ from this node's.
@@ -16,8 +17,8 @@ pub struct Divergence {
     pub index: u64,
     /// When the node stopped.
     pub since: Timestamp,
-    /// Whether the node has stopped permanently because no majority can share its state. If false, it is waiting for
-    /// more voters.
+    /// Whether the node has stopped permanently because no majority can share its state. If false,
+    /// it is waiting for more voters.
     pub decided: bool,
 }
 

@@ -4,8 +4,8 @@ use super::NodeStatus;
 use crate::admin::DomainStatus;
 
 impl NodeStatus {
-    /// The domains for general-purpose XMPP clients, which require SRV records and a valid certificate. Guest domains and
-    /// the domains of Jitsi Meet are excluded.
+    /// The domains for general-purpose XMPP clients, which require SRV records and a valid
+    /// certificate. Guest domains and the domains of Jitsi Meet are excluded.
     pub fn chat_domains(&self) -> impl Iterator<Item = &DomainStatus> {
         let of_jitsi = |name: &str| {
             self.jitsi.as_ref().is_some_and(|jitsi| {

@@ -10,11 +10,13 @@ use super::QueueStatus;
 use crate::admin::FederationMode;
 use crate::time::Timestamp;
 
-/// Federation as one node sees it. Ports, certificates and incoming streams are the node's own; the rest is cluster-wide.
+/// Federation as one node sees it. Ports, certificates and incoming streams are the node's own; the
+/// rest is cluster-wide.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FederationStatus {
-    /// The local names that remote servers may address: user domains, open room services and bridges.
+    /// The local names that remote servers may address: user domains, open room services and
+    /// bridges.
     pub names: Vec<FederatedName>,
     /// The node's ports for remote servers.
     pub ports: Vec<FederationPort>,
@@ -28,7 +30,8 @@ pub struct FederationStatus {
     pub connected_links: u64,
     /// The number of links whose last attempt failed and that have queued stanzas.
     pub failing_links: u64,
-    /// By cause, the number of failing links and of those whose last attempt failed within five minutes, even if their queue was returned.
+    /// By cause, the number of failing links and of those whose last attempt failed within five
+    /// minutes, even if their queue was returned.
     pub failed_links: BTreeMap<String, u64>,
     /// The stanzas that are queued for all remote servers.
     pub queue: QueueStatus,
@@ -48,7 +51,8 @@ pub struct FederationStatus {
     pub spam_reports: u64,
     /// Whether the cluster publishes an abuse address (XEP-0157).
     pub has_abuse_address: bool,
-    /// The daily storage quotas of remote senders that are used up: up to ten for strangers, and ten for contacts.
+    /// The daily storage quotas of remote senders that are used up: up to ten for strangers, and
+    /// ten for contacts.
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spent_quotas: Vec<SpentQuota>,
@@ -59,9 +63,11 @@ pub struct FederationStatus {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SpentQuota {
-    /// Whether it applies to contacts of users and members of rooms. Otherwise it applies to strangers, and below level 7 to all senders.
+    /// Whether it applies to contacts of users and members of rooms. Otherwise it applies to
+    /// strangers, and below level 7 to all senders.
     pub contacts: bool,
-    /// The JID, or the domain with its subdomains as `*.example.org`. Absent for the quota of all remote servers.
+    /// The JID, or the domain with its subdomains as `*.example.org`. Absent for the quota of all
+    /// remote servers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// The bytes that count against the quota.
@@ -84,7 +90,8 @@ pub struct FederatedName {
     pub mode: FederationMode,
     /// Whether none of the node's certificates is valid for the name.
     pub lacks_certificate: bool,
-    /// Whether the system CAs do not trust the certificate, so that only servers that know its CA accept it.
+    /// Whether the system CAs do not trust the certificate, so that only servers that know its CA
+    /// accept it.
     pub private_ca: bool,
 }
 
@@ -121,8 +128,8 @@ impl FederationPort {
 
     /// The priority of the SRV records of a port for remote servers.
     ///
-    /// STARTTLS comes first, because ejabberd 24.12 misses a fast reply in the handshake of direct TLS when its host is busy. It then
-    /// bounces or drops its stanzas for up to five minutes.
+    /// STARTTLS comes first, because ejabberd 24.12 misses a fast reply in the handshake of direct
+    /// TLS when its host is busy. It then bounces or drops its stanzas for up to five minutes.
     #[must_use]
     pub const fn srv_priority(direct_tls: bool) -> u16 {
         match direct_tls {

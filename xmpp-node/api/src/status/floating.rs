@@ -1,4 +1,5 @@
-//! The floating addresses of a node: IP addresses that keepalived assigns to one healthy member at a time.
+//! The floating addresses of a node: IP addresses that keepalived assigns to one healthy member at
+//! a time.
 
 use std::net::IpAddr;
 
@@ -14,15 +15,17 @@ pub struct FloatingStatus {
     pub addresses: Vec<IpAddr>,
     /// Those that are currently assigned to the node's host.
     pub held: Vec<IpAddr>,
-    /// Whether the host may hold them. This is true from the time the node is first ready until it has closed its
-    /// streams, and again when it accepts new ones.
+    /// Whether the host may hold them. This is true from the time the node is first ready until it
+    /// has closed its streams, and again when it accepts new ones.
     pub may_hold: bool,
-    /// Whether a health check has asked for this status in the last few seconds, as keepalived does while it runs.
+    /// Whether a health check has asked for this status in the last few seconds, as keepalived
+    /// does while it runs.
     pub is_checked: bool,
 }
 
 impl NodeStatus {
-    /// The names of this node and of the members that report their health, each with its floating addresses.
+    /// The names of this node and of the members that report their health, each with its floating
+    /// addresses.
     pub fn floating_members(&self) -> impl Iterator<Item = (&str, Option<&FloatingStatus>)> {
         let peers = self.peers.iter().filter_map(|peer| {
             let health = peer.health.as_ref()?;

@@ -1,5 +1,5 @@
-//! Whether a member can be relied on. A member that answers may still be of no use to a majority: its disk may hang, or
-//! it may not be ready. All programs that count members use this module.
+//! Whether a member can be relied on. A member that answers may still be of no use to a majority:
+//! its disk may hang, or it may not be ready. All programs that count members use this module.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,8 @@ pub struct Health {
     /// The disk operation in progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<PendingWrite>,
-    /// The node's store, if the cluster has one. A member with a failed store still serves connections.
+    /// The node's store, if the cluster has one. A member with a failed store still serves
+    /// connections.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<super::StoreStatus>,
     /// The latest backup volume report. In a node status, it appears under the capacities instead.
@@ -82,8 +83,8 @@ impl NodeStatus {
 }
 
 impl PeerStatus {
-    /// Why the member is unavailable, as a phrase to append to its name. A member that reports no health is available
-    /// as long as it is reachable.
+    /// Why the member is unavailable, as a phrase to append to its name. A member that reports no
+    /// health is available as long as it is reachable.
     #[must_use]
     pub fn fault(&self) -> Option<String> {
         match self.reachable {

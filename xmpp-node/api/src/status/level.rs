@@ -3,16 +3,16 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The cluster level, which determines the rules and formats in use. It can be raised when all members support
-/// the next level.
+/// The cluster level, which determines the rules and formats in use. It can be raised when all
+/// members support the next level.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LevelStatus {
     /// The current level.
     pub current: u16,
     /// The highest level that this node's build supports.
     pub supported: u16,
-    /// Why the level cannot be raised, with one reason for each member that does not support the next level. Empty if
-    /// the level can be raised, or if this node supports no higher level.
+    /// Why the level cannot be raised, with one reason for each member that does not support the
+    /// next level. Empty if the level can be raised, or if this node supports no higher level.
     #[serde(default)]
     pub blocked_by: Vec<String>,
 }

@@ -6,8 +6,8 @@ use std::str::FromStr;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The Raft ID of a node, generated randomly and stored on its volume. It is written as 16 hexadecimal digits, since
-/// many JSON readers round numbers of this size.
+/// The Raft ID of a node, generated randomly and stored on its volume. It is written as 16
+/// hexadecimal digits, since many JSON readers round numbers of this size.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u64);
 

@@ -24,9 +24,11 @@ pub struct PeerStatus {
     pub reachable: bool,
     /// When `reachable` last changed.
     pub since: Timestamp,
-    /// Whether the member's log is up to date. Only the leader reports this, unless `differs` is true.
+    /// Whether the member's log is up to date. Only the leader reports this, unless `differs` is
+    /// true.
     pub caught_up: Option<bool>,
-    /// Whether the member's state differs from this node's, or the member has stopped because of a state mismatch.
+    /// Whether the member's state differs from this node's, or the member has stopped because of a
+    /// state mismatch.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub differs: bool,
     /// Why the last attempt to connect to the member failed.

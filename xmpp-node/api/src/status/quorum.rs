@@ -11,8 +11,8 @@ impl NodeStatus {
         self.votes_seen >= self.votes_needed
     }
 
-    /// When the number of reachable voters fell below the quorum; `None` if there is a quorum. The time is never
-    /// earlier than the start of this node.
+    /// When the number of reachable voters fell below the quorum; `None` if there is a quorum. The
+    /// time is never earlier than the start of this node.
     #[must_use]
     pub fn quorum_lost_since(&self) -> Option<Timestamp> {
         if self.has_quorum() || self.role == NodeRole::Uninitialized {

@@ -29,7 +29,8 @@ pub struct RefusalStatus {
 pub enum RefusalReason {
     /// The secret is wrong.
     WrongSecret,
-    /// The secret is correct, but the bridge presented no valid certificate for its name (`component.client_ca`).
+    /// The secret is correct, but the bridge presented no valid certificate for its name
+    /// (`component.client_ca`).
     WrongCertificate,
     /// The bridge does not exist.
     UnknownBridge,

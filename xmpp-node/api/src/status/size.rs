@@ -17,7 +17,8 @@ pub struct SizeStatus {
     pub max_rooms: u64,
     /// Maximum number of connections to this node. The open file limit may have lowered it.
     pub max_connections: u64,
-    /// The memory of the host or the limit of the node's control group, whichever is lower. Omitted if unknown.
+    /// The memory of the host or the limit of the node's control group, whichever is lower.
+    /// Omitted if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
 }

@@ -48,14 +48,16 @@ impl NodeStatus {
             .chain(peers)
     }
 
-    /// Usage of the journal, which holds records not yet synced to the stores; `None` without a store.
+    /// Usage of the journal, which holds records not yet synced to the stores; `None` without a
+    /// store.
     #[must_use]
     pub fn journal(&self) -> Option<&LimitUsage> {
         self.store.as_ref()?;
         self.budgets.iter().find(|it| it.name == "store")
     }
 
-    /// The journal, if it is at least half full. Files can use only a quarter, so this indicates lagging stores.
+    /// The journal, if it is at least half full. Files can use only a quarter, so this indicates
+    /// lagging stores.
     #[must_use]
     pub fn filling_journal(&self) -> Option<&LimitUsage> {
         self.journal().filter(|it| it.used >= it.most / 2)

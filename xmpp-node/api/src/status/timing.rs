@@ -20,17 +20,19 @@ pub struct TimingStatus {
     pub quorum_grace_ms: u64,
     /// The configured `timing.quorum_grace`, in milliseconds.
     pub configured_quorum_grace_ms: u64,
-    /// The maximum round-trip time that this configuration supports, in microseconds. It is proportional to
-    /// `timing.quorum_grace`.
+    /// The maximum round-trip time that this configuration supports, in microseconds. It is
+    /// proportional to `timing.quorum_grace`.
     pub round_trip_limit_us: u64,
-    /// The configured `clients.detach_timeout`, in milliseconds, if it differs from `timing.detach_timeout`.
+    /// The configured `clients.detach_timeout`, in milliseconds, if it differs from
+    /// `timing.detach_timeout`.
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_detach_timeout_ms: Option<u64>,
 }
 
 impl NodeStatus {
-    /// The members whose round-trip time exceeds this node's limit, each with that time in microseconds.
+    /// The members whose round-trip time exceeds this node's limit, each with that time in
+    /// microseconds.
     pub fn too_far(&self) -> impl Iterator<Item = (&PeerStatus, u64)> {
         self.peers.iter().filter_map(|peer| {
             let round_trip = peer.round_trip_us?;

@@ -151,8 +151,8 @@ pub fn identities(text: &str) -> Result<Vec<Identity>, KeyFault> {
     }
 }
 
-/// Whether a text begins like a key of another kind. That of a plug-in has `age1NAME1` in front of its digits, in which there
-/// is no further `1`.
+/// Whether a text begins like a key of another kind. That of a plug-in has `age1NAME1` in front of
+/// its digits, in which there is no further `1`.
 fn is_unsupported(text: &str) -> bool {
     let begins = |start: &str| {
         text.get(..start.len())

@@ -137,7 +137,8 @@ proptest! {
     }
 }
 
-/// Another implementation (pyrage 1.4.0) has sealed it for two keys, and added a stanza that nobody knows.
+/// Another implementation (pyrage 1.4.0) has sealed it for two keys, and added a stanza that nobody
+/// knows.
 #[test]
 fn a_file_of_another_implementation_opens() {
     let file = base64::prelude::BASE64_STANDARD.decode(FOR_KEYS);

@@ -12,8 +12,9 @@ use zeroize::Zeroizing;
 pub enum Secret {
     /// The secret itself.
     Text(SecretString),
-    /// A file with the secret; final line ends are ignored. It is read for every connection, so a new secret is found. If it
-    /// has a byte order mark, the secret is tried without and with it.
+    /// A file with the secret; final line ends are ignored. It is read for every connection, so a
+    /// new secret is found. If it has a byte order mark, the secret is tried without and with
+    /// it.
     File(PathBuf),
 }
 
@@ -31,7 +32,8 @@ impl Secret {
         Ok(self.readings().await?.swap_remove(0))
     }
 
-    /// The present secret in each of its readings, at least one. Logs a warning if the file is dubious.
+    /// The present secret in each of its readings, at least one. Logs a warning if the file is
+    /// dubious.
     pub(crate) async fn readings(&self) -> std::io::Result<Vec<SecretString>> {
         let path = match self {
             Self::Text(secret) => return Ok(vec![secret.clone()]),

@@ -1,4 +1,5 @@
-//! Random histories of one session against a model server: nothing is lost, nothing doubled, order is kept.
+//! Random histories of one session against a model server: nothing is lost, nothing doubled, order
+//! is kept.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -56,10 +57,12 @@ struct World {
     up: VecDeque<Element>,
     down: VecDeque<Element>,
     submitted: u32,
-    /// What the server has accepted, in order, over all sessions; and how many of them in the present one.
+    /// What the server has accepted, in order, over all sessions; and how many of them in the
+    /// present one.
     accepted: Vec<u32>,
     accepted_here: u32,
-    /// The server's stanzas: how many it made, how many of these were acknowledged, the next it will send.
+    /// The server's stanzas: how many it made, how many of these were acknowledged, the next it
+    /// will send.
     made: u32,
     acknowledged: u32,
     next: u32,

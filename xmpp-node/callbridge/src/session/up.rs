@@ -49,7 +49,8 @@ impl Up {
         self.answer = true;
     }
 
-    /// Records an answer after which `rest` written stanzas are unacknowledged. A later `<r/>` asks for them.
+    /// Records an answer after which `rest` written stanzas are unacknowledged. A later `<r/>` asks
+    /// for them.
     pub(super) fn answered(&mut self, rest: usize) {
         self.outstanding = false;
         if rest > 0 {
@@ -81,8 +82,8 @@ impl Up {
         must
     }
 
-    /// Whether to send `<r/>` now, after `appended` more stanzas. If so, it counts as sent. Only one `<r/>` is open at
-    /// a time, except for those about silence.
+    /// Whether to send `<r/>` now, after `appended` more stanzas. If so, it counts as sent. Only
+    /// one `<r/>` is open at a time, except for those about silence.
     pub(super) fn must_ask(&mut self, appended: usize, timing: &Timing, now: Instant) -> bool {
         self.unasked = self.unasked.saturating_add(appended as u32);
         if self.unasked > 0 {

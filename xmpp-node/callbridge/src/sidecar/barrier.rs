@@ -1,11 +1,11 @@
-//! Tracks which stanzas the local component has certainly read. Its reply to a ping proves this for everything written
-//! before (XEP-0199).
+//! Tracks which stanzas the local component has certainly read. Its reply to a ping proves this for
+//! everything written before (XEP-0199).
 //!
-//! It has neither a socket nor a clock. It keeps every stanza until it is proven read, over any number of local
-//! connections.
+//! It has neither a socket nor a clock. It keeps every stanza until it is proven read, over any
+//! number of local connections.
 //!
-//! Invariants: `covered <= written <= kept.len()`; at most one ping is outstanding; stanzas with a returned receipt are
-//! removed.
+//! Invariants: `covered <= written <= kept.len()`; at most one ping is outstanding; stanzas with a
+//! returned receipt are removed.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -26,8 +26,8 @@ pub(crate) struct Rules {
     pub(crate) every: usize,
     /// Longest wait of a written stanza for its ping.
     pub(crate) after: Duration,
-    /// Without a reply for this long, written stanzas count as read. An exception is a component that replied before
-    /// and now sends nothing at all: it hangs.
+    /// Without a reply for this long, written stanzas count as read. An exception is a component
+    /// that replied before and now sends nothing at all: it hangs.
     pub(crate) patience: Duration,
     /// The most stanzas that may be kept.
     pub(crate) window: Window,
@@ -83,8 +83,8 @@ impl Barrier {
         }
     }
 
-    /// Whether there is room for more stanzas. `push` works without room too, and the cluster's queue for the bridge
-    /// bounds that.
+    /// Whether there is room for more stanzas. `push` works without room too, and the cluster's
+    /// queue for the bridge bounds that.
     pub(crate) fn has_room(&self) -> bool {
         self.kept.len() < self.rules.window.stanzas && self.bytes < self.rules.window.bytes
     }
@@ -183,8 +183,8 @@ impl Barrier {
         }
     }
 
-    /// Checks whether the element answers a ping, and what that proves. After a late reply, written stanzas no longer
-    /// count as read.
+    /// Checks whether the element answers a ping, and what that proves. After a late reply, written
+    /// stanzas no longer count as read.
     pub(crate) fn pong(&mut self, element: &Element, now: Instant) -> Pong {
         self.heard = Some(now);
         let id = element.attribute("id");
@@ -211,7 +211,8 @@ impl Barrier {
         }
     }
 
-    /// Records that all appended bytes are written. Returns a receipt if written stanzas count as read.
+    /// Records that all appended bytes are written. Returns a receipt if written stanzas count as
+    /// read.
     pub(crate) fn drained(&mut self) -> Option<Receipt> {
         if !self.trusting {
             return None;
@@ -220,7 +221,8 @@ impl Barrier {
         self.forget(self.written)
     }
 
-    /// Whether the ping has been unanswered for too long. From then on written stanzas count as read.
+    /// Whether the ping has been unanswered for too long. From then on written stanzas count as
+    /// read.
     pub(crate) fn check_patience(&mut self, now: Instant) -> bool {
         // An element right after the ping proves little, since it may have been sent before.
         let recent = |heard| now < heard + self.rules.patience / 2;
@@ -245,7 +247,8 @@ impl Barrier {
         }
     }
 
-    /// The latest time for the next call of [`fill`](Self::fill) or [`check_patience`](Self::check_patience).
+    /// The latest time for the next call of [`fill`](Self::fill) or
+    /// [`check_patience`](Self::check_patience).
     pub(crate) fn deadline(&self) -> Option<Instant> {
         match &self.ping {
             _ if self.trusting => None,

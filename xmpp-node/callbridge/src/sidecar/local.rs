@@ -55,8 +55,9 @@ impl From<StreamCondition> for LocalError {
 }
 
 impl Local {
-    /// Exchanges headers and checks the handshake. `id` must be unpredictable. The answer `<handshake/>`, after which
-    /// the component may send, is left to [`welcome`](Self::welcome).
+    /// Exchanges headers and checks the handshake. `id` must be unpredictable. The answer
+    /// `<handshake/>`, after which the component may send, is left to
+    /// [`welcome`](Self::welcome).
     pub(crate) async fn authenticate(
         stream: TcpStream,
         settings: &Settings,
@@ -111,7 +112,8 @@ impl Local {
     pub(crate) fn to_cluster(&self, element: &Element, jid: &str) -> Result<Bytes, StreamError> {
         let stanza = Stanza::parse(element, self.lang.as_deref(), ns::COMPONENT_ACCEPT, "")?;
         let stanza = stanza.ok_or(StreamCondition::UnsupportedStanzaType)?;
-        // The cluster would end the bridge's stream for these faults, so the local stream ends instead.
+        // The cluster would end the bridge's stream for these faults, so the local stream ends
+        // instead.
         match &stanza.from {
             None if stanza.from_fault.is_some() => return Err(StreamCondition::InvalidFrom.into()),
             None => return Err(StreamCondition::ImproperAddressing.into()),

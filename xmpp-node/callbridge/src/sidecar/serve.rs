@@ -82,7 +82,8 @@ impl Serving {
             let full = self.barrier.first_bytes();
             tokio::select! {
                 local = self.arrivals.recv() => return local,
-                // This reads on without room too, since acknowledgements, which make room, follow in the same stream.
+                // This reads on without room too, since acknowledgements, which make room, follow
+                // in the same stream.
                 incoming = self.receiver.recv() => self.keep(incoming?),
                 () = self.bridge.has_room_for(full.unwrap_or(0)), if full.is_some() => (),
             }
@@ -100,7 +101,8 @@ impl Serving {
         local.welcome().await?;
         let mut out = self.privileges.repeat(self.bridge.counts_from());
         let mut batch: Vec<Incoming> = Vec::new();
-        // A stanza that the full window of the bridge refused. Reading stops until the bridge accepts it.
+        // A stanza that the full window of the bridge refused. Reading stops until the bridge
+        // accepts it.
         let mut stalled: Option<Bytes> = None;
         let mut timer = pin!(tokio::time::sleep(Duration::ZERO));
         loop {
@@ -135,8 +137,8 @@ impl Serving {
                         self.confirm(|barrier| barrier.drained());
                     }
                 }
-                // This receives without room too while the component waits, since acknowledgements, which let it
-                // continue, follow in the same stream.
+                // This receives without room too while the component waits, since acknowledgements,
+                // which let it continue, follow in the same stream.
                 count = self.receiver.recv_many(&mut batch, self.barrier.room()),
                     if self.barrier.has_room() || stalled.is_some() => {
                     if count == 0 {
@@ -152,8 +154,8 @@ impl Serving {
                         self.barrier.listened(now());
                     }
                 }
-                // A component that does not read is busy, so its reply is checked later. While we do not read, a reply
-                // may wait unseen.
+                // A component that does not read is busy, so its reply is checked later. While we
+                // do not read, a reply may wait unseen.
                 () = &mut timer, if timed && out.is_empty() && stalled.is_none() => {
                     if self.barrier.check_patience(now()) {
                         tracing::warn!("the local component does not answer pings; stanzas count as delivered once they are written");

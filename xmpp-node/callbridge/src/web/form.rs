@@ -1,8 +1,8 @@
-//! The page Configuration > General, with the settings for the XMPP server. They are stored in a file and effective at
-//! once.
+//! The page Configuration > General, with the settings for the XMPP server. They are stored in a
+//! file and effective at once.
 //!
-//! The page never shows the secret. Fields that a flag or a binding sets are read-only. Bounds: 64 KiB for the form,
-//! 1024 bytes for the secret, 32 addresses.
+//! The page never shows the secret. Fields that a flag or a binding sets are read-only. Bounds: 64
+//! KiB for the form, 1024 bytes for the secret, 32 addresses.
 
 use std::io;
 use std::path::Path;

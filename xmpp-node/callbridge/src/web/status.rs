@@ -1,4 +1,5 @@
-//! The status page of a bridge: its status, faults, a picture of its state machine, and recent warnings.
+//! The status page of a bridge: its status, faults, a picture of its state machine, and recent
+//! warnings.
 
 use std::time::{Duration, SystemTime};
 

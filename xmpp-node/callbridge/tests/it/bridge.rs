@@ -1,4 +1,5 @@
-//! The bridge against a cluster in miniature: registration, acceptance, loss of servers, refusals, stop.
+//! The bridge against a cluster in miniature: registration, acceptance, loss of servers, refusals,
+//! stop.
 
 use std::time::Duration;
 

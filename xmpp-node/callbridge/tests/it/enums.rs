@@ -1,7 +1,7 @@
 //! Matches each public enum as a user of the crate may: without a wildcard, and with all fields.
 //!
-//! If this file stops compiling, so does the code of users. Do not change a match here: take the new variant or field
-//! back. The crate's documentation has the rule.
+//! If this file stops compiling, so does the code of users. Do not change a match here: take the
+//! new variant or field back. The crate's documentation has the rule.
 
 use std::path::Path;
 

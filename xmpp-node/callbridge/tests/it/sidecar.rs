@@ -83,7 +83,8 @@ async fn a_stanza_is_acknowledged_to_the_cluster_only_when_a_ping_came_back() {
     cluster.deliver(stanza("a"));
     cluster.deliver(stanza("b"));
     in_time(component.next_ping()).await;
-    // By now every other acknowledgement would have been sent: they wait 50 ms at most, and this is asked for.
+    // By now every other acknowledgement would have been sent: they wait 50 ms at most, and this is
+    // asked for.
     let id = running.bridge.send(message(1)).await.expect("taken");
     in_time(running.bridge.accepted(id))
         .await

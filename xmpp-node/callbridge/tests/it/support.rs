@@ -1,4 +1,5 @@
-//! A cluster in miniature: nodes on loopback that share sessions, can be killed, frozen, and made to refuse.
+//! A cluster in miniature: nodes on loopback that share sessions, can be killed, frozen, and made
+//! to refuse.
 
 pub mod component;
 pub mod dns;
@@ -125,7 +126,8 @@ pub async fn event<T>(
     }
 }
 
-/// Waits for the next registration; returns the port of the server and whether the session was resumed.
+/// Waits for the next registration; returns the port of the server and whether the session was
+/// resumed.
 pub async fn registered(events: &mut broadcast::Receiver<Event>) -> (u16, bool) {
     event(events, |event| match event {
         Event::Registered { server, resumed } => Some((server.address.port(), *resumed)),

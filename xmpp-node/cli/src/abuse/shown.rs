@@ -1,4 +1,5 @@
-//! The texts of `xmpp abuse`. What users have written stays within its line, and cannot control the terminal.
+//! The texts of `xmpp abuse`. What users have written stays within its line, and cannot control the
+//! terminal.
 
 use bytesize::ByteSize;
 use xmpp_node_api::admin::{MessagePage, TopConsumers, UploadedFile};

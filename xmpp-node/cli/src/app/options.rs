@@ -10,14 +10,16 @@ use crate::{Failure, prompt, typed_name};
 
 #[derive(Debug, Default, PartialEq, Eq, Args)]
 pub(crate) struct Options {
-    /// Requests that it may make: users, rooms, send, send_as, history, events. With `users`, it can
-    /// set passwords, and so take accounts over.
+    /// Requests that it may make: users, rooms, send, send_as, history, events. With `users`, it
+    /// can set passwords, and so take accounts over.
     #[arg(long, alias = "scope", value_delimiter = ',')]
     scopes: Vec<Scope>,
-    /// Give it an incoming hook in Slack's format that posts to this room, or to a user's full address.
+    /// Give it an incoming hook in Slack's format that posts to this room, or to a user's full
+    /// address.
     #[arg(long, value_name = "ROOM")]
     post_to: Option<String>,
-    /// Domains of the users and rooms on which it may act [default: the first domain and its room services].
+    /// Domains of the users and rooms on which it may act [default: the first domain and its room
+    /// services].
     #[arg(long, alias = "domain", value_delimiter = ',', value_parser = typed_name)]
     domains: Vec<String>,
     /// User as whom it sends [default: a new user with the name of the application].

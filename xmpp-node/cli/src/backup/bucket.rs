@@ -1,8 +1,8 @@
 //! Backups in a bucket of an S3-compatible store.
 //!
-//! The client is that of [`xmpp_node::s3`]. It gets credentials, retries what has failed, and sends a large backup in parts. The
-//! object appears only when it is complete. Each request with content carries a checksum, which the store verifies and which
-//! buckets with object lock require.
+//! The client is that of [`xmpp_node::s3`]. It gets credentials, retries what has failed, and sends
+//! a large backup in parts. The object appears only when it is complete. Each request with content
+//! carries a checksum, which the store verifies and which buckets with object lock require.
 //!
 //! Bounds: [`RETRIES`] for each request; the client's timeouts.
 
@@ -24,27 +24,31 @@ pub(super) use self::download::Download;
 use super::{is_on, set};
 use crate::Failure;
 
-/// How often a request is repeated after a transient error or a broken connection. The waits grow from 0.2 s on.
+/// How often a request is repeated after a transient error or a broken connection. The waits grow
+/// from 0.2 s on.
 const RETRIES: usize = 6;
 
 /// Where the store of a place such as `s3://BUCKET/FOLDER` is.
 ///
-/// The variables are no `env` attributes of clap, which would take them for options that were given.
+/// The variables are no `env` attributes of clap, which would take them for options that were
+/// given.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct StoreOptions {
-    /// URL of the S3 endpoint [env: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL; default: AWS]. Credentials are read from
-    /// AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from a workload identity. Set AWS_CA_BUNDLE to trust additional
-    /// CAs, and HTTPS_PROXY to use a proxy.
+    /// URL of the S3 endpoint [env: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL; default: AWS].
+    /// Credentials are read from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from a
+    /// workload identity. Set AWS_CA_BUNDLE to trust additional CAs, and HTTPS_PROXY to use a
+    /// proxy.
     #[arg(long, value_name = "URL")]
     endpoint: Option<String>,
     /// Region of the bucket [env: AWS_REGION; default: us-east-1].
     #[arg(long)]
     region: Option<String>,
-    /// Use virtual-hosted-style URLs instead of path-style URLs [env: AWS_VIRTUAL_HOSTED_STYLE_REQUEST=true].
+    /// Use virtual-hosted-style URLs instead of path-style URLs [env:
+    /// AWS_VIRTUAL_HOSTED_STYLE_REQUEST=true].
     #[arg(long)]
     virtual_host: bool,
-    /// If no other credentials are set, get them from the metadata service of this EC2 instance or ECS task [env:
-    /// XMPP_BACKUP_INSTANCE_CREDENTIALS=true].
+    /// If no other credentials are set, get them from the metadata service of this EC2 instance or
+    /// ECS task [env: XMPP_BACKUP_INSTANCE_CREDENTIALS=true].
     #[arg(long)]
     instance_credentials: bool,
 }

@@ -1,4 +1,5 @@
-//! The domain CA in a backup, where no node has it: the operator gives it to `xmpp backup`, and `xmpp backup ca` writes it out again.
+//! The domain CA in a backup, where no node has it: the operator gives it to `xmpp backup`, and
+//! `xmpp backup ca` writes it out again.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -15,7 +16,8 @@ use super::secrets::OpenWith;
 use super::{Warning, blocking, local, open};
 use crate::{Answer, Failure, Output};
 
-/// They name the files of a CA. They are no options, since the operator sets them for images of all releases.
+/// They name the files of a CA. They are no options, since the operator sets them for images of all
+/// releases.
 const VARIABLES: [&str; 2] = ["XMPP_BACKUP_CA_CERTIFICATE", "XMPP_BACKUP_CA_KEY"];
 
 /// The CA that the environment names, if it names one.
@@ -41,7 +43,8 @@ pub(super) fn given() -> Result<Option<DomainCa>, Warning> {
     })
 }
 
-/// The first line of a backup, with the CA of the environment if it has none. Fields of later releases stay.
+/// The first line of a backup, with the CA of the environment if it has none. Fields of later
+/// releases stay.
 pub(super) fn added(line: Vec<u8>) -> io::Result<Vec<u8>> {
     let (Ok(Some(ca)), Ok(mut fields)) =
         (given(), serde_json::from_slice::<Map<String, Value>>(&line))

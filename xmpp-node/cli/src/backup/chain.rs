@@ -1,6 +1,7 @@
 //! Finds the files of a chain, and decides whether a new backup can continue it. The calls block.
 //!
-//! Bounds: a chain ends after `--full-every` days, at [`MAX_FILES`], or when it has [`MAX_GROWTH`] times the state of its full backup.
+//! Bounds: a chain ends after `--full-every` days, at [`MAX_FILES`], or when it has [`MAX_GROWTH`]
+//! times the state of its full backup.
 
 use std::io;
 
@@ -21,7 +22,8 @@ const MAX_GROWTH: u64 = 8;
 /// The chunks that any chain may have.
 const FEW_CHUNKS: u64 = 8192;
 const DAY_MS: u64 = 24 * 3_600_000;
-/// A scheduled backup may start a little earlier in its day than the last full one, for example after a change to summer time.
+/// A scheduled backup may start a little earlier in its day than the last full one, for example
+/// after a change to summer time.
 const EARLY_MS: u64 = 2 * 3_600_000;
 
 /// A file whose label was read.
@@ -196,7 +198,8 @@ pub(super) fn previous(
         return Err(Restart::Ordinary(why));
     }
     drop(watch);
-    // A bucket guards its objects with checksums and charges for downloads. So each object is read once, by the next backup.
+    // A bucket guards its objects with checksums and charges for downloads. So each object is read
+    // once, by the next backup.
     let skipped = match location {
         Location::Directory(_) => 0,
         Location::Bucket(..) => members.len() - 1,

@@ -1,7 +1,8 @@
 //! Chooses the backup that a folder or bucket stands for.
 //!
-//! The newest name is not always the backup that somebody wants. A cluster that was started empty in the place of a lost one
-//! writes newer backups without any data, and a clock that was once ahead has left old backups with new dates.
+//! The newest name is not always the backup that somebody wants. A cluster that was started empty
+//! in the place of a lost one writes newer backups without any data, and a clock that was once
+//! ahead has left old backups with new dates.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,8 @@ pub(super) struct Choice<'a> {
     pub(super) doubts: Vec<Warning>,
 }
 
-/// Chooses the newest backup whose date has come, of `cluster` if that is given. If no date has come, the newest of all.
+/// Chooses the newest backup whose date has come, of `cluster` if that is given. If no date has
+/// come, the newest of all.
 pub(super) fn choose<'a>(
     names: &'a [String],
     cluster: Option<&str>,

@@ -1,9 +1,10 @@
-//! The names that `xmpp backup` gives to the files in a folder or bucket: `xmpp-20261221T101500Z-<cluster id>.backup`.
-//! An incremental backup also has the time of its parent: `xmpp-20261222T101500Z-<cluster id>.after-20261221T101500Z.backup`. So
-//! the names show which files a backup needs. Pure.
+//! The names that `xmpp backup` gives to the files in a folder or bucket:
+//! `xmpp-20261221T101500Z-<cluster id>.backup`. An incremental backup also has the time of its
+//! parent: `xmpp-20261222T101500Z-<cluster id>.after-20261221T101500Z.backup`. So the names show
+//! which files a backup needs. Pure.
 //!
-//! The id keeps clusters apart. If somebody starts an empty cluster in the place of a lost one, its backups go to the same
-//! folder, and never displace those of the lost one.
+//! The id keeps clusters apart. If somebody starts an empty cluster in the place of a lost one, its
+//! backups go to the same folder, and never displace those of the lost one.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +20,8 @@ pub(super) const AFTER: &str = ".backup";
 const PARENT: &str = ".after-";
 /// Bytes of a time such as `20261221T101500Z`.
 const TIME_BYTES: usize = 16;
-/// By how much the clocks of two machines may differ before a date counts as one in the future, milliseconds.
+/// By how much the clocks of two machines may differ before a date counts as one in the future,
+/// milliseconds.
 const CLOCKS_AGREE_MS: u64 = 5 * 60 * 1000;
 /// The most names in a message.
 const LISTED: usize = 4;
@@ -61,12 +63,14 @@ impl<'a> Dated<'a> {
 pub(super) struct Others<'a> {
     /// The result of [`removable`].
     pub(super) surplus: Vec<&'a str>,
-    /// Those with a later date than the new one, the latest first. Either their clock was wrong or its clock is, so they may
-    /// be the oldest as well as the newest: they are neither counted nor removed.
+    /// Those with a later date than the new one, the latest first. Either their clock was wrong or
+    /// its clock is, so they may be the oldest as well as the newest: they are neither counted
+    /// nor removed.
     pub(super) later: Vec<Dated<'a>>,
 }
 
-/// The name for a backup beside those names. If its second is taken, it gets the next one, so names stay unique and in order.
+/// The name for a backup beside those names. If its second is taken, it gets the next one, so names
+/// stay unique and in order.
 pub(super) fn name(names: &[String], contents: &Contents, parent: Option<&str>) -> String {
     let (cluster, made) = (&contents.cluster, contents.label.made.unix_ms());
     let taken: BTreeSet<_> = own(names, cluster).iter().map(|it| it.time).collect();
@@ -110,7 +114,8 @@ pub(super) fn made_by<'a>(names: &'a [String], cluster: &str, now: Timestamp) ->
     own
 }
 
-/// Sorts out the other backups of the cluster that has made `new`. The new one is the first of the `keep` that are kept.
+/// Sorts out the other backups of the cluster that has made `new`. The new one is the first of the
+/// `keep` that are kept.
 pub(super) fn others<'a>(names: &'a [String], new: Dated<'a>, keep: Option<usize>) -> Others<'a> {
     let mut all = own(names, new.cluster);
     all.retain(|it| it.name != new.name);
@@ -133,8 +138,8 @@ pub(super) fn others<'a>(names: &'a [String], new: Dated<'a>, keep: Option<usize
     }
 }
 
-/// Those of the `old` backups that none of the rest of `all` needs. The oldest chain comes first, and its newest file first, so that no
-/// backup ever lacks its parent.
+/// Those of the `old` backups that none of the rest of `all` needs. The oldest chain comes first,
+/// and its newest file first, so that no backup ever lacks its parent.
 pub(super) fn removable<'a>(all: &[Dated<'a>], old: &[Dated<'a>]) -> Vec<&'a str> {
     let parents: BTreeMap<_, _> = all
         .iter()

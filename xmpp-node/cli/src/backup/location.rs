@@ -83,7 +83,8 @@ impl Location {
         }
     }
 
-    /// Opens a file at an offset, and returns its length too. Call it and read the result in [`super::blocking`].
+    /// Opens a file at an offset, and returns its length too. Call it and read the result in
+    /// [`super::blocking`].
     pub(super) fn read(&self, file: &str, offset: u64, meter: &Meter) -> io::Result<(Input, u64)> {
         match self {
             Self::Directory(path) => {
@@ -106,7 +107,8 @@ pub(super) fn input(file: impl Read + Send + 'static, meter: &Meter) -> Input {
     Box::new(BufReader::with_capacity(PIECE_BYTES, meter.counting(file)))
 }
 
-/// The names of the regular files in a folder. Anything else is no backup, and must not count as one of those that are kept.
+/// The names of the regular files in a folder. Anything else is no backup, and must not count as
+/// one of those that are kept.
 pub(super) fn files(folder: &Path) -> io::Result<Vec<String>> {
     let mut names = names(folder)?;
     names.retain(|name| folder.join(name).is_file());

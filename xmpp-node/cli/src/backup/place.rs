@@ -1,4 +1,5 @@
-//! Where backups are: in a file, in a folder with dated names, in a bucket, or on the way to another program.
+//! Where backups are: in a file, in a folder with dated names, in a bucket, or on the way to
+//! another program.
 
 use std::fmt;
 use std::fs::{self, File};
@@ -26,7 +27,8 @@ pub(super) enum Place {
     /// `s3://BUCKET/KEY`.
     Bucket {
         name: String,
-        /// A folder of backups, or one backup if it ends as their names do. Without a slash at either end.
+        /// A folder of backups, or one backup if it ends as their names do. Without a slash at
+        /// either end.
         key: String,
     },
 }
@@ -73,10 +75,11 @@ impl fmt::Display for Place {
 /// The backup that a command reads.
 #[derive(Debug, Args)]
 pub(super) struct Source {
-    /// Backup file, directory, s3://BUCKET/PREFIX, or `-` for standard input. Commands that read one backup select the
-    /// newest.
+    /// Backup file, directory, s3://BUCKET/PREFIX, or `-` for standard input. Commands that read
+    /// one backup select the newest.
     pub(super) place: Place,
-    /// Consider only backups of the cluster with this ID, if the directory or bucket is shared by several clusters.
+    /// Consider only backups of the cluster with this ID, if the directory or bucket is shared by
+    /// several clusters.
     #[arg(long, value_name = "ID")]
     cluster: Option<String>,
     #[command(flatten)]
@@ -109,7 +112,8 @@ impl Source {
         Ok(backups.iter().map(|it| it.name.to_owned()).collect())
     }
 
-    /// The directory or bucket with its backups, newest first. `None` if the place is a single backup.
+    /// The directory or bucket with its backups, newest first. `None` if the place is a single
+    /// backup.
     pub(super) async fn all(&self) -> Result<Option<(Location, Vec<String>)>, Failure> {
         let Some(location) = Location::of(&self.place, &self.store)? else {
             return Ok(None);

@@ -1,7 +1,9 @@
-//! Shows the progress of a backup, a restore or a verification, and ends the command if there is none.
+//! Shows the progress of a backup, a restore or a verification, and ends the command if there is
+//! none.
 //!
-//! No transfer has a deadline. Requests to nodes and buckets have short timeouts of their own; [`STALL_SECONDS`] catches the rest, such
-//! as a network file system that hangs. That blocks the command's thread, so another thread watches.
+//! No transfer has a deadline. Requests to nodes and buckets have short timeouts of their own;
+//! [`STALL_SECONDS`] catches the rest, such as a network file system that hangs. That blocks the
+//! command's thread, so another thread watches.
 
 use std::io::{self, IsTerminal as _, Read};
 use std::sync::Arc;

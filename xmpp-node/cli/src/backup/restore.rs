@@ -30,8 +30,8 @@ use crate::managed;
 use crate::target::Target;
 use crate::{Answer, Failure, Output, prompt};
 
-/// How long a node may take to begin its cluster anew. It does not answer meanwhile, so a restore adds a second for each
-/// [`START_BYTES`] of the state, which the node writes and reads.
+/// How long a node may take to begin its cluster anew. It does not answer meanwhile, so a restore
+/// adds a second for each [`START_BYTES`] of the state, which the node writes and reads.
 const START: Duration = Duration::from_secs(60);
 const START_BYTES: u64 = 1 << 20;
 const LOOK: Duration = Duration::from_millis(100);
@@ -43,11 +43,12 @@ pub(crate) struct RestoreCommand {
     /// ID of the new cluster [default: a random ID].
     #[arg(long, value_parser = cluster_id)]
     id: Option<String>,
-    /// Keep this node's domain CA instead of restoring the CA from the backup, for example after its key was stolen.
+    /// Keep this node's domain CA instead of restoring the CA from the backup, for example after
+    /// its key was stolen.
     #[arg(long)]
     new_ca: bool,
-    /// Restore the store into PostgreSQL instead of SQLite. The file contains the connection URL of an empty database
-    /// [env: XMPP_RESTORE_POSTGRESQL_URL_FILE].
+    /// Restore the store into PostgreSQL instead of SQLite. The file contains the connection URL
+    /// of an empty database [env: XMPP_RESTORE_POSTGRESQL_URL_FILE].
     #[arg(long, value_name = "FILE")]
     postgresql_url_file: Option<PathBuf>,
     /// PEM file with the CA of the database server [env: XMPP_RESTORE_POSTGRESQL_CA_FILE].
@@ -133,7 +134,8 @@ impl RestoreCommand {
             return Err(Failure::refused(problem, &doubt.fix));
         }
         let (place, meter) = (chosen.place.to_string(), Meter::new(self.progress, output));
-        // A directory or bucket holds a series of backups. On Kubernetes, the operator monitors them.
+        // A directory or bucket holds a series of backups. On Kubernetes, the operator monitors
+        // them.
         let had_schedule =
             Platform::current() == Platform::Hosts && place != self.source.place.to_string();
         let (with, counter) = (self.open, meter.clone());
@@ -202,7 +204,8 @@ impl RestoreCommand {
     }
 }
 
-/// What the node gets before the rows. Fields of later releases stay in the first line of the backup.
+/// What the node gets before the rows. Fields of later releases stay in the first line of the
+/// backup.
 fn first_lines(
     database: Option<&RestoreDatabase>,
     line: &[u8],

@@ -22,10 +22,12 @@ const MAX_IDENTITY_BYTES: u64 = 64 * 1024;
 
 #[derive(Debug, Args)]
 pub(super) struct SealWith {
-    /// Encrypt the backup to this public key (`age1..`), so that only the private key can decrypt it. Can be repeated.
+    /// Encrypt the backup to this public key (`age1..`), so that only the private key can decrypt
+    /// it. Can be repeated.
     #[arg(long, value_name = "KEY", conflicts_with = "passphrase_file")]
     recipient: Vec<Recipient>,
-    /// File with the passphrase, or `-` for standard input [default: the value of XMPP_BACKUP_PASSPHRASE, or a prompt].
+    /// File with the passphrase, or `-` for standard input [default: the value of
+    /// XMPP_BACKUP_PASSPHRASE, or a prompt].
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }
@@ -57,7 +59,8 @@ pub(super) struct OpenWith {
     /// File with the private key that decrypts the backup.
     #[arg(long, value_name = "FILE", conflicts_with = "passphrase_file")]
     identity: Option<PathBuf>,
-    /// File with the passphrase, or `-` for standard input [default: the value of XMPP_BACKUP_PASSPHRASE, or a prompt].
+    /// File with the passphrase, or `-` for standard input [default: the value of
+    /// XMPP_BACKUP_PASSPHRASE, or a prompt].
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }

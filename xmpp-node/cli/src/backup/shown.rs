@@ -1,4 +1,5 @@
-//! What the commands say about a backup: to people, to programs, and in one line to whoever runs a job.
+//! What the commands say about a backup: to people, to programs, and in one line to whoever runs a
+//! job.
 
 use bytesize::ByteSize;
 use serde::Serialize;
@@ -11,7 +12,8 @@ use xmpp_node_api::status::StoreBackend;
 use super::restore::accounts::Usable;
 use super::restore::ca::Outcome;
 
-/// Names a file for the line of [`Shown::report`]. It is no option, since the operator sets it for images of all releases.
+/// Names a file for the line of [`Shown::report`]. It is no option, since the operator sets it for
+/// images of all releases.
 const REPORT: &str = "XMPP_BACKUP_REPORT";
 
 /// A backup, for people and programs.

@@ -1,4 +1,5 @@
-//! Backups of a node that answers in a known way. Real clusters are in `tests/tests/cluster/backups.rs`.
+//! Backups of a node that answers in a known way. Real clusters are in
+//! `tests/tests/cluster/backups.rs`.
 
 use std::fs;
 use std::os::unix::fs::{FileTypeExt as _, PermissionsExt as _, symlink};

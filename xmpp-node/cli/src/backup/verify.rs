@@ -1,7 +1,8 @@
-//! `xmpp backup verify` checks a backup with the files that it needs, or all backups of a directory or bucket.
+//! `xmpp backup verify` checks a backup with the files that it needs, or all backups of a directory
+//! or bucket.
 //!
-//! Most files have checksums in clear, which find accidental damage without a key. With the key, each file is also decrypted,
-//! which authenticates it, and its state is rebuilt from the chain.
+//! Most files have checksums in clear, which find accidental damage without a key. With the key,
+//! each file is also decrypted, which authenticates it, and its state is rebuilt from the chain.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -28,7 +29,8 @@ const STEP: &str = "verifying";
 pub(super) struct VerifyCommand {
     #[command(flatten)]
     source: Source,
-    /// In a directory or bucket, verify only the newest backup and its chain [env: XMPP_BACKUP_VERIFY_NEWEST=true].
+    /// In a directory or bucket, verify only the newest backup and its chain [env:
+    /// XMPP_BACKUP_VERIFY_NEWEST=true].
     #[arg(long)]
     newest: bool,
     #[command(flatten)]
@@ -268,7 +270,8 @@ impl Report {
     }
 }
 
-/// `replay` has read the files before this one, unless one of them is broken, and says whether another file follows.
+/// `replay` has read the files before this one, unless one of them is broken, and says whether
+/// another file follows.
 fn check(
     location: &Location,
     member: &Member,

@@ -1,5 +1,5 @@
-//! Tells the cluster whether the backups to keep fit into their folder. Only the backup command sees that volume, and only the nodes
-//! have metrics and a status from which others can warn.
+//! Tells the cluster whether the backups to keep fit into their folder. Only the backup command
+//! sees that volume, and only the nodes have metrics and a status from which others can warn.
 
 use std::path::Path;
 
@@ -12,7 +12,8 @@ use xmpp_node_client::text::capacity_text;
 use super::dated::{self, Dated};
 use super::location::files;
 
-/// Reports the volume of a folder, and warns if the backups will not fit. Nothing here makes a backup fail.
+/// Reports the volume of a folder, and warns if the backups will not fit. Nothing here makes a
+/// backup fail.
 pub(super) async fn report(
     client: &AdminClient,
     folder: &Path,
@@ -71,8 +72,9 @@ fn measure(
     )
 }
 
-/// `sizes` begin with the newest backup, and say whether each is incremental. A new backup is complete before the oldest is removed, so
-/// one more than `keep` must fit. Chains are assumed to be nightly, and the oldest one stays whole.
+/// `sizes` begin with the newest backup, and say whether each is incremental. A new backup is
+/// complete before the oldest is removed, so one more than `keep` must fit. Chains are assumed to
+/// be nightly, and the oldest one stays whole.
 fn capacity(
     sizes: &[(u64, bool)],
     free: u64,

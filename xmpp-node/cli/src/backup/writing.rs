@@ -4,8 +4,8 @@
 //! that fails never replaces a good one, and never counts as one of those that are kept. If the
 //! command is killed, its next run removes the incomplete file.
 //!
-//! Once a usable backup is stored, the command has succeeded. What fails after that is a warning, since a job that fails is run
-//! again, and would store the same backup several times.
+//! Once a usable backup is stored, the command has succeeded. What fails after that is a warning,
+//! since a job that fails is run again, and would store the same backup several times.
 
 mod job;
 mod space;
@@ -131,7 +131,8 @@ async fn into_file<'a>(
     Ok(job.stored(written, path.display().to_string(), String::new()))
 }
 
-/// The file that a backup at `path` replaces or creates: for a symbolic link, the one that it leads to.
+/// The file that a backup at `path` replaces or creates: for a symbolic link, the one that it leads
+/// to.
 fn followed(path: &Path) -> Result<PathBuf, Failure> {
     match fs::metadata(path) {
         Ok(found) if !found.is_file() => Err(no_regular_file(path)),
@@ -145,7 +146,8 @@ fn followed(path: &Path) -> Result<PathBuf, Failure> {
         Ok(_) if path.is_symlink() => fs::canonicalize(path).map_err(|error| local(path, &error)),
         Ok(_) => Ok(path.to_owned()),
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(local(path, &error)),
-        // Its target may be a disk that is not mounted, and a backup in the mount point would be on the wrong disk.
+        // Its target may be a disk that is not mounted, and a backup in the mount point would be on
+        // the wrong disk.
         Err(_) if path.is_symlink() => Err(Failure::refused(
             format!("{}: the target of this link does not exist", path.display()),
             "mount the disk that the link points to, or specify the target path directly",
@@ -245,7 +247,8 @@ async fn into_bucket<'a>(
     policy: Policy,
     job: impl FnOnce() -> Result<Job<'a>, Failure>,
 ) -> Result<Stored, Failure> {
-    // A store that refuses this names the cause before anybody types a passphrase, and before a node does any work.
+    // A store that refuses this names the cause before anybody types a passphrase, and before a
+    // node does any work.
     bucket.names(folder).await?;
     let job = job()?.continuing(location, policy.full_every_days).await?;
     // A node must not wait for a slow store.
@@ -272,7 +275,8 @@ fn no_name() -> Failure {
     )
 }
 
-/// A new file for a backup, which is locked as long as somebody writes it. Removes those of programs that were killed.
+/// A new file for a backup, which is locked as long as somebody writes it. Removes those of
+/// programs that were killed.
 fn new_part(folder: &Path) -> io::Result<NamedTempFile> {
     for entry in fs::read_dir(folder)?.flatten() {
         let is_part = entry.file_name().as_bytes().starts_with(PART.as_bytes());

@@ -1,5 +1,5 @@
-//! Subject, names, validity and fingerprint of the certificates that the configuration names. Only the PEM sections
-//! with certificates are read, never a key.
+//! Subject, names, validity and fingerprint of the certificates that the configuration names. Only
+//! the PEM sections with certificates are read, never a key.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -34,8 +34,8 @@ pub struct CertificateFacts {
     pub sha256: String,
 }
 
-/// Reads all certificates that the configuration names, relative to `base`. The second value describes what could not
-/// be read.
+/// Reads all certificates that the configuration names, relative to `base`. The second value
+/// describes what could not be read.
 #[must_use]
 pub fn gather(config: &Config, base: &Path) -> (Vec<CertificateFacts>, Vec<String>) {
     let (mut facts, mut faults) = (Vec::new(), Vec::new());

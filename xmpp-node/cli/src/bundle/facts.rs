@@ -1,4 +1,5 @@
-//! Facts about the machine: kernel, processors, memory, limits of a process, free space for the node's state.
+//! Facts about the machine: kernel, processors, memory, limits of a process, free space for the
+//! node's state.
 //!
 //! Bounds: [`MAX_FILE`] bytes of each file in [`FILES`].
 

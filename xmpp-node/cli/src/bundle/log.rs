@@ -1,7 +1,7 @@
 //! Reads the end of a log, and removes text that looks like a secret.
 //!
-//! The node logs no secrets, but this does not rely on it. It removes values after words such as `secret` or
-//! `password`, PEM sections, and words as long as keys and digests.
+//! The node logs no secrets, but this does not rely on it. It removes values after words such as
+//! `secret` or `password`, PEM sections, and words as long as keys and digests.
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
@@ -21,7 +21,8 @@ pub struct Tail {
 /// The last [`super::MAX_PART`] bytes of a file, from the beginning of a line.
 ///
 /// # Errors
-/// The file cannot be read or is no text. This also keeps out the replicated log, which contains messages of users.
+/// The file cannot be read or is no text. This also keeps out the replicated log, which contains
+/// messages of users.
 pub fn tail(path: &Path) -> io::Result<Tail> {
     let mut file = File::open(path)?;
     let size = file.metadata()?.len();

@@ -14,7 +14,8 @@ pub(crate) struct Set {
     /// Allow up to 16 concurrent connections. `--shared=false` closes all but the oldest.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     shared: Option<bool>,
-    /// Let the bridge manage the contacts, bookmarks and sent messages that users have at its domain (XEP-0356).
+    /// Let the bridge manage the contacts, bookmarks and sent messages that users have at its
+    /// domain (XEP-0356).
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     gateway: Option<bool>,
     #[command(flatten)]

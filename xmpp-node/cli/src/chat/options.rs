@@ -20,7 +20,8 @@ pub(crate) struct Options {
     /// Number of days to keep archived messages, or `never` to keep them forever [default: never].
     #[arg(long, value_name = "DAYS", value_parser = days)]
     archive_days: Option<Setting<u32>>,
-    /// Maximum amount of data that a user can store per day, excluding file contents. The value `default` means 100MiB.
+    /// Maximum amount of data that a user can store per day, excluding file contents. The value
+    /// `default` means 100MiB.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     archive_daily_bytes: Option<Setting<u64>>,
     /// Name that invitations and the web client show, or '' to show the domain.
@@ -35,7 +36,8 @@ pub(crate) struct Options {
 
 #[derive(Debug, Default, PartialEq, Args)]
 struct Files {
-    /// Public URL of the HTTPS port, such as `https://chat.example.test:5443`. Required for file uploads.
+    /// Public URL of the HTTPS port, such as `https://chat.example.test:5443`. Required for file
+    /// uploads.
     #[arg(long, value_name = "URL")]
     upload_url: Option<String>,
     /// Maximum file size. The value `default` means 64MiB, or 1GiB with an S3 bucket.
@@ -44,7 +46,8 @@ struct Files {
     /// Daily upload quota per user. The value `default` means ten times the maximum file size.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     daily_bytes: Option<Setting<u64>>,
-    /// Maximum total size of all files. The value `default` means 4MiB per user (at least 4GiB), or unlimited with an S3 bucket.
+    /// Maximum total size of all files. The value `default` means 4MiB per user (at least 4GiB),
+    /// or unlimited with an S3 bucket.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     total_bytes: Option<Setting<u64>>,
     /// Number of days to keep uploaded files [default: 30].
@@ -62,7 +65,8 @@ struct Files {
     /// Key prefix in the bucket, such as chat/files, or '' for none.
     #[arg(long, value_name = "FOLDER")]
     bucket_prefix: Option<String>,
-    /// PEM file with the CA of the S3 endpoint, if the nodes do not already trust that CA. Pass '' to remove it.
+    /// PEM file with the CA of the S3 endpoint, if the nodes do not already trust that CA. Pass ''
+    /// to remove it.
     #[arg(long, value_name = "FILE")]
     bucket_ca_file: Option<String>,
     /// S3 access key ID.
@@ -97,8 +101,8 @@ enum Service {
 struct Setting<T>(Option<T>);
 
 impl Options {
-    /// The settings that follow `before`: all services if none was on, and what the options name. `upload` has the settings of
-    /// uploads, also if these are disabled.
+    /// The settings that follow `before`: all services if none was on, and what the options name.
+    /// `upload` has the settings of uploads, also if these are disabled.
     pub(super) fn applied_to(&self, before: Chat, upload: Option<Upload>) -> Result<Chat, Failure> {
         if let Some(both) = self.with.iter().find(|it| self.without.contains(it)) {
             let name = both.to_possible_value().unwrap_or_default();
@@ -157,7 +161,8 @@ impl Options {
         }
     }
 
-    /// What is risky about the `upload` settings that these options bring back after uploads were disabled.
+    /// What is risky about the `upload` settings that these options bring back after uploads were
+    /// disabled.
     pub(super) fn kept(&self, upload: &Upload) -> Option<Kept> {
         if self.files == Files::default() && !self.with.contains(&Service::Upload) {
             return Some(Kept::new(

@@ -1,4 +1,5 @@
-//! `xmpp chat push-timeout`: how long a disconnected session with a push registration remains resumable.
+//! `xmpp chat push-timeout`: how long a disconnected session with a push registration remains
+//! resumable.
 
 use std::time::Duration;
 
@@ -14,8 +15,8 @@ use crate::{Answer, Failure, Output, managed};
 
 #[derive(Debug, Args)]
 pub(crate) struct PushTimeout {
-    /// The new timeout, such as `24h`, up to `720h`. With `0s`, the usual resumption timeout applies. The value `default`
-    /// means 72h, unless `detach_timeout` is configured.
+    /// The new timeout, such as `24h`, up to `720h`. With `0s`, the usual resumption timeout
+    /// applies. The value `default` means 72h, unless `detach_timeout` is configured.
     #[arg(value_name = "TIME", value_parser = seconds)]
     time: Option<Seconds>,
 }

@@ -1,4 +1,5 @@
-//! `xmpp cluster keepalived` sets a node's floating addresses, prints the configuration of keepalived, and is its health check.
+//! `xmpp cluster keepalived` sets a node's floating addresses, prints the configuration of
+//! keepalived, and is its health check.
 
 mod configuration;
 
@@ -25,8 +26,8 @@ const KEY: &str = "floating_addresses";
 /// Arguments of `xmpp cluster keepalived`.
 #[derive(Debug, Args)]
 pub(crate) struct KeepalivedArguments {
-    /// Unused IP addresses in the network of the members. Give the same ones on each member. They replace
-    /// `xmpp.floating_addresses` in `node.toml` [default: the current ones].
+    /// Unused IP addresses in the network of the members. Give the same ones on each member. They
+    /// replace `xmpp.floating_addresses` in `node.toml` [default: the current ones].
     #[arg(value_name = "ADDRESS")]
     addresses: Vec<IpAddr>,
     /// Network interface that gets the addresses [default: the one whose network contains them].
@@ -35,7 +36,8 @@ pub(crate) struct KeepalivedArguments {
     /// Remove the floating addresses from `node.toml`.
     #[arg(long, conflicts_with_all = ["addresses", "interface"])]
     remove: bool,
-    /// Exit with code 0 only if this host may hold the floating addresses. keepalived runs this once per second.
+    /// Exit with code 0 only if this host may hold the floating addresses. keepalived runs this
+    /// once per second.
     #[arg(long, conflicts_with_all = ["interface", "remove"])]
     check: bool,
 }
@@ -107,7 +109,8 @@ impl KeepalivedArguments {
     }
 }
 
-/// Runs `xmpp cluster keepalived --check`. A node that does not listen on the `expected` addresses must not get them.
+/// Runs `xmpp cluster keepalived --check`. A node that does not listen on the `expected` addresses
+/// must not get them.
 async fn check(
     client: &AdminClient,
     expected: &[IpAddr],
@@ -131,7 +134,8 @@ async fn check(
     })
 }
 
-/// Taking another member's address would cut that member off. Only a running node knows the members.
+/// Taking another member's address would cut that member off. Only a running node knows the
+/// members.
 async fn refuse_addresses_of_members(
     client: &AdminClient,
     addresses: &[IpAddr],
@@ -166,7 +170,8 @@ fn refuse_routers(addresses: &[IpAddr]) -> Result<(), Failure> {
     }
 }
 
-/// Finds the interface for a floating address. This host may already hold any of `all` floating addresses.
+/// Finds the interface for a floating address. This host may already hold any of `all` floating
+/// addresses.
 fn instance(
     address: IpAddr,
     named: Option<&str>,

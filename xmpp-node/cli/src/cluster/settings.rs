@@ -1,4 +1,5 @@
-//! `xmpp cluster limits` and `xmpp cluster contacts`: settings of the whole cluster that change while it runs.
+//! `xmpp cluster limits` and `xmpp cluster contacts`: settings of the whole cluster that change
+//! while it runs.
 
 use bytesize::ByteSize;
 use clap::Args;
@@ -13,7 +14,8 @@ use crate::{Answer, Failure, Output, managed};
 
 #[derive(Debug, Args)]
 pub(crate) struct LimitArguments {
-    /// Expected number of users, or "default" for 10000. It determines the defaults of all limits and budgets.
+    /// Expected number of users, or "default" for 10000. It determines the defaults of all limits
+    /// and budgets.
     #[arg(long, value_name = "COUNT", value_parser = expected_users_or_default, conflicts_with_all = ["session_queue_stanzas", "session_queue_bytes", "state_bytes", "budget"])]
     expected_users: Option<ExpectedUsers>,
     /// Maximum number of stanzas queued per session.
@@ -45,7 +47,8 @@ struct Shown {
 
 #[derive(Debug, Args)]
 pub(crate) struct ContactArguments {
-    /// Set the contact addresses of one type, such as admin=mailto:admin@example.test. An empty value removes them.
+    /// Set the contact addresses of one type, such as admin=mailto:admin@example.test. An empty
+    /// value removes them.
     #[arg(long, value_name = "PURPOSE=URI", value_parser = pair)]
     set: Vec<(String, String)>,
 }

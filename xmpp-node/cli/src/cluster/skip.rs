@@ -1,4 +1,5 @@
-//! `xmpp cluster skip`: lets a cluster that is halted by a poison entry continue without the failed step.
+//! `xmpp cluster skip`: lets a cluster that is halted by a poison entry continue without the failed
+//! step.
 
 use std::time::Duration;
 
@@ -23,7 +24,8 @@ const POLL: Duration = Duration::from_millis(100);
 pub(crate) struct SkipArguments {
     /// Step reported by the halted node, such as 1234.2.
     step: String,
-    /// Skip the step even if a majority of the members is unreachable. Use this before `xmpp cluster recover`.
+    /// Skip the step even if a majority of the members is unreachable. Use this before `xmpp
+    /// cluster recover`.
     #[arg(long)]
     force: bool,
 }

@@ -29,7 +29,8 @@ use crate::Failure;
 const BATCH_BYTES: usize = MAX_IMPORT_BYTES / 4;
 /// Or so many users and rooms, whose lists the node must compare.
 const BATCH_OWNERS: usize = 500;
-/// What a password in plain text counts for. The node needs as long to derive its keys as for so many bytes of other records.
+/// What a password in plain text counts for. The node needs as long to derive its keys as for so
+/// many bytes of other records.
 const PASSWORD_BYTES: usize = 8 << 10;
 
 const NOT_COMPARED: &str = "users and rooms that keep their rights, because comparing them with the source requires cluster level 6";
@@ -60,7 +61,8 @@ pub(super) struct Job {
     pub(super) reachable: BTreeSet<String>,
 }
 
-/// The records of up to two requests. The rights come first, so that a ban holds before the messages that followed it are there.
+/// The records of up to two requests. The rights come first, so that a ban holds before the
+/// messages that followed it are there.
 #[derive(Default)]
 struct Batch {
     rights: Vec<Record>,
@@ -171,7 +173,8 @@ struct Maker {
     job: Job,
     max_rooms: usize,
     sender: mpsc::Sender<Batch>,
-    /// The records of the current owner that are no messages, with their sizes. A merge needs all of them in one request.
+    /// The records of the current owner that are no messages, with their sizes. A merge needs all
+    /// of them in one request.
     head: Vec<(Record, usize)>,
     batch: Batch,
     bounds: Bounds,
@@ -382,7 +385,8 @@ fn add(totals: &mut Totals, records: &[Record], answer: Imported) {
         .get_or_insert((answer.free_users, answer.max_users));
 }
 
-/// The bounds that only several records together exceed. A node cannot see that in a dry run, which keeps nothing.
+/// The bounds that only several records together exceed. A node cannot see that in a dry run, which
+/// keeps nothing.
 #[derive(Default)]
 struct Bounds {
     rooms: usize,

@@ -1,4 +1,5 @@
-//! `xmpp data export`: writes users and persistent rooms as XEP-0227. The result gets its name only when it is whole.
+//! `xmpp data export`: writes users and persistent rooms as XEP-0227. The result gets its name only
+//! when it is whole.
 
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
@@ -20,8 +21,8 @@ const NAME_BYTES: usize = 255;
 
 #[derive(Debug, Args)]
 pub(crate) struct ExportArguments {
-    /// Destination: a new directory (one file per user, readable by Prosody), a new .xml file, or `-` for standard
-    /// output.
+    /// Destination: a new directory (one file per user, readable by Prosody), a new .xml file, or
+    /// `-` for standard output.
     #[arg(value_name = "TARGET")]
     target: PathBuf,
     /// Export only this user, by name or address. Can be repeated.
@@ -30,7 +31,8 @@ pub(crate) struct ExportArguments {
     /// Export only this user domain or room domain. Can be repeated.
     #[arg(long, value_name = "DOMAIN")]
     domain: Vec<String>,
-    /// Write the form that this server's importer needs instead of standard XEP-0227. TARGET must be a .xml file or `-`.
+    /// Write the form that this server's importer needs instead of standard XEP-0227. TARGET must
+    /// be a .xml file or `-`.
     #[arg(long = "for", value_name = "SERVER")]
     server: Option<Server>,
 }
@@ -240,7 +242,8 @@ impl Export<'_> {
                 let out = match (&mut self.target, &mut own) {
                     (Target::Document(out), _) | (_, Some(out)) => out,
                     (Target::Folder(folder), own @ None) => {
-                        // Prosody could not read a user whose address is too long for a file, but an import can.
+                        // Prosody could not read a user whose address is too long for a file, but
+                        // an import can.
                         let name = Some(format!("{}.xml", record.owner))
                             .filter(|it| it.len() <= NAME_BYTES);
                         let name = name.unwrap_or_else(|| {

@@ -1,4 +1,5 @@
-//! `xmpp data import`: reads the whole source, asks the node whether the cluster can take it, and only then imports it.
+//! `xmpp data import`: reads the whole source, asks the node whether the cluster can take it, and
+//! only then imports it.
 //!
 //! Length: the command, and the checks of the cluster that precede it.
 
@@ -26,12 +27,13 @@ use crate::{Answer, Failure, Output};
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportArguments {
-    /// Data to import, or `-` for standard input. XEP-0227: a file or directory. Prosody: a data directory or groups
-    /// file. ejabberd: a dump, an SQLite file, or the output of pg_dump or mysqldump. Sources can be tar or gzip
-    /// archives. Multiple sources are merged.
+    /// Data to import, or `-` for standard input. XEP-0227: a file or directory. Prosody: a data
+    /// directory or groups file. ejabberd: a dump, an SQLite file, or the output of pg_dump or
+    /// mysqldump. Sources can be tar or gzip archives. Multiple sources are merged.
     #[arg(value_name = "SOURCE", required = true)]
     sources: Vec<PathBuf>,
-    /// Report the data that would be imported or skipped, and any required steps, without changing anything.
+    /// Report the data that would be imported or skipped, and any required steps, without changing
+    /// anything.
     #[arg(long)]
     dry_run: bool,
     /// Import only this user domain or room domain. Can be repeated.
@@ -40,24 +42,26 @@ pub(crate) struct ImportArguments {
     /// Domain of the users in an ejabberd database without a `server_host` column.
     #[arg(long, value_name = "DOMAIN")]
     database_domain: Option<String>,
-    /// Import as much as possible. Data is skipped if its domain is missing, its service is disabled, or there is not
-    /// enough space.
+    /// Import as much as possible. Data is skipped if its domain is missing, its service is
+    /// disabled, or there is not enough space.
     #[arg(long)]
     force: bool,
-    /// Confirm that the source is complete, even if it lacks many of the users, rooms or contacts that it had in an
-    /// earlier import. Also confirm changes that give access back, such as lifting a ban, enabling a user or restoring
-    /// a replaced password.
+    /// Confirm that the source is complete, even if it lacks many of the users, rooms or contacts
+    /// that it had in an earlier import. Also confirm changes that give access back, such as
+    /// lifting a ban, enabling a user or restoring a replaced password.
     #[arg(long)]
     yes: bool,
-    /// Keep the users, rooms, contacts, blocked addresses, shared groups and PEP nodes that the source had in an earlier
-    /// import and now lacks. Use this for a partial export.
+    /// Keep the users, rooms, contacts, blocked addresses, shared groups and PEP nodes that the
+    /// source had in an earlier import and now lacks. Use this for a partial export.
     #[arg(long)]
     keep_missing: bool,
-    /// Import a user or room under a new name, for example because its name is not valid here. Contacts, affiliations,
-    /// bookmarks and messages follow. Can be repeated. Pass the same options to every import of the source.
+    /// Import a user or room under a new name, for example because its name is not valid here.
+    /// Contacts, affiliations, bookmarks and messages follow. Can be repeated. Pass the same
+    /// options to every import of the source.
     #[arg(long, value_name = "OLD@DOMAIN=NEW")]
     rename: Vec<String>,
-    /// Directory for temporary files, which need about as much space as the source [default: TMPDIR, or /tmp].
+    /// Directory for temporary files, which need about as much space as the source [default:
+    /// TMPDIR, or /tmp].
     #[arg(long, value_name = "DIR")]
     temp_dir: Option<PathBuf>,
 }
@@ -341,7 +345,8 @@ async fn missing_services(client: &AdminClient, found: &Found) -> Result<Option<
     }))
 }
 
-/// A higher expected number of users, if the import exceeds it and that helps, and then the limits that must still be raised.
+/// A higher expected number of users, if the import exceeds it and that helps, and then the limits
+/// that must still be raised.
 fn missing_size(totals: &Totals, limits: &ClusterLimits, status: Option<SizeStatus>) -> Vec<Step> {
     let steps = missing_space(totals, totals.user_space, limits);
     let Some(status) = status else {
@@ -385,7 +390,8 @@ fn missing_size(totals: &Totals, limits: &ClusterLimits, status: Option<SizeStat
     [first].into_iter().chain(remaining).collect()
 }
 
-/// The limits that must be raised. Each gets a quarter more than it needs, since the sizes are estimates, and people will add more.
+/// The limits that must be raised. Each gets a quarter more than it needs, since the sizes are
+/// estimates, and people will add more.
 fn missing_space(
     totals: &Totals,
     user_space: Option<(u64, u64)>,

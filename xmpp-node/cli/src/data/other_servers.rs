@@ -18,7 +18,8 @@ const SHOWN: usize = 5;
 #[serde(transparent)]
 pub(super) struct OtherServers {
     counts: BTreeMap<&'static str, BTreeMap<String, u64>>,
-    /// The current owner, and what was counted for it. Sources can have a bookmark in several forms.
+    /// The current owner, and what was counted for it. Sources can have a bookmark in several
+    /// forms.
     #[serde(skip)]
     seen: (String, BTreeSet<(&'static str, Jid)>),
 }

@@ -1,7 +1,9 @@
-//! Recognises a source that was imported before, and finds the users and rooms that it no longer has.
+//! Recognises a source that was imported before, and finds the users and rooms that it no longer
+//! has.
 //!
-//! Sources have no identity of their own, and their paths change. So a source is taken for an earlier one if the users and rooms
-//! that are in both make up more than half of the smaller one, or half of each.
+//! Sources have no identity of their own, and their paths change. So a source is taken for an
+//! earlier one if the users and rooms that are in both make up more than half of the smaller one,
+//! or half of each.
 //!
 //! Length: the comparison, and the confirmations that follow from it.
 
@@ -20,7 +22,8 @@ use xmpp_node_client::admin::{AdminClient, ClientError};
 use super::report::Totals;
 use crate::Failure;
 
-/// The lists of users, which an export can lack as a whole. An entry of `accounts` is the mark of a disabled user.
+/// The lists of users, which an export can lack as a whole. An entry of `accounts` is the mark of a
+/// disabled user.
 const LISTS: [&str; 5] = [
     "accounts",
     "blocked_addresses",
@@ -43,7 +46,8 @@ pub(super) struct Previous {
     missing: Vec<Missing>,
     /// The users and rooms of other sources at the same domains.
     unrelated: Notes,
-    /// The users who may have been deleted in the source. An import without a record is not known any more once its user has logged in.
+    /// The users who may have been deleted in the source. An import without a record is not known
+    /// any more once its user has logged in.
     unknown: Names,
 }
 
@@ -73,7 +77,8 @@ struct Group {
 #[derive(Default)]
 struct Inventory {
     owners: BTreeMap<String, Known>,
-    /// If an import has recorded no source: the other enabled users outside directories, and whether each has a password.
+    /// If an import has recorded no source: the other enabled users outside directories, and
+    /// whether each has a password.
     others: BTreeMap<String, bool>,
     /// The number of users and rooms in the source.
     size: usize,
@@ -87,7 +92,8 @@ struct Known {
 }
 
 impl Previous {
-    /// Compares a source with the earlier imports at the `selected` domains, or at all. `None` if the cluster cannot record sources.
+    /// Compares a source with the earlier imports at the `selected` domains, or at all. `None` if
+    /// the cluster cannot record sources.
     pub(super) async fn find(
         client: &AdminClient,
         source: &Arc<Source>,
@@ -429,7 +435,8 @@ mod tests {
 
     use super::*;
 
-    /// Each letter is a user. A capital one is in the source without a password. Returns the missing users.
+    /// Each letter is a user. A capital one is in the source without a password. Returns the
+    /// missing users.
     fn missing(imports: &[(&str, &str)], users: &str) -> String {
         let mut inventory = Inventory::default();
         for (source, users) in imports {
@@ -463,7 +470,8 @@ mod tests {
             ("abcdE", "e"),
             ("abcdevwxy", "z"),
             ("a", "bcde"),
-            // Another server with one equal name, another folder, and a database that has only archives.
+            // Another server with one equal name, another folder, and a database that has only
+            // archives.
             ("amnop", ""),
             ("am", ""),
             ("mno", ""),
@@ -471,7 +479,8 @@ mod tests {
         ] {
             assert_eq!(missing(&imports, users), expected, "{users}");
         }
-        // A later import must still find the users that the first one with a record has left enabled.
+        // A later import must still find the users that the first one with a record has left
+        // enabled.
         let imports = [("one", "ab"), ("", "c")];
         assert_eq!([missing(&imports, "ab"), missing(&imports, "m")], ["c", ""]);
     }

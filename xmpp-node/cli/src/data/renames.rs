@@ -52,7 +52,8 @@ pub(super) fn report_invalid(record: &Record, differences: &mut Names) {
     }
 }
 
-/// The addresses of a source as apps spell them. A node cannot compare them in a dry run, which adds nobody.
+/// The addresses of a source as apps spell them. A node cannot compare them in a dry run, which
+/// adds nobody.
 #[derive(Default)]
 pub(super) struct Spellings(HashSet<String>);
 

@@ -88,7 +88,8 @@ pub(super) struct Totals {
     /// The number of removed entries, and that of all entries, by topic.
     #[serde(skip)]
     pub(super) removals: BTreeMap<String, (u64, u64)>,
-    /// Whether the administrator has said that the source is incomplete, so that what it lacks is no difference.
+    /// Whether the administrator has said that the source is incomplete, so that what it lacks is
+    /// no difference.
     #[serde(skip)]
     pub(super) keeps_missing: bool,
 }

@@ -1,7 +1,7 @@
 //! The text form of import and export reports.
 //!
-//! The kinds and reasons in a report are JSON keys, which released programs read, so they cannot be reworded. The text
-//! output translates them here instead.
+//! The kinds and reasons in a report are JSON keys, which released programs read, so they cannot be
+//! reworded. The text output translates them here instead.
 
 use xmpp_doctor::{Fix, Platform};
 

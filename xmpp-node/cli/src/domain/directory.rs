@@ -36,8 +36,8 @@ pub(crate) struct DirectoryOptions {
     /// [default: all users].
     #[arg(long, value_name = "GROUPS")]
     login_groups: Vec<String>,
-    /// Groups whose members appear in each other's rosters. Specify an LDAP filter, a group name from the
-    /// groups claim of OpenID Connect tokens, or `*`.
+    /// Groups whose members appear in each other's rosters. Specify an LDAP filter, a group name
+    /// from the groups claim of OpenID Connect tokens, or `*`.
     #[arg(long, value_name = "GROUPS")]
     shared_groups: Vec<String>,
     /// Stop sharing the groups of the directory.
@@ -57,13 +57,15 @@ pub(crate) struct DirectoryOptions {
 #[derive(Debug, Default, PartialEq, Args)]
 #[group(conflicts_with_all = ["OidcOptions", "HookOptions"])]
 struct LdapOptions {
-    /// Check passwords at this LDAP server: ldaps://HOST, or ldap://HOST with STARTTLS. Can be repeated.
+    /// Check passwords at this LDAP server: ldaps://HOST, or ldap://HOST with STARTTLS. Can be
+    /// repeated.
     #[arg(long, value_name = "URL")]
     ldap_url: Vec<String>,
     /// Base DN for user searches, such as ou=people,dc=example,dc=test.
     #[arg(long, value_name = "DN")]
     ldap_base: Option<String>,
-    /// Use Active Directory conventions: sAMAccountName is the login name, and objectGUID is the user ID.
+    /// Use Active Directory conventions: sAMAccountName is the login name, and objectGUID is the
+    /// user ID.
     #[arg(long)]
     active_directory: bool,
     /// User search filter, in which %u is the login name [default: (uid=%u)].
@@ -81,14 +83,15 @@ struct LdapOptions {
     /// TLS mode for LDAP connections [default: verified].
     #[arg(long, value_name = "HOW")]
     ldap_tls: Option<Tls>,
-    /// Attribute that identifies a person, used to detect renames and reused names [default: the server's id of the entry, such
-    /// as entryUUID].
+    /// Attribute that identifies a person, used to detect renames and reused names [default: the
+    /// server's id of the entry, such as entryUUID].
     #[arg(long, value_name = "NAME")]
     ldap_id_attribute: Option<String>,
     /// Base DN for group searches [default: --ldap-base].
     #[arg(long, value_name = "DN")]
     ldap_group_base: Option<String>,
-    /// Interval in seconds for synchronizing users with the directory, or 0 to disable [default: 300].
+    /// Interval in seconds for synchronizing users with the directory, or 0 to disable [default:
+    /// 300].
     #[arg(long, value_name = "SECONDS")]
     ldap_sync_seconds: Option<u32>,
 }
@@ -121,14 +124,16 @@ struct OidcOptions {
     /// Token claim that contains the user's groups [default: groups].
     #[arg(long, value_name = "CLAIM")]
     oidc_groups_claim: Option<String>,
-    /// Token claim that permanently identifies a person, such as oid for Microsoft Entra ID [default: sub].
+    /// Token claim that permanently identifies a person, such as oid for Microsoft Entra ID
+    /// [default: sub].
     #[arg(long, value_name = "CLAIM")]
     oidc_id_claim: Option<String>,
-    /// Also accept addresses at this domain in the name claim. The part before the @ is the user name. Can be repeated.
+    /// Also accept addresses at this domain in the name claim. The part before the @ is the user
+    /// name. Can be repeated.
     #[arg(long, value_name = "DOMAIN")]
     oidc_name_domain: Vec<String>,
-    /// Accept only tokens in which a claim has this value. Repeat it to require further claims, or to allow further
-    /// values of one claim.
+    /// Accept only tokens in which a claim has this value. Repeat it to require further claims, or
+    /// to allow further values of one claim.
     #[arg(long, value_name = "CLAIM=VALUE", value_parser = required_claim)]
     oidc_require_claim: Vec<(String, String)>,
     /// Remove a user from all shared groups if the token has no groups claim [default: false].

@@ -23,7 +23,8 @@ pub(crate) struct TokenOptions {
     /// URL of the key set (JWKS) that verifies tokens.
     #[arg(long, value_name = "URL")]
     jwks_url: Option<String>,
-    /// Base URL of a key server. Keys are fetched from `URL/HASH.pem`, where HASH is the SHA-256 of the token's `kid`.
+    /// Base URL of a key server. Keys are fetched from `URL/HASH.pem`, where HASH is the SHA-256
+    /// of the token's `kid`.
     #[arg(long, value_name = "URL")]
     key_server: Option<String>,
     /// Accepted value of the `iss` claim, or `*` for any. Can be repeated [default: any].
@@ -32,7 +33,8 @@ pub(crate) struct TokenOptions {
     /// Accepted value of the `aud` claim, or `*` for any. Can be repeated [default: any].
     #[arg(long, value_name = "TEXT")]
     audience: Vec<String>,
-    /// Required signature algorithm, such as RS256, or '' for any that matches the key [default: any].
+    /// Required signature algorithm, such as RS256, or '' for any that matches the key [default:
+    /// any].
     #[arg(long, value_name = "NAME")]
     algorithm: Option<String>,
     /// Accept tokens without a `room` claim. Such tokens are valid for all rooms.

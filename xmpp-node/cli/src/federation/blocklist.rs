@@ -1,4 +1,5 @@
-//! Reads lists of domains in the forms in which people keep them. What is not understood is an error, and is never dropped.
+//! Reads lists of domains in the forms in which people keep them. What is not understood is an
+//! error, and is never dropped.
 //!
 //! | Module | Forms |
 //! |---|---|
@@ -24,7 +25,8 @@ pub(super) struct List {
     pub(super) skipped: Vec<String>,
 }
 
-/// A remote domain in the form that the cluster stores. A leading `*.` is dropped, because subdomains are always included.
+/// A remote domain in the form that the cluster stores. A leading `*.` is dropped, because
+/// subdomains are always included.
 pub(super) fn domain(text: &str) -> Result<String, String> {
     let name = text.trim().trim_start_matches("*.").trim_start_matches('.');
     if name.contains(['@', '/']) {
@@ -83,7 +85,8 @@ fn entry(text: &str) -> Result<String, String> {
 }
 
 fn is_comment(line: &str) -> bool {
-    // Prosody's firewall begins its definitions, such as `%ZONE`, with the sign of Erlang's comments.
+    // Prosody's firewall begins its definitions, such as `%ZONE`, with the sign of Erlang's
+    // comments.
     let is_definition = ["%ZONE", "%LIST"].iter().any(|it| line.starts_with(it));
     let marks = ["#", "//", "--", ";", "%"];
     !is_definition && marks.iter().any(|it| line.starts_with(it))
@@ -119,7 +122,8 @@ fn without_block_comments(text: &str) -> Result<String, String> {
     Ok(kept + rest)
 }
 
-/// Whether the name of a setting or of an ACL says that its domains are blocked, or that they are welcome.
+/// Whether the name of a setting or of an ACL says that its domains are blocked, or that they are
+/// welcome.
 fn means_blocked(name: &str) -> Option<bool> {
     let name = name.to_lowercase();
     let has = |words: &[&str]| words.iter().any(|it| name.contains(it));

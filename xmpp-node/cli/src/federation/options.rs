@@ -21,7 +21,8 @@ pub(crate) struct Options {
     /// Local domains [default: the first domain].
     #[arg(value_name = "DOMAIN", value_parser = typed_name)]
     domains: Vec<String>,
-    /// With whom the domains federate [default: the current or last mode; otherwise list with --allow, or open].
+    /// With whom the domains federate [default: the current or last mode; otherwise list with
+    /// --allow, or open].
     #[arg(long, value_enum)]
     mode: Option<Mode>,
     /// Add remote domains and their subdomains to the allow list.
@@ -48,13 +49,15 @@ pub(crate) struct Options {
     /// Stop a bridge from federating.
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = typed_name)]
     no_bridge: Vec<String>,
-    /// PEM file with CAs to trust for all remote servers, in addition to the system CAs. Replaces the previous file.
+    /// PEM file with CAs to trust for all remote servers, in addition to the system CAs. Replaces
+    /// the previous file.
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
     /// Stop trusting the CAs of --ca-file.
     #[arg(long, conflicts_with = "ca_file")]
     no_ca: bool,
-    /// Trust the certificates or CAs in a PEM file only for this remote domain and its subdomains. Replaces the domain's previous file.
+    /// Trust the certificates or CAs in a PEM file only for this remote domain and its subdomains.
+    /// Replaces the domain's previous file.
     #[arg(long, value_name = "REMOTE=FILE", value_parser = trusted_file)]
     trust: Vec<(String, PathBuf)>,
     /// Stop trusting the file of a remote domain, and close the streams that depend on it.
@@ -66,10 +69,12 @@ pub(crate) struct Options {
     /// Remove a network from the allowed networks.
     #[arg(long, value_name = "NETWORK", value_delimiter = ',')]
     disallow_network: Vec<Network>,
-    /// Connect to a remote domain at this address with STARTTLS, instead of using DNS [default port: 5269].
+    /// Connect to a remote domain at this address with STARTTLS, instead of using DNS [default
+    /// port: 5269].
     #[arg(long, value_name = "REMOTE=HOST[:PORT]", value_parser = |it: &str| address(it, false))]
     address: Vec<(String, RemoteAddress)>,
-    /// Connect to a remote domain at this address with direct TLS, instead of using DNS [default port: 5270].
+    /// Connect to a remote domain at this address with direct TLS, instead of using DNS [default
+    /// port: 5270].
     #[arg(long, value_name = "REMOTE=HOST[:PORT]", value_parser = |it: &str| address(it, true))]
     direct_address: Vec<(String, RemoteAddress)>,
     /// Use DNS for a remote domain again.
@@ -91,7 +96,8 @@ enum Mode {
 }
 
 impl Options {
-    /// The change of the settings `before`. It names only what the options name, so it cannot revert a concurrent change of anything else.
+    /// The change of the settings `before`. It names only what the options name, so it cannot
+    /// revert a concurrent change of anything else.
     pub(super) fn change(
         &self,
         before: &FederationState,
@@ -175,7 +181,8 @@ impl Options {
             (None, FederationMode::Off) => FederationMode::Open,
             (None, mode) => mode,
         };
-        // In the mode open, the list only lifts a quota. Nobody must believe that it restricts anything.
+        // In the mode open, the list only lifts a quota. Nobody must believe that it restricts
+        // anything.
         let names_domains = !self.allow.is_empty() || !self.disallow.is_empty();
         let lists = names_domains && !matches!(self.mode, Some(Mode::Open));
         if (lists || self.push.is_some()) && mode != FederationMode::List {

@@ -1,4 +1,5 @@
-//! The texts of `xmpp federation`. What remote servers and users have written stays within its line.
+//! The texts of `xmpp federation`. What remote servers and users have written stays within its
+//! line.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,8 @@
 //! `bridges.json` keeps bridges and their secrets in plain text while the node has no cluster.
 //!
-//! The first node of a cluster adds them to it. Another node passes them to the cluster, which must know the same ones.
-//! Then the file is removed. It holds at most [`MOST`] bridges, as many as a cluster may have.
+//! The first node of a cluster adds them to it. Another node passes them to the cluster, which must
+//! know the same ones. Then the file is removed. It holds at most [`MOST`] bridges, as many as a
+//! cluster may have.
 
 use std::collections::BTreeMap;
 
@@ -96,8 +97,8 @@ impl BridgeFile {
         self.secrets.iter().map(shown).collect()
     }
 
-    /// Adds the bridges to a new cluster, and removes each from the file once the cluster has it. It is safe to repeat
-    /// this.
+    /// Adds the bridges to a new cluster, and removes each from the file once the cluster has it.
+    /// It is safe to repeat this.
     pub(crate) async fn hand_over(
         mut self,
         home: &Home,

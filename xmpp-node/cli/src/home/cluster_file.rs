@@ -9,17 +9,19 @@ use crate::Failure;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ClusterFile {
-    /// Set by `xmpp cluster enable`: the node waits for `cluster initialize` or `cluster join`. Otherwise it begins a
-    /// cluster of its own.
+    /// Set by `xmpp cluster enable`: the node waits for `cluster initialize` or `cluster join`.
+    /// Otherwise it begins a cluster of its own.
     pub(crate) clustered: bool,
     /// Id of the cluster that the node begins at its next start.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) initialize: Option<String>,
-    /// Id of the cluster that the node began by itself, without `xmpp cluster enable`. Nobody asked for this cluster, so
-    /// the node may leave it to join another. It may leave no other cluster in this way.
+    /// Id of the cluster that the node began by itself, without `xmpp cluster enable`. Nobody
+    /// asked for this cluster, so the node may leave it to join another. It may leave no other
+    /// cluster in this way.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) alone: Option<String>,
-    /// The command that has begun to set the node up and has not finished, so that it may be repeated.
+    /// The command that has begun to set the node up and has not finished, so that it may be
+    /// repeated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unfinished: Option<Unfinished>,
 }

@@ -1,7 +1,8 @@
 //! Finds the address of an interface by its name.
 //!
-//! A name is searched in this order: `--interface NAME=ADDRESS`, the variable `XMPP_INTERFACES` (`a=192.0.2.1,b=...`),
-//! lines `NAME=ADDRESS` of the file `interfaces`, the interfaces of the system. An IP address is taken as it is.
+//! A name is searched in this order: `--interface NAME=ADDRESS`, the variable `XMPP_INTERFACES`
+//! (`a=192.0.2.1,b=...`), lines `NAME=ADDRESS` of the file `interfaces`, the interfaces of the
+//! system. An IP address is taken as it is.
 
 use std::net::IpAddr;
 

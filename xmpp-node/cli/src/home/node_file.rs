@@ -1,4 +1,5 @@
-//! `node.toml` is edited key by key, so that the other keys and all comments of an administrator stay.
+//! `node.toml` is edited key by key, so that the other keys and all comments of an administrator
+//! stay.
 //!
 //! An edit that makes a complete configuration invalid is refused.
 

@@ -1,8 +1,8 @@
 //! Starts the node as a background process of this host, finds it, and stops it.
 //!
-//! The node is the process that holds the lock in the state directory. The lock file contains its process id. Signals
-//! are sent through a process descriptor that was opened while the node held the lock, so they never reach another
-//! process.
+//! The node is the process that holds the lock in the state directory. The lock file contains its
+//! process id. Signals are sent through a process descriptor that was opened while the node held
+//! the lock, so they never reach another process.
 //!
 //! Bounds: those of [`log_file`]. A start or stop takes at most [`START_STOP_TIMEOUT`].
 

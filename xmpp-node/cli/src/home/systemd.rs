@@ -1,5 +1,6 @@
-//! Runs the node as the systemd unit `xmpp-node@<directory>.service`. This needs the installed unit file, a running
-//! systemd, and a directory that belongs to the user of the unit, who could not read it otherwise.
+//! Runs the node as the systemd unit `xmpp-node@<directory>.service`. This needs the installed unit
+//! file, a running systemd, and a directory that belongs to the user of the unit, who could not
+//! read it otherwise.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;

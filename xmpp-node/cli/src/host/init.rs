@@ -1,4 +1,5 @@
-//! `xmpp init` makes this host the first member of a new cluster, with all that people need to chat.
+//! `xmpp init` makes this host the first member of a new cluster, with all that people need to
+//! chat.
 
 use std::fmt::Write as _;
 use std::path::PathBuf;
@@ -36,8 +37,8 @@ pub(crate) struct InitCommand {
     domain: String,
     #[command(flatten)]
     host: Options,
-    /// PEM file with the server certificate for all members, followed by any intermediates [default: issued by the
-    /// cluster's CA].
+    /// PEM file with the server certificate for all members, followed by any intermediates
+    /// [default: issued by the cluster's CA].
     // `--certificate` and `--key` are for the admin port.
     #[arg(long, value_name = "FILE", requires = "key_file")]
     certificate_file: Option<PathBuf>,
@@ -46,7 +47,8 @@ pub(crate) struct InitCommand {
     key_file: Option<PathBuf>,
     #[command(flatten)]
     public_certificates: acme::InitOptions,
-    /// Enable federation for push only, which phone apps such as Monal need. Opens the ports 5269 and 5270.
+    /// Enable federation for push only, which phone apps such as Monal need. Opens the ports 5269
+    /// and 5270.
     #[arg(long, conflicts_with = "for_restore")]
     push: bool,
     /// Public URL for file uploads and downloads [default: `https://chat.DOMAIN:5443`].
@@ -65,7 +67,8 @@ pub(crate) struct InitCommand {
 struct Made {
     node: String,
     domain: String,
-    /// The certificate of the cluster's own CA, which bridges must trust, and clients unless another certificate was given.
+    /// The certificate of the cluster's own CA, which bridges must trust, and clients unless
+    /// another certificate was given.
     ca_file: PathBuf,
     ca_fingerprint: String,
     web_pages: String,
@@ -110,7 +113,8 @@ impl InitCommand {
         })
     }
 
-    /// What the new cluster is asked for. Faults of the options are found here, before anything is changed.
+    /// What the new cluster is asked for. Faults of the options are found here, before anything is
+    /// changed.
     fn requests(&self) -> Result<Vec<Request>, Failure> {
         let port = ports::BROWSERS + self.host.port_offset;
         let url = self.upload_url.clone();

@@ -16,7 +16,8 @@ pub(crate) struct InviteCommand {
     /// Lifetime of the invitation, such as 10m. The maximum is 24h [default: 1h].
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     valid_for: Option<u32>,
-    /// Revoke the invitations of all members instead of creating one. Hosts that have already joined are not affected.
+    /// Revoke the invitations of all members instead of creating one. Hosts that have already
+    /// joined are not affected.
     #[arg(long, conflicts_with = "valid_for")]
     revoke: bool,
 }

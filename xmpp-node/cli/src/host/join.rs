@@ -1,4 +1,5 @@
-//! `xmpp join` makes this host a member of the cluster that has invited it. Nothing is written before the invitation was accepted.
+//! `xmpp join` makes this host a member of the cluster that has invited it. Nothing is written
+//! before the invitation was accepted.
 
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
@@ -30,8 +31,9 @@ const REACH: u32 = 8;
 /// Arguments of `xmpp join`.
 #[derive(Debug, Args)]
 pub(crate) struct JoinCommand {
-    /// Invitation printed by `xmpp init` or `xmpp invite`. Other users of this host can see command-line arguments, so
-    /// prefer the prompt or --invitation-file [default: a prompt, or standard input].
+    /// Invitation printed by `xmpp init` or `xmpp invite`. Other users of this host can see
+    /// command-line arguments, so prefer the prompt or --invitation-file [default: a prompt,
+    /// or standard input].
     #[arg(value_parser = secret)]
     invitation: Option<Secret>,
     /// File with the invitation, or `-` for standard input.
@@ -66,7 +68,8 @@ impl JoinCommand {
     }
 }
 
-/// Gets a certificate and writes the files of the node. Returns the domain and the accounts of the web pages.
+/// Gets a certificate and writes the files of the node. Returns the domain and the accounts of the
+/// web pages.
 async fn configure(
     host: &mut Host<'_>,
     invitation: &Invitation,
@@ -88,8 +91,8 @@ async fn configure(
     Ok((domain, enrolled.web_passwords))
 }
 
-/// Applies the options to a node that the cluster has admitted in an earlier run, and returns the domain. The node has its
-/// certificate, so the invitation may have expired.
+/// Applies the options to a node that the cluster has admitted in an earlier run, and returns the
+/// domain. The node has its certificate, so the invitation may have expired.
 async fn configure_again(host: &mut Host<'_>, invitation: &Invitation) -> Result<String, Failure> {
     let ca = Authorities::read(host.home.dir()).and_then(|it| it.internal());
     if !invitation.pins(&ca.map_err(failed)?) {
@@ -110,7 +113,8 @@ async fn join(
 ) -> Result<Joined, Failure> {
     let client = host.start().await?;
     if host.has_moved && is_unreached(&client).await {
-        // The cluster goes on trying the old address. It has given the node nothing, so a new node can take its place.
+        // The cluster goes on trying the old address. It has given the node nothing, so a new node
+        // can take its place.
         enable::stop(host.home).await?;
         host.home.remove_state()?;
         host.start().await?;
@@ -128,7 +132,8 @@ async fn join(
         joined = told(waiting, crate::join::until_voter(&client, &request)) => joined,
         () = stays_unreached(&client) => return Err(unreached(host)),
     };
-    // A node that was admitted in an earlier run goes on joining by itself, and may be done already.
+    // A node that was admitted in an earlier run goes on joining by itself, and may be done
+    // already.
     if let Err(error) = joined
         && !enable::votes(&client).await
     {

@@ -52,7 +52,8 @@ pub(super) fn free(
     Ok(all)
 }
 
-/// The address at which others probably reach this host: that of its default route, or else its only one.
+/// The address at which others probably reach this host: that of its default route, or else its
+/// only one.
 pub(super) fn guess(home: &Home) -> Result<IpAddr, Failure> {
     let routes = std::fs::read_to_string("/proc/net/route").unwrap_or_default();
     let mut names = match default_route(&routes) {

@@ -1,10 +1,12 @@
-//! The DNS records that lead clients, bridges, browsers and remote servers to all members, as lines of a zone file.
+//! The DNS records that lead clients, bridges, browsers and remote servers to all members, as lines
+//! of a zone file.
 //!
-//! A node knows all of its own ports, but only one of each other member. So it takes the others to differ from its own by as much
-//! as that one, as they do with `--port-offset`.
+//! A node knows all of its own ports, but only one of each other member. So it takes the others to
+//! differ from its own by as much as that one, as they do with `--port-offset`.
 //!
-//! Floating addresses get the preferred SRV records. The members keep theirs, because the host of a crashed node refuses connections for
-//! up to a second before the address moves, and ejabberd would then bounce stanzas for minutes.
+//! Floating addresses get the preferred SRV records. The members keep theirs, because the host of a
+//! crashed node refuses connections for up to a second before the address moves, and ejabberd would
+//! then bounce stanzas for minutes.
 
 mod acme;
 
@@ -32,9 +34,11 @@ struct Served<'a> {
     further: Vec<&'a str>,
     /// The name and the port of each service with SRV records.
     services: Vec<(&'static str, u16)>,
-    /// The host and port of the URL for files, if that leads to the nodes themselves and not to a proxy.
+    /// The host and port of the URL for files, if that leads to the nodes themselves and not to a
+    /// proxy.
     browsers: Option<(String, u16)>,
-    /// The ports that are confined to another network, and therefore closed on the floating addresses.
+    /// The ports that are confined to another network, and therefore closed on the floating
+    /// addresses.
     confined: Vec<u16>,
 }
 
@@ -233,7 +237,8 @@ impl Member<'_> {
         if self.floats { usual - 5 } else { usual }
     }
 
-    /// The record for an address at which it listens, if it advertises an address of the other IP version.
+    /// The record for an address at which it listens, if it advertises an address of the other IP
+    /// version.
     fn other_family(&self, domain: &str, ip: IpAddr) -> Option<String> {
         let kind = match (self.host.parse().ok()?, ip) {
             _ if ip.is_unspecified() || ip.is_loopback() => return None,
@@ -260,8 +265,8 @@ fn line(domain: &str, name: &str, kind: &str, data: &str) -> String {
     format!("{:width$} {TTL} IN {kind} {data}", format!("{name}."))
 }
 
-/// Where a name without SRV records should lead. Browsers would wait for a silent member, so floating addresses replace the members,
-/// unless the port is `confined` to another network.
+/// Where a name without SRV records should lead. Browsers would wait for a silent member, so
+/// floating addresses replace the members, unless the port is `confined` to another network.
 fn for_browsers<'a>(
     members: &'a [Member<'a>],
     confined: bool,
@@ -275,8 +280,8 @@ fn floating_hosts(status: &NodeStatus) -> Vec<String> {
     addresses.iter().map(ToString::to_string).collect()
 }
 
-/// The `floating` addresses, and all members by their names. `own` is the port of this node that corresponds to `served_port` of the
-/// others.
+/// The `floating` addresses, and all members by their names. `own` is the port of this node that
+/// corresponds to `served_port` of the others.
 fn members<'a>(status: &'a NodeStatus, own: u16, floating: &'a [String]) -> Vec<Member<'a>> {
     let others = status.peers.iter().map(|peer| {
         let peer_ports = (peer.address.port(), status.address.port());

@@ -1,6 +1,8 @@
-//! The way from Jitsi to the nodes: `xmpp jitsi listen` opens their ports, and `xmpp jitsi haproxy` configures the proxy.
+//! The way from Jitsi to the nodes: `xmpp jitsi listen` opens their ports, and `xmpp jitsi haproxy`
+//! configures the proxy.
 //!
-//! A node knows only its own ports, so all members are expected to have the same, at the address of their peer port.
+//! A node knows only its own ports, so all members are expected to have the same, at the address of
+//! their peer port.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -22,12 +24,13 @@ use crate::{Answer, Failure, Output};
 /// Arguments of `xmpp jitsi listen`.
 #[derive(Debug, Args)]
 pub(crate) struct Listen {
-    /// IP addresses or networks from which Jitsi's HAProxy connects. They are added to `clients.trusted_proxies`.
+    /// IP addresses or networks from which Jitsi's HAProxy connects. They are added to
+    /// `clients.trusted_proxies`.
     #[arg(required = true, value_name = "ADDRESS")]
     proxies: Vec<Network>,
-    /// Maximum number of participants who log in without a password, across all conferences [default: the current
-    /// value, or 10000]. Up to half of them can connect from a single address, such as that of a reverse proxy in front
-    /// of Jitsi.
+    /// Maximum number of participants who log in without a password, across all conferences
+    /// [default: the current value, or 10000]. Up to half of them can connect from a single
+    /// address, such as that of a reverse proxy in front of Jitsi.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     participants: Option<u32>,
 }

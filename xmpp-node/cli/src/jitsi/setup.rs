@@ -23,10 +23,12 @@ use crate::{Answer, Failure, Output, confirm, managed, prompt, typed_name};
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("source").required(true).args(["env", "domain"])))]
 pub(crate) struct Setup {
-    /// The docker-jitsi-meet `.env` file to read names, passwords and features from, or `-` for standard input.
+    /// The docker-jitsi-meet `.env` file to read names, passwords and features from, or `-` for
+    /// standard input.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["jicofo_password_file", "jvb_password_file", "passwords", "guests", "TokenOptions"], conflicts_with_all = directory::GROUPS)]
     env: Option<PathBuf>,
-    /// Domain of the participants, such as meet.jitsi, if you do not use --env. All other names are derived from it.
+    /// Domain of the participants, such as meet.jitsi, if you do not use --env. All other names
+    /// are derived from it.
     #[arg(long, value_parser = typed_name)]
     domain: Option<String>,
     /// File with the password of jicofo [default: the current password, or a prompt].
@@ -35,8 +37,8 @@ pub(crate) struct Setup {
     /// File with the password of the videobridges [default: the current password, or a prompt].
     #[arg(long, value_name = "FILE")]
     jvb_password_file: Option<PathBuf>,
-    /// Require participants to log in with a password [default: token login if token keys are given, otherwise
-    /// anonymous login].
+    /// Require participants to log in with a password [default: token login if token keys are
+    /// given, otherwise anonymous login].
     #[arg(long, conflicts_with_all = ["TokenOptions"], conflicts_with_all = directory::GROUPS)]
     passwords: bool,
     /// Allow guests in addition to participants with a password or token.
@@ -51,12 +53,13 @@ pub(crate) struct Setup {
     /// Comma-separated features to disable, such as polls.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     without: Vec<String>,
-    /// Comma-separated settings to remove, which only --env can add: admins (the owners of all rooms), accounts (all but
-    /// those of jicofo and the videobridges), and empty-token (login without a token).
+    /// Comma-separated settings to remove, which only --env can add: admins (the owners of all
+    /// rooms), accounts (all but those of jicofo and the videobridges), and empty-token (login
+    /// without a token).
     #[arg(long, value_name = "PARTS", value_delimiter = ',', value_parser = ["admins", "accounts", "empty-token"], conflicts_with = "env")]
     clear: Vec<String>,
-    /// Reset all omitted settings to their defaults. Without this option, a setup with --domain keeps their current
-    /// values.
+    /// Reset all omitted settings to their defaults. Without this option, a setup with --domain
+    /// keeps their current values.
     #[arg(long)]
     replace: bool,
     /// Show the settings without changing anything. No running node is required.

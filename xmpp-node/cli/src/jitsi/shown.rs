@@ -1,4 +1,5 @@
-//! `xmpp jitsi show` and `xmpp jitsi list`. Participants choose their names and those of rooms, so each stays within its line.
+//! `xmpp jitsi show` and `xmpp jitsi list`. Participants choose their names and those of rooms, so
+//! each stays within its line.
 
 use std::fmt::Write as _;
 

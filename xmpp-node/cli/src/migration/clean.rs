@@ -1,5 +1,5 @@
-//! Removes what terminals and copying add to a text: escape sequences, carriage returns, control characters, unusual
-//! blanks, and a byte order mark.
+//! Removes what terminals and copying add to a text: escape sequences, carriage returns, control
+//! characters, unusual blanks, and a byte order mark.
 
 use zeroize::Zeroizing;
 
@@ -39,7 +39,8 @@ fn line(text: &str) -> Zeroizing<String> {
     )
 }
 
-/// Skips the rest of an escape sequence (ECMA-48): `CSI ... final`, `OSC ... BEL` or `OSC ... ESC \`, or one character.
+/// Skips the rest of an escape sequence (ECMA-48): `CSI ... final`, `OSC ... BEL` or `OSC ... ESC
+/// \`, or one character.
 fn skip_sequence(rest: &mut std::str::Chars<'_>) {
     match rest.next() {
         Some('[') => {

@@ -1,4 +1,5 @@
-//! Reads the labels in the output and forms of the former server. Each line is a claim or is skipped.
+//! Reads the labels in the output and forms of the former server. Each line is a claim or is
+//! skipped.
 //!
 //! | Text | Labels |
 //! |---|---|
@@ -7,7 +8,8 @@
 //! | settings | `Domain`, `Key file`, `Certificate file`, `CA bundle file` |
 //! | form of a bridge | `Unique Call Bridge name`, `Domain`, `Server address`, `Shared secret`, `Confirm shared secret` |
 //!
-//! A label ends with a colon or a tab. `Secret` belongs to the last named bridge, until a line of stars.
+//! A label ends with a colon or a tab. `Secret` belongs to the last named bridge, until a line of
+//! stars.
 
 use xmpp_node_api::address::HostPort;
 use zeroize::Zeroizing;
@@ -95,7 +97,8 @@ impl Reader {
             return Some(What::Rest(bridge.clone()));
         }
         if what == What::Skipped && split(line).is_none() {
-            // This is most likely a prompt with a command, so the output of another command follows.
+            // This is most likely a prompt with a command, so the output of another command
+            // follows.
             self.bridge = None;
         }
         Some(what)

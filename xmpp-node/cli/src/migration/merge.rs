@@ -240,8 +240,8 @@ impl Merging {
         }
     }
 
-    /// Lists each server once. Two texts may list the same server, but a server listed twice in one text is a stale
-    /// entry.
+    /// Lists each server once. Two texts may list the same server, but a server listed twice in one
+    /// text is a stale entry.
     fn settle_peers(&mut self) -> Vec<xmpp_node_api::address::HostPort> {
         let mut peers = Vec::new();
         for peer in std::mem::take(&mut self.peers) {

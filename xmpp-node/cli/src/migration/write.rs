@@ -1,7 +1,8 @@
-//! Writes the imported deployment as an `XmppCluster` with a Secret for each bridge, or as a script of `xmpp` commands.
+//! Writes the imported deployment as an `XmppCluster` with a Secret for each bridge, or as a script
+//! of `xmpp` commands.
 //!
-//! Both contain secrets. The script passes them by here-documents, since every user of the machine can read command
-//! lines.
+//! Both contain secrets. The script passes them by here-documents, since every user of the machine
+//! can read command lines.
 
 use std::fmt::Write as _;
 
@@ -128,5 +129,6 @@ fn comment(text: &str) -> String {
     text.chars().filter(|c| !c.is_control()).take(100).collect()
 }
 
-/// Ends a here-document. No secret equals this line, since it begins with a blank and secrets do not.
+/// Ends a here-document. No secret equals this line, since it begins with a blank and secrets do
+/// not.
 const END: &str = " end of secret";

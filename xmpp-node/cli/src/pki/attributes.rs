@@ -154,8 +154,8 @@ pub(super) struct Template {
 }
 
 impl Template {
-    /// Combines all words. The CN is required and is also added to the names, since clients no longer check the
-    /// subject.
+    /// Combines all words. The CN is required and is also added to the names, since clients no
+    /// longer check the subject.
     ///
     /// # Errors
     /// A part is missing or given twice, or there are too many names.

@@ -1,7 +1,9 @@
-//! Checks whether other software accepts a certificate with its bundle. Every fault comes with a fix.
+//! Checks whether other software accepts a certificate with its bundle. Every fault comes with a
+//! fix.
 //!
-//! It walks from the certificate to the root by issuer names and checks each signature, so that it can name the faulty
-//! certificate. If it finds nothing, webpki checks the rest: path lengths, name constraints, weak keys.
+//! It walks from the certificate to the root by issuer names and checks each signature, so that it
+//! can name the faulty certificate. If it finds nothing, webpki checks the rest: path lengths, name
+//! constraints, weak keys.
 //!
 //! Bounds: [`MAX_CERTIFICATES`]. The walk visits each certificate once, so it ends even in a cycle.
 
@@ -38,8 +40,8 @@ pub(crate) struct Fault {
     pub(crate) fix: String,
 }
 
-/// Why clients may refuse a certificate that a node can use: all faults of [`judge`] if there is a bundle, and else those of the
-/// certificate alone.
+/// Why clients may refuse a certificate that a node can use: all faults of [`judge`] if there is a
+/// bundle, and else those of the certificate alone.
 ///
 /// # Errors
 /// As [`judge`].
@@ -220,8 +222,8 @@ impl Findings {
         }
     }
 
-    /// Checks that the file has only the chain, in its order. After a gap, missing and superfluous certificates look
-    /// alike.
+    /// Checks that the file has only the chain, in its order. After a gap, missing and superfluous
+    /// certificates look alike.
     fn order(&mut self, leaf: &Placed<'_>, issuers: &[Placed<'_>], path: &[usize]) {
         if !path.is_sorted() {
             let subjects = path.iter().map(|at| issuers[*at].facts.subject.as_str());

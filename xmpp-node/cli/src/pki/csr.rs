@@ -13,8 +13,8 @@ use crate::{Answer, Failure, Output};
 pub(super) struct CsrCommand {
     /// Name of the files, without `.csr` and `.key`.
     basename: String,
-    /// `CN:<domain>`, `subjectAltName:<name>,<name>...`, and optionally `OU:`, `O:`, `L:`, `ST:`, `C:`,
-    /// `emailAddress:`.
+    /// `CN:<domain>`, `subjectAltName:<name>,<name>...`, and optionally `OU:`, `O:`, `L:`, `ST:`,
+    /// `C:`, `emailAddress:`.
     #[arg(required = true, value_name = "KEY:VALUE")]
     attributes: Vec<Attribute>,
     /// Replace existing files.

@@ -1,6 +1,7 @@
 //! Reads, lists and writes the PEM files in the node's directory.
 //!
-//! Bounds: files of at most [`MAX_BYTES`]. `list` ignores larger ones, and other commands refuse them.
+//! Bounds: files of at most [`MAX_BYTES`]. `list` ignores larger ones, and other commands refuse
+//! them.
 
 use std::io::{ErrorKind, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
@@ -119,8 +120,9 @@ impl Dir {
         let mut blocks = Blocks::read(&bytes);
         let mut warnings = pem::warnings(&bytes, Wanted::Certificate);
         warnings.extend(pem::warnings(&bytes, Wanted::Key));
-        // The certificates are those that a node takes. A key that cannot be used does not keep anybody from looking at
-        // them, and a block that a node skips does not keep anybody from the key beside it.
+        // The certificates are those that a node takes. A key that cannot be used does not keep
+        // anybody from looking at them, and a block that a node skips does not keep anybody
+        // from the key beside it.
         match pem::certificates(&bytes) {
             Ok(certificates) => blocks.certificates = certificates,
             Err(fault) if !blocks.certificates.is_empty() => return Err(usage(fault.to_string())),
@@ -158,8 +160,8 @@ impl Dir {
         Ok(found)
     }
 
-    /// Writes `<basename>.key`, readable only by its owner, and `<basename>.<extension>`. Existing files are replaced
-    /// only with `force`.
+    /// Writes `<basename>.key`, readable only by its owner, and `<basename>.<extension>`. Existing
+    /// files are replaced only with `force`.
     ///
     /// # Errors
     /// The basename is no file name, a file exists, or the directory cannot be written.
@@ -229,7 +231,8 @@ impl Dir {
 }
 
 impl Contents {
-    /// The kind of the file; `None` if it is unknown. A file with both certificates and a key counts as certificates.
+    /// The kind of the file; `None` if it is unknown. A file with both certificates and a key
+    /// counts as certificates.
     pub(super) const fn kind(&self) -> Option<Kind> {
         match (
             self.blocks.certificates.len(),

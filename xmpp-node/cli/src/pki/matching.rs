@@ -1,4 +1,5 @@
-//! `pki match` checks whether a private key belongs to a certificate or request, by comparing the public keys.
+//! `pki match` checks whether a private key belongs to a certificate or request, by comparing the
+//! public keys.
 
 use clap::Args;
 use serde::Serialize;

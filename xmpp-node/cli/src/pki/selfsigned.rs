@@ -1,7 +1,7 @@
 //! `pki selfsigned` creates a key and a self-signed certificate.
 //!
-//! No authority confirms such a certificate, so every client must get it beforehand. It is meant for tests, and the
-//! command prints a warning.
+//! No authority confirms such a certificate, so every client must get it beforehand. It is meant
+//! for tests, and the command prints a warning.
 
 use std::io::Write as _;
 

@@ -1,4 +1,5 @@
-//! The command line in one process: what is written, what is refused, and that no input makes it panic.
+//! The command line in one process: what is written, what is refused, and that no input makes it
+//! panic.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::LazyLock;

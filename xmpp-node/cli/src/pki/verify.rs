@@ -14,7 +14,8 @@ use crate::{Answer, Failure, Output};
 /// The two files, and a name.
 #[derive(Debug, Args)]
 pub(super) struct VerifyCommand {
-    /// File with the certificate. Any additional certificates in the file are treated as the start of the bundle.
+    /// File with the certificate. Any additional certificates in the file are treated as the start
+    /// of the bundle.
     certificate: String,
     /// File with the CA chain: the issuing CA first, then any intermediates, and the root last.
     bundle: String,

@@ -12,10 +12,12 @@ use crate::{Failure, prompt};
 pub(crate) struct Change {
     /// Name of the room, or its full address if it is not in the default service.
     pub(super) name: String,
-    /// Make the room members-only, unlisted and fit for end-to-end encryption, and give its members a bookmark.
+    /// Make the room members-only, unlisted and fit for end-to-end encryption, and give its
+    /// members a bookmark.
     #[arg(long, conflicts_with_all = ["public", "members_only", "non_anonymous"])]
     private: bool,
-    /// Give all local members a bookmark that joins the room automatically, and that ends with the membership.
+    /// Give all local members a bookmark that joins the room automatically, and that ends with the
+    /// membership.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     bookmark: Option<bool>,
     /// Make this address an owner. This option and the other affiliation options can be repeated.
@@ -80,11 +82,12 @@ pub(super) struct Settings {
     /// Notify occupants that the room is publicly logged.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     logged: Option<bool>,
-    /// Store new messages in the room's history and archive. Turning this off erases nothing [default: true].
+    /// Store new messages in the room's history and archive. Turning this off erases nothing
+    /// [default: true].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     archived: Option<bool>,
-    /// Minimum role for sending private messages: visitor, participant or moderator. `none` disables them [default:
-    /// visitor].
+    /// Minimum role for sending private messages: visitor, participant or moderator. `none`
+    /// disables them [default: visitor].
     #[arg(long, value_name = "ROLE", value_parser = named::<RoleName>)]
     private_messages: Option<RoleName>,
     /// Comma-separated roles whose presence is broadcast to all occupants [default: all roles].

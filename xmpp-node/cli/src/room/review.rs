@@ -11,7 +11,8 @@ use crate::{Answer, Failure, Output, prompt};
 
 #[derive(Debug, Args)]
 pub(crate) struct Review {
-    /// Name of the room, or its full address if it is not in the default service [default: all rooms].
+    /// Name of the room, or its full address if it is not in the default service [default: all
+    /// rooms].
     name: Option<String>,
     /// Confirm the listed members of this room.
     #[arg(long, requires = "name", conflicts_with = "remove")]

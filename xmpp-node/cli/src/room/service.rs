@@ -26,8 +26,8 @@ pub(crate) enum ServiceCommand {
     },
     /// Add a room service at a new domain.
     Add(Box<Rules>),
-    /// Change a room service. Omitted options keep their values, and list options replace the whole list. Existing
-    /// rooms keep their settings.
+    /// Change a room service. Omitted options keep their values, and list options replace the whole
+    /// list. Existing rooms keep their settings.
     Set {
         #[command(flatten)]
         rules: Box<Rules>,
@@ -57,17 +57,19 @@ pub(crate) struct Rules {
     /// Address that owns all rooms. Can be repeated.
     #[arg(long, value_name = "ADDRESS")]
     owner: Vec<String>,
-    /// Address or domain that is allowed to use the service, in addition to its owners. Can be repeated [default:
-    /// anyone].
+    /// Address or domain that is allowed to use the service, in addition to its owners. Can be
+    /// repeated [default: anyone].
     #[arg(long, value_name = "ADDRESS")]
     sender: Vec<String>,
-    /// Comma-separated room configuration fields that owners cannot change, such as persistentroom.
+    /// Comma-separated room configuration fields that owners cannot change, such as
+    /// persistentroom.
     #[arg(long, value_name = "FIELDS", value_delimiter = ',')]
     fixed: Vec<String>,
     /// Allow users to enter a new room before its owner has configured it.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     unlocked: Option<bool>,
-    /// Pattern for tenant domains, such as 'conference.*.example.test'. Each tenant has separate rooms.
+    /// Pattern for tenant domains, such as 'conference.*.example.test'. Each tenant has separate
+    /// rooms.
     #[arg(long, value_name = "DOMAIN", value_parser = typed_name)]
     wildcard: Option<String>,
     /// Comma-separated settings to reset.
@@ -203,7 +205,8 @@ pub(crate) async fn pending_erasures(client: &AdminClient) -> Result<String, Fai
     Ok(text)
 }
 
-/// The rules of the service at a domain, by default `conference.DOMAIN`, also if its erasure is pending.
+/// The rules of the service at a domain, by default `conference.DOMAIN`, also if its erasure is
+/// pending.
 pub(super) async fn current(
     client: &AdminClient,
     rooms: &Rooms,

@@ -1,7 +1,7 @@
 //! `xmpp user import` adds users from a file with lines `name:password` or `name@domain:password`.
 //!
-//! It checks the whole file first, so a fault in it adds no user. Bounds: [`MAX_BYTES`] for the file, [`MAX_LINE`] for
-//! a line.
+//! It checks the whole file first, so a fault in it adds no user. Bounds: [`MAX_BYTES`] for the
+//! file, [`MAX_LINE`] for a line.
 
 mod doubts;
 
@@ -46,8 +46,8 @@ struct Imported {
 /// The users of a file with their passwords, and the doubts about its lines.
 type Users = (Vec<(String, Zeroizing<String>)>, Vec<String>);
 
-/// Adds every user of a file. Existing users get the password of the file if `replace` is set, and are skipped
-/// otherwise.
+/// Adds every user of a file. Existing users get the password of the file if `replace` is set, and
+/// are skipped otherwise.
 pub(super) async fn import(
     client: &AdminClient,
     output: Output,
@@ -204,7 +204,8 @@ fn users(file: &Path, text: &str, domains: &[DomainStatus]) -> Result<Users, Fai
     )))
 }
 
-/// Checks the domain of an address. A user of the first domain gets the short name, so that each user has only one.
+/// Checks the domain of an address. A user of the first domain gets the short name, so that each
+/// user has only one.
 fn placed(name: String, domains: &[DomainStatus]) -> Result<String, Cow<'static, str>> {
     let Some((short, domain)) = name.split_once('@') else {
         return Ok(name);

@@ -1,4 +1,5 @@
-//! `xmpp user invite`, `reset-password` and `invitation`: links with which people choose their own passwords.
+//! `xmpp user invite`, `reset-password` and `invitation`: links with which people choose their own
+//! passwords.
 
 use std::fmt::Write as _;
 
@@ -28,7 +29,8 @@ pub(crate) struct Invite {
     /// Name by which others see the new user.
     #[arg(long, value_name = "TEXT")]
     display_name: Option<String>,
-    /// Group whose contacts and rooms the new user gets. It is created if it does not exist. Can be repeated.
+    /// Group whose contacts and rooms the new user gets. It is created if it does not exist. Can
+    /// be repeated.
     #[arg(long, value_name = "NAME")]
     group: Vec<String>,
     /// Further room that the new user joins. Can be repeated.
@@ -82,13 +84,15 @@ pub(crate) enum InvitationCommand {
     /// Set who may invite new users, and the URL of landing pages.
     #[command(group = clap::ArgGroup::new("change").required(true).multiple(true))]
     Set {
-        /// Full address or domain of users who may invite new users from their apps. Can be repeated. Replaces the current list.
+        /// Full address or domain of users who may invite new users from their apps. Can be
+        /// repeated. Replaces the current list.
         #[arg(long, value_name = "ADDRESS", group = "change")]
         inviter: Vec<String>,
         /// Let only administrators invite new users. This is the default.
         #[arg(long, group = "change", conflicts_with = "inviter")]
         no_inviters: bool,
-        /// Public URL of the HTTPS port. An empty value restores the default, which is the URL for file uploads.
+        /// Public URL of the HTTPS port. An empty value restores the default, which is the URL for
+        /// file uploads.
         #[arg(long, group = "change")]
         url: Option<String>,
     },

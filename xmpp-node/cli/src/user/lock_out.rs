@@ -15,7 +15,8 @@ pub(crate) struct LockOut {
     /// Name or address of the user.
     #[arg(value_parser = typed_user)]
     name: String,
-    /// File with the new password, or `-` for standard input [default: a prompt, or standard input].
+    /// File with the new password, or `-` for standard input [default: a prompt, or standard
+    /// input].
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
     /// Disable the user instead of setting a password. This is the default for directory users.

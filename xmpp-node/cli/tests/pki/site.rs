@@ -5,7 +5,8 @@ use std::process::{Command, Output};
 
 use tempfile::TempDir;
 
-/// A directory in which openssl is two authorities, `root` and `sub`, and has signed the request of `pki csr xmpp`.
+/// A directory in which openssl is two authorities, `root` and `sub`, and has signed the request of
+/// `pki csr xmpp`.
 pub(super) struct Site(TempDir);
 
 impl Site {
@@ -73,7 +74,8 @@ impl Site {
         self.openssl(&format!("x509 -req {files} {ca} -days 10 {more}"));
     }
 
-    /// Signs a certificate that has expired. In OpenSSL 3.0 only `ca` takes dates, and 3.5 refuses negative `-days`.
+    /// Signs a certificate that has expired. In OpenSSL 3.0 only `ca` takes dates, and 3.5 refuses
+    /// negative `-days`.
     pub(super) fn sign_expired(&self, by: &str, files: &str) {
         self.write("index", "");
         self.write(

@@ -38,8 +38,9 @@ impl Body for Outgoing {
 }
 
 impl AdminClient {
-    /// Asks for a backup, and gives each piece of it to `take`. The backup is complete if this succeeds. `after` asks for an
-    /// incremental backup: it is the position of the previous one, or empty for the first.
+    /// Asks for a backup, and gives each piece of it to `take`. The backup is complete if this
+    /// succeeds. `after` asks for an incremental backup: it is the position of the previous
+    /// one, or empty for the first.
     ///
     /// # Errors
     /// [`ClientError`], and any error of `take`.
@@ -67,8 +68,8 @@ impl AdminClient {
         self.post(path, Empty::new(), read).await
     }
 
-    /// Sends a backup to an empty node. Its pieces come from `pieces`, and it is complete when the channel ends. The new
-    /// cluster gets this `id`, or one that the node chooses.
+    /// Sends a backup to an empty node. Its pieces come from `pieces`, and it is complete when the
+    /// channel ends. The new cluster gets this `id`, or one that the node chooses.
     ///
     /// # Errors
     /// [`ClientError`].

@@ -1,7 +1,8 @@
 //! Distinguishes a slow request from a frozen node.
 //!
-//! The kernel accepts connections for a stopped process, and a valid request may take a minute. So while a request is
-//! pending, the client probes the node on a second connection, with a request that any release answers immediately.
+//! The kernel accepts connections for a stopped process, and a valid request may take a minute. So
+//! while a request is pending, the client probes the node on a second connection, with a request
+//! that any release answers immediately.
 
 use std::time::Duration;
 

@@ -11,7 +11,8 @@ pub(super) fn read_system_conf() -> Result<(ResolverConfig, ResolverOpts), NetEr
     parse(&std::fs::read("/etc/resolv.conf").unwrap_or_default())
 }
 
-/// hickory rejects a whole line or file for one wrong word, so it gets only the words that it understands.
+/// hickory rejects a whole line or file for one wrong word, so it gets only the words that it
+/// understands.
 pub(super) fn parse(file: &[u8]) -> Result<(ResolverConfig, ResolverOpts), NetError> {
     let (mut tidy, mut servers, mut needs_tcp) = (String::new(), 0, false);
     for line in String::from_utf8_lossy(file).lines() {

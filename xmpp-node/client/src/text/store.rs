@@ -22,7 +22,8 @@ pub fn store_text(store: &StoreStatus) -> String {
     )
 }
 
-/// The rows of `xmpp status`: the node's own store, and what is wrong with those of other members and with the journal.
+/// The rows of `xmpp status`: the node's own store, and what is wrong with those of other members
+/// and with the journal.
 pub(super) fn rows(status: &NodeStatus) -> impl Iterator<Item = (&'static str, String)> {
     let stores = status
         .stores()

@@ -1,5 +1,5 @@
-//! Separates the decision which certificates to trust from the other duties of a rustls verifier, which are always the
-//! same.
+//! Separates the decision which certificates to trust from the other duties of a rustls verifier,
+//! which are always the same.
 
 use std::fmt::Debug;
 
@@ -61,8 +61,8 @@ pub trait Judge: Debug + Send + Sync {
     }
 }
 
-/// A verifier for servers and clients that asks a [`Judge`]. webpki always checks that the peer has the key of its
-/// certificate.
+/// A verifier for servers and clients that asks a [`Judge`]. webpki always checks that the peer has
+/// the key of its certificate.
 #[derive(Debug)]
 pub struct Verifier<J>(pub J);
 
@@ -125,7 +125,8 @@ impl<J: Judge> ClientCertVerifier for Verifier<J> {
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        // An empty list makes the peer send any certificate, without telling it the names of our CAs.
+        // An empty list makes the peer send any certificate, without telling it the names of our
+        // CAs.
         &[]
     }
 

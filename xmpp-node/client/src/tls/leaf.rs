@@ -1,4 +1,5 @@
-//! Reads the certificate of a third-party server, also one that webpki rejects, such as one of X.509 version 1. It verifies nothing.
+//! Reads the certificate of a third-party server, also one that webpki rejects, such as one of
+//! X.509 version 1. It verifies nothing.
 
 use rustls::pki_types::{CertificateDer, SubjectPublicKeyInfoDer, UnixTime};
 use rustls::{CertificateError, Error};

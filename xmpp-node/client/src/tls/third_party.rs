@@ -1,7 +1,8 @@
 //! Verifies the certificate of a database or directory server as that server's own tools do.
 //!
-//! Beyond webpki, it accepts any certificate where nothing is to be verified, one that is itself among the given CAs, and the common name
-//! of one that has no subjectAltName. A chain is only ever verified by webpki.
+//! Beyond webpki, it accepts any certificate where nothing is to be verified, one that is itself
+//! among the given CAs, and the common name of one that has no subjectAltName. A chain is only ever
+//! verified by webpki.
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_name;
@@ -15,7 +16,8 @@ use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, Sign
 use super::leaf::Leaf;
 use super::{Shown, provider};
 
-/// A verifier for connections to third-party servers. It explains an unsuitable certificate with [`Error::General`].
+/// A verifier for connections to third-party servers. It explains an unsuitable certificate with
+/// [`Error::General`].
 #[derive(Debug)]
 pub struct ThirdPartyVerifier {
     roots: Option<RootCertStore>,
@@ -25,7 +27,8 @@ pub struct ThirdPartyVerifier {
 }
 
 impl ThirdPartyVerifier {
-    /// Without `roots`, it accepts any certificate. `given` are those of the roots that the administrator has specified.
+    /// Without `roots`, it accepts any certificate. `given` are those of the roots that the
+    /// administrator has specified.
     #[must_use]
     pub fn new(
         roots: Option<RootCertStore>,

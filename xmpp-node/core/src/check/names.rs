@@ -1,7 +1,8 @@
 //! The names that all editions of XML 1.0 allow (fourth edition, appendix B).
 //!
-//! The fifth edition allows many more, but expat and the parser of Java end a stream at each of these. So a server that passed them on
-//! would let anybody close the stream of most clients and bridges.
+//! The fifth edition allows many more, but expat and the parser of Java end a stream at each of
+//! these. So a server that passed them on would let anybody close the stream of most clients and
+//! bridges.
 
 /// Whether a prefix or a local name that is valid in the fifth edition is so in the fourth too.
 pub(super) fn is_portable(name: &str) -> bool {

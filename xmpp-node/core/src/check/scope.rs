@@ -16,10 +16,11 @@ pub(crate) struct Header {
     pub(crate) default: Arc<str>,
     /// Whether the prefix `stream` is declared, as it is after the header.
     pub(crate) stream: bool,
-    /// All other prefixes. Elements must not use them, because such an element could not be written
-    /// to another stream.
+    /// All other prefixes. Elements must not use them, because such an element could not be
+    /// written to another stream.
     pub(crate) others: Vec<Box<str>>,
-    /// The one of them that stands for dialback. On a server stream, a child of the stream may use it.
+    /// The one of them that stands for dialback. On a server stream, a child of the stream may use
+    /// it.
     pub(crate) dialback: Option<Box<str>>,
 }
 

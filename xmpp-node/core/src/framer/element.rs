@@ -81,7 +81,8 @@ impl Element {
         text_at(checked(&self.bytes), path)
     }
 
-    /// The first limit that the element exceeds. Only [`Framer::for_server`](super::Framer::for_server) returns such elements.
+    /// The first limit that the element exceeds. Only
+    /// [`Framer::for_server`](super::Framer::for_server) returns such elements.
     pub fn excess(&self) -> Option<FrameError> {
         self.outline.excess.as_deref().copied()
     }

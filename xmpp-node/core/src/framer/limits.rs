@@ -3,12 +3,13 @@
 /// Limits on what a peer may send. They are checked before anything is built from the bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// The bytes of one child of the stream, from 10 000 (RFC 6120, 13.12) to 1 GiB; by default 262
-    /// 144. A value outside this range counts as the nearer bound.
+    /// The bytes of one child of the stream, from 10 000 (RFC 6120, 13.12) to 1 GiB; by default
+    /// 262 144. A value outside this range counts as the nearer bound.
     pub max_stanza_bytes: usize,
     /// The levels of elements inside the stream, where a stanza is level 1; by default 64.
     pub max_depth: usize,
-    /// The attributes and namespace declarations of one start tag; by default 64. Twice as many declarations, and at least 128, may be in scope.
+    /// The attributes and namespace declarations of one start tag; by default 64. Twice as many
+    /// declarations, and at least 128, may be in scope.
     pub max_attributes: usize,
     /// The bytes of one name with its prefix; by default 256.
     pub max_name_bytes: usize,
@@ -17,7 +18,8 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// For everything that the server writes. It wraps and extends what it has accepted, so no limit for input applies to its output.
+    /// For everything that the server writes. It wraps and extends what it has accepted, so no
+    /// limit for input applies to its output.
     pub const NONE: Self = Self {
         max_stanza_bytes: usize::MAX,
         max_depth: usize::MAX,
@@ -26,7 +28,8 @@ impl Limits {
         max_header_bytes: usize::MAX,
     };
 
-    /// For stored XML that is imported: the highest limits that a node can have for input, plus what the server adds before it stores it.
+    /// For stored XML that is imported: the highest limits that a node can have for input, plus
+    /// what the server adds before it stores it.
     pub const STORED: Self = Self {
         max_stanza_bytes: (1 << 20) + (16 << 10),
         max_depth: 512,
@@ -35,7 +38,8 @@ impl Limits {
         max_header_bytes: 4096,
     };
 
-    /// The maximum number of namespace declarations in scope. Each use of a prefix costs a search among them.
+    /// The maximum number of namespace declarations in scope. Each use of a prefix costs a search
+    /// among them.
     pub(crate) fn max_declarations(&self) -> usize {
         self.max_attributes.saturating_mul(2).max(128)
     }

@@ -7,8 +7,8 @@ use std::fmt;
 use super::{Jid, changed_by_nodeprep};
 use crate::shared_map::SharedMap;
 
-/// `local@domain`, borrowed from a whole JID. A localpart alone never yields one, so namesakes in two domains cannot be
-/// confused.
+/// `local@domain`, borrowed from a whole JID. A localpart alone never yields one, so namesakes in
+/// two domains cannot be confused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BareJid<'a> {
     text: &'a str,
@@ -74,7 +74,8 @@ impl fmt::Display for BareJid<'_> {
     }
 }
 
-/// A map that is ordered by domain, then by localpart. Released digests depend on the order of localparts. Clones share the entries.
+/// A map that is ordered by domain, then by localpart. Released digests depend on the order of
+/// localparts. Clones share the entries.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct JidMap<V> {
     domains: Vec<(Box<str>, SharedMap<Key, V>)>,
@@ -192,7 +193,8 @@ impl<V: Clone> JidMap<V> {
         all.map(|(key, value)| (key.jid(), value))
     }
 
-    /// The entries that follow a bare JID, which need not be among them. An empty text comes before all.
+    /// The entries that follow a bare JID, which need not be among them. An empty text comes before
+    /// all.
     pub(crate) fn after(&self, jid: &str) -> impl Iterator<Item = (BareJid<'_>, &V)> + use<'_, V> {
         let (local, domain) = jid.split_once('@').unwrap_or_default();
         let (same, later) = match self.index(domain) {

@@ -1,7 +1,8 @@
 //! The localparts and resourceparts of other servers' addresses.
 //!
-//! Only the server of a domain decides which names exist there, and most servers follow RFC 6122 instead of RFC 7622. So a part is
-//! valid if either standard allows it, and two parts are equal only if they are for their server:
+//! Only the server of a domain decides which names exist there, and most servers follow RFC 6122
+//! instead of RFC 7622. So a part is valid if either standard allows it, and two parts are equal
+//! only if they are for their server:
 //!
 //! | The part | Becomes | Example |
 //! |---|---|---|
@@ -9,8 +10,8 @@
 //! | is the same name to RFC 6122 after the rules of RFC 7622 | what RFC 7622 makes of it | `Weiß` to `weiß` |
 //! | is anything else | what RFC 6122 makes of it | `ⓑob` to `bob` |
 //!
-//! Like Prosody, this accepts characters that are newer than Unicode 3.2. It does not check the direction of text, on which
-//! servers disagree.
+//! Like Prosody, this accepts characters that are newer than Unicode 3.2. It does not check the
+//! direction of text, on which servers disagree.
 
 use std::borrow::Cow;
 
@@ -52,7 +53,8 @@ fn either(
     }
 }
 
-/// Nodeprep or resourceprep (RFC 6122, appendices A and B). The library's own functions refuse newer characters.
+/// Nodeprep or resourceprep (RFC 6122, appendices A and B). The library's own functions refuse
+/// newer characters.
 fn prepared(part: Part, text: &str) -> Option<String> {
     let is_local = part == Part::Local;
     let kept = text
@@ -63,7 +65,8 @@ fn prepared(part: Part, text: &str) -> Option<String> {
         false => kept.collect(),
     };
 
-    // Unicode 3.2 leaves newer characters alone. Today's tables would make `bob` of `ᵇob`, who is somebody else.
+    // Unicode 3.2 leaves newer characters alone. Today's tables would make `bob` of `ᵇob`, who is
+    // somebody else.
     let mut normalised = String::with_capacity(mapped.len());
     for piece in mapped.split_inclusive(tables::unassigned_code_point) {
         let older = piece.trim_end_matches(tables::unassigned_code_point);

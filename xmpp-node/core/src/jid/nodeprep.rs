@@ -1,4 +1,5 @@
-//! Names as most apps and servers prepare them: by nodeprep and resourceprep (RFC 6122), which RFC 7622 has replaced.
+//! Names as most apps and servers prepare them: by nodeprep and resourceprep (RFC 6122), which RFC
+//! 7622 has replaced.
 //!
 //! The two profiles disagree on a few characters. For example, nodeprep maps `weiß` to `weiss`, so
 //! such an app can neither log in as `weiß` nor write to that user. Nodeprep is fixed to
@@ -27,7 +28,8 @@ pub fn changed_by_nodeprep(local: &str) -> Option<String> {
     changed.map(Cow::into_owned)
 }
 
-/// A test for the other bare JIDs that are the same user to a server with nodeprep. `None` if there are none, as for most names.
+/// A test for the other bare JIDs that are the same user to a server with nodeprep. `None` if there
+/// are none, as for most names.
 pub(crate) fn other_spellings(user: BareJid<'_>) -> Option<impl Fn(&str) -> bool> {
     let name = nodeprep(user.local())?;
     // Of the characters that RFC 7622 keeps, only `ß` becomes ASCII.
@@ -41,8 +43,9 @@ pub(crate) fn other_spellings(user: BareJid<'_>) -> Option<impl Fn(&str) -> bool
     })
 }
 
-/// The nick that all servers with resourceprep read unchanged, and that is closest to a normalised one: characters newer than
-/// Unicode 3.2 are left out. `None` if there is none, for example because the nick mixes directions of writing.
+/// The nick that all servers with resourceprep read unchanged, and that is closest to a normalised
+/// one: characters newer than Unicode 3.2 are left out. `None` if there is none, for example
+/// because the nick mixes directions of writing.
 pub(crate) fn resourceprep(nick: &str) -> Option<Cow<'_, str>> {
     if nick.is_ascii() {
         return Some(Cow::Borrowed(nick));

@@ -1,8 +1,8 @@
-//! The two PRECIS profiles of addresses, UsernameCaseMapped and OpaqueString (RFC 8264, RFC 8265), with the Unicode
-//! tables of the ICU crates.
+//! The two PRECIS profiles of addresses, UsernameCaseMapped and OpaqueString (RFC 8264, RFC 8265),
+//! with the Unicode tables of the ICU crates.
 //!
-//! The libraries for PRECIS have tables of 2013, and refuse every letter and emoji that came later. `precis-core` is
-//! the reference in tests.
+//! The libraries for PRECIS have tables of 2013, and refuse every letter and emoji that came later.
+//! `precis-core` is the reference in tests.
 
 use std::borrow::Cow;
 
@@ -20,7 +20,8 @@ const NFKC: ComposingNormalizerBorrowed<'static> = ComposingNormalizerBorrowed::
 pub(super) fn username(text: &str) -> Option<String> {
     let narrow: String = text.chars().flat_map(usual_width).collect();
     allows(&narrow, Class::Identifier).then_some(())?;
-    // Letter by letter, as addresses that are stored already were: `str::to_lowercase` writes a final sigma differently.
+    // Letter by letter, as addresses that are stored already were: `str::to_lowercase` writes a
+    // final sigma differently.
     let lower: String = narrow.chars().flat_map(char::to_lowercase).collect();
     let text = NFC.normalize(&lower).into_owned();
     (!text.is_empty() && keeps_direction(&text)).then_some(text)
@@ -28,8 +29,9 @@ pub(super) fn username(text: &str) -> Option<String> {
 
 /// OpaqueString (RFC 8265, 4.2): what a resourcepart becomes. `None` if it is not allowed.
 ///
-/// Emoji are often followed or joined by characters that only choose their picture. PRECIS forbids these, and the
-/// profile before it (RFC 3920) left them out. They are left out here too, as otherwise nobody could be called "Ana ❤️".
+/// Emoji are often followed or joined by characters that only choose their picture. PRECIS forbids
+/// these, and the profile before it (RFC 3920) left them out. They are left out here too, as
+/// otherwise nobody could be called "Ana ❤️".
 pub(super) fn opaque(text: &str) -> Option<String> {
     let chosen = |c: &char| !matches!(*c, '\u{fe00}'..='\u{fe0f}');
     let plain: String = text.chars().filter(chosen).collect();
@@ -150,7 +152,8 @@ fn fits(text: &str, at: usize, c: char) -> bool {
     }
 }
 
-/// The Bidi rule (RFC 5893, 2), which holds for texts with characters that are written from right to left.
+/// The Bidi rule (RFC 5893, 2), which holds for texts with characters that are written from right
+/// to left.
 fn keeps_direction(text: &str) -> bool {
     use BidiClass as B;
     let class = |c: char| CodePointMapData::<BidiClass>::new().get(c);

@@ -1,5 +1,5 @@
-//! The localpart that a web app makes of a name, as Jitsi Meet does for rooms: in lower case, and with percent signs for
-//! all that cannot stand in a URL.
+//! The localpart that a web app makes of a name, as Jitsi Meet does for rooms: in lower case, and
+//! with percent signs for all that cannot stand in a URL.
 
 use icu_normalizer::ComposingNormalizerBorrowed;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};

@@ -15,23 +15,27 @@ use crate::stanza::RoutedStanza;
 pub(crate) enum Event<'a> {
     /// A client has bound a resource.
     Bound(SessionId),
-    /// Stanzas that wait for the user of this client may be deliverable now: its queue has shrunk, or its availability has changed.
+    /// Stanzas that wait for the user of this client may be deliverable now: its queue has shrunk,
+    /// or its availability has changed.
     Deliverable(SessionId),
     /// A client has sent this unavailable presence or, without one, its session is about to end.
     Unavailable(SessionId, Option<&'a RoutedStanza>),
-    /// A registered client is about to become available. Announced only while [`Fact::UsesCapabilities`] holds.
+    /// A registered client is about to become available. Announced only while
+    /// [`Fact::UsesCapabilities`] holds.
     InitialPresence(SessionId),
     /// The capabilities of a client now ask for notifications from these additional nodes.
     Interested(SessionId, &'a BTreeSet<String>),
     /// The same for a client at another server, as its presence has told this user.
     RemoteInterested(BareJid<'a>, &'a Jid, &'a BTreeSet<String>),
-    /// A request of the server's own has not reached another server. The second stanza is the error that answers it.
+    /// A request of the server's own has not reached another server. The second stanza is the error
+    /// that answers it.
     Undelivered(&'a RoutedStanza, &'a RoutedStanza),
     /// The roster or the blocklist of a user changes who may see that user.
     AccessChanged(BareJid<'a>, Access<'a>),
     /// The presence for such a change was sent. Other stanzas follow it.
     AccessAnnounced(BareJid<'a>, Access<'a>),
-    /// The shared groups of two users have changed. The flag is whether they must now be shown to or hidden from each other.
+    /// The shared groups of two users have changed. The flag is whether they must now be shown to
+    /// or hidden from each other.
     Regrouped(BareJid<'a>, BareJid<'a>, bool),
     /// This user has got a subscription request that needs an answer.
     SubscriptionRequested(BareJid<'a>),
@@ -51,7 +55,8 @@ pub(crate) enum Event<'a> {
     Renamed(BareJid<'a>, &'a Renames),
     /// A user who existed has got a new password.
     PasswordChanged(BareJid<'a>),
-    /// Follows [`Self::PasswordChanged`] if an administrator has set the password of just this user.
+    /// Follows [`Self::PasswordChanged`] if an administrator has set the password of just this
+    /// user.
     PasswordAssigned(BareJid<'a>),
     /// An account may have another holder now, so all that its former credentials have opened must
     /// end. Its sessions end after this event.
@@ -64,13 +69,14 @@ pub(crate) enum Event<'a> {
     BridgeRemoved(&'a str),
     /// The last session of the bridge with this domain has ended.
     BridgeGone(&'a str),
-    /// The route of a pair has given up, which repeats while stanzas are sent there. Without `local`, users or a bridge are about to
-    /// get the remote domain.
+    /// The route of a pair has given up, which repeats while stanzas are sent there. Without
+    /// `local`, users or a bridge are about to get the remote domain.
     RemoteGone {
         local: Option<&'a str>,
         remote: &'a str,
     },
-    /// The server of a pair has confirmed a stanza: the first one of its route, or the first one after a failure.
+    /// The server of a pair has confirmed a stanza: the first one of its route, or the first one
+    /// after a failure.
     RemoteReached { local: &'a str, remote: &'a str },
     /// A link of a pair has failed while stanzas waited for it. The route has not given up.
     LinkFailed { local: &'a str, remote: &'a str },
@@ -100,7 +106,8 @@ pub(crate) enum Event<'a> {
     Withdrawn(BareJid<'a>),
     /// A store has answered a lookup. The content of its collection says which module has begun it.
     Answered(&'a Lookup, &'a Answer),
-    /// A node has read the rows for the lookup with this number, and proposed only their [outline](super::Module::outline).
+    /// A node has read the rows for the lookup with this number, and proposed only their
+    /// [outline](super::Module::outline).
     Deferred(&'a Lookup, u64, &'a Page),
     /// A store has answered a lookup that has a [purpose](Lookup::purpose).
     Loaded(&'a Lookup, &'a Answer),
@@ -164,7 +171,8 @@ pub(crate) struct MessageId {
 pub(crate) struct RoomIq<'a> {
     pub(crate) sender: SessionId,
     pub(crate) stanza: &'a RoutedStanza,
-    /// The room and whether the sender owns it, or the error if it does not exist for the sender. `None` if the IQ is for an occupant.
+    /// The room and whether the sender owns it, or the error if it does not exist for the sender.
+    /// `None` if the IQ is for an occupant.
     pub(crate) room: Option<Result<(BareJid<'a>, bool), StanzaCondition>>,
 }
 

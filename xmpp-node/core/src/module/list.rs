@@ -18,7 +18,8 @@ pub(crate) struct Entry<S> {
 
 /// Where the kernel holds the state of a listed module. [`modules!`] implements it.
 pub(crate) trait Listed: Module {
-    /// The name of its folder. It tags its section, its commands and its budget, so it never changes.
+    /// The name of its folder. It tags its section, its commands and its budget, so it never
+    /// changes.
     const NAME: &str;
 
     fn entry(states: &States) -> &Entry<Self::State>;
@@ -29,8 +30,9 @@ pub(crate) trait Listed: Module {
     fn session_mut(slots: &mut SessionSlots) -> &mut Self::Session;
 }
 
-/// Declares the listed modules, the structures that hold their state, and `each_module!(M => expression)`, which yields an array
-/// with the value of the expression for each module `M`, in order. A type in parentheses converts into a command of the router.
+/// Declares the listed modules, the structures that hold their state, and `each_module!(M =>
+/// expression)`, which yields an array with the value of the expression for each module `M`, in
+/// order. A type in parentheses converts into a command of the router.
 macro_rules! modules {
     ($($name:ident::$type:ident $(($command:ident))?,)*) => {
         $(pub mod $name;)*

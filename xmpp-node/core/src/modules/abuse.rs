@@ -1,10 +1,12 @@
-//! What administrators do against abuse: lock out a lost device, and delete a message, a file or offline messages.
+//! What administrators do against abuse: lock out a lost device, and delete a message, a file or
+//! offline messages.
 //!
-//! `apply` cannot read the store, so a node looks up the message or the file, and the command carries what it has found. The command
-//! also carries the number of [`deletions`] before that lookup, so that two concurrent requests cannot delete the same thing twice.
+//! `apply` cannot read the store, so a node looks up the message or the file, and the command
+//! carries what it has found. The command also carries the number of [`deletions`] before that
+//! lookup, so that two concurrent requests cannot delete the same thing twice.
 //!
-//! A session outlives a password that an administrator replaces. This module marks such a session: it cannot change the new password,
-//! and its push registrations end with it.
+//! A session outlives a password that an administrator replaces. This module marks such a session:
+//! it cannot change the new password, and its push registrations end with it.
 
 use serde::{Deserialize, Serialize};
 
@@ -26,10 +28,12 @@ pub(crate) struct Abuse(());
 
 const THIS: Abuse = Abuse(());
 
-/// The commands of this module. Each fails with [`ConfigureError::Unknown`] if its object does not exist.
+/// The commands of this module. Each fails with [`ConfigureError::Unknown`] if its object does not
+/// exist.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Ends all sessions and push registrations of a user. The user gets these sealed credentials, or without any is disabled.
+    /// Ends all sessions and push registrations of a user. The user gets these sealed credentials,
+    /// or without any is disabled.
     LockOut(Jid, Option<Vec<u8>>),
     /// Deletes something that belongs to a user or a room.
     Delete {
@@ -37,7 +41,8 @@ pub enum Command {
         owner: Jid,
         /// What is deleted.
         object: Object,
-        /// The present value of [`deletions`], or else the command fails with [`ConfigureError::Changed`].
+        /// The present value of [`deletions`], or else the command fails with
+        /// [`ConfigureError::Changed`].
         expected: u64,
     },
 }
@@ -51,9 +56,11 @@ pub enum Object {
     File(FileId, Head),
     /// All offline messages, or those from one bare JID or domain. Their senders get errors.
     OfflineMessages(Option<Jid>),
-    /// Offline messages in the store, which the other objects do not reach: the heads of their rows, as read with this cursor.
+    /// Offline messages in the store, which the other objects do not reach: the heads of their
+    /// rows, as read with this cursor.
     StoredOfflineMessages(u64, Vec<Row>),
-    /// A message with its corrections, queued copies and files. It needs [`Level::COMPLETE_REMOVAL`].
+    /// A message with its corrections, queued copies and files. It needs
+    /// [`Level::COMPLETE_REMOVAL`].
     WholeMessage(StoredMessage, Box<Remains>),
 }
 
@@ -68,7 +75,8 @@ impl Object {
         }
     }
 
-    /// The offline messages of this object among rows that were read with this cursor, or as many as fit into one command.
+    /// The offline messages of this object among rows that were read with this cursor, or as many
+    /// as fit into one command.
     #[must_use]
     pub fn among(&self, cursor: u64, rows: &[Row]) -> Option<Self> {
         let is_chosen = |row: &&Row| Backlog::item(row).is_some_and(|it| self.includes(&it.stanza));

@@ -1,7 +1,8 @@
-//! Whether and how each user can log in: disabled users, users of a directory, and imported users with keys for only one hash function.
+//! Whether and how each user can log in: disabled users, users of a directory, and imported users
+//! with keys for only one hash function.
 //!
-//! A node asks the directory, and the log only admits the user. So no password of the directory is stored, and sessions, queues and
-//! revocation by generation work as for all users.
+//! A node asks the directory, and the log only admits the user. So no password of the directory is
+//! stored, and sessions, queues and revocation by generation work as for all users.
 
 pub mod local_accounts;
 mod reasons;
@@ -31,7 +32,8 @@ pub struct Account {
     /// The strongest of its [reasons](Self::reasons), if it is disabled. A disabled user keeps all
     /// that it has, and its messages wait.
     pub disabled: Option<DisabledBy>,
-    /// What identifies it in the directory of its domain, if it belongs to that. A new password from an administrator ends this.
+    /// What identifies it in the directory of its domain, if it belongs to that. A new password
+    /// from an administrator ends this.
     pub subject: Option<Box<str>>,
     /// The hash function for which it has no keys, although it has a password.
     pub lacks: Option<Hash>,

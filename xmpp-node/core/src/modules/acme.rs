@@ -1,7 +1,9 @@
-//! Certificates from an ACME server (RFC 8555): the settings, the account key, and the progress of each name.
+//! Certificates from an ACME server (RFC 8555): the settings, the account key, and the progress of
+//! each name.
 //!
-//! The leader talks to the CA and records each step here. So any member can answer a challenge, and the next leader continues
-//! an order or waits for the same back-off. A record changes only by compare-and-set, which fences a former leader.
+//! The leader talks to the CA and records each step here. So any member can answer a challenge, and
+//! the next leader continues an order or waits for the same back-off. A record changes only by
+//! compare-and-set, which fences a former leader.
 //!
 //! Times are Unix milliseconds. Bounds: [`NAMES`] records.
 
@@ -63,13 +65,15 @@ pub struct Record {
     pub version: u64,
     /// The [`State::generation`] to which the back-off and the failure belong.
     pub generation: u64,
-    /// Whether the cluster serves the name. If not, the record stays until its certificate expires, so that a reverted change needs no order.
+    /// Whether the cluster serves the name. If not, the record stays until its certificate
+    /// expires, so that a reverted change needs no order.
     pub is_wanted: bool,
     /// The newest certificate.
     pub certificate: Option<Certificate>,
     /// An order that may still succeed.
     pub order: Option<Order>,
-    /// Whether a leader was working on that order, so that the next one continues without a back-off.
+    /// Whether a leader was working on that order, so that the next one continues without a
+    /// back-off.
     pub is_ordering: bool,
     /// The attempts at the CA since the last success.
     pub attempts: u32,
@@ -138,7 +142,8 @@ pub enum Command {
     Update {
         /// Its name.
         name: String,
-        /// The current [`Record::version`], or 0 if there is no record. The new record gets the next number.
+        /// The current [`Record::version`], or 0 if there is no record. The new record gets the
+        /// next number.
         expected: u64,
         /// The new record.
         record: Option<Box<Record>>,
@@ -160,7 +165,8 @@ impl State {
         record.certificate.as_ref().filter(|it| now < it.not_after)
     }
 
-    /// The answer to the HTTP-01 challenge with this token. It does not depend on the host name, which a redirect changes.
+    /// The answer to the HTTP-01 challenge with this token. It does not depend on the host name,
+    /// which a redirect changes.
     #[must_use]
     pub fn answer(&self, token: &str) -> Option<&str> {
         let orders = self.names.values().filter_map(|it| it.order.as_ref());

@@ -1,7 +1,8 @@
 //! The message archives of users and rooms (XEP-0313), whose rows are in the [`store`].
 //!
-//! A message that is archived gets its `stanza-id` here, as a part of its text, so that each copy and each repeated delivery has it.
-//! Only such messages have an id by the user: a client may page after any id that the user has given.
+//! A message that is archived gets its `stanza-id` here, as a part of its text, so that each copy
+//! and each repeated delivery has it. Only such messages have an id by the user: a client may page
+//! after any id that the user has given.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -15,8 +16,8 @@
 //! | `moderation` | moderators retract messages of a room (XEP-0425) |
 //! | `deletion` | administrators find and delete single messages |
 //!
-//! While the journal is full, or its sender has exceeded the quota of the day, a message that would be archived is refused.
-//! Anonymous users and the rooms of Jitsi have no archives.
+//! While the journal is full, or its sender has exceeded the quota of the day, a message that would
+//! be archived is refused. Anonymous users and the rooms of Jitsi have no archives.
 //!
 //! Length: the stored types and all hooks of the module.
 
@@ -61,7 +62,8 @@ use crate::xml::Xml;
 const EXTENDED: &str = "urn:xmpp:mam:2#extended";
 const SEARCH: &str = "urn:xmpp:fulltext:0";
 const HOUR: u64 = 3_600_000;
-/// About 100 000 short messages. Without a quota, one user could fill the disks of all members within an hour.
+/// About 100 000 short messages. Without a quota, one user could fill the disks of all members
+/// within an hour.
 pub const DAILY_BYTES: u64 = 100 << 20;
 /// The bytes that the archive of a user or room counts for in memory.
 const OVERHEAD: u64 = 64;
@@ -434,7 +436,8 @@ fn numbered(number: u64) -> Option<Collection> {
     })
 }
 
-/// A JID that a client has written into a request. Nodes may know different versions of Unicode, so only ASCII is folded.
+/// A JID that a client has written into a request. Nodes may know different versions of Unicode, so
+/// only ASCII is folded.
 fn read_jid(text: &str) -> Result<Jid, StanzaCondition> {
     let (bare, resource) = text.split_at(text.find('/').unwrap_or(text.len()));
     Jid::from_normalized(&(bare.to_ascii_lowercase() + resource))

@@ -9,8 +9,8 @@
 //! | what a room sends from a blocked JID: its own, or that of an occupant | is not sent |
 //!
 //! An entry of the list is a full JID, a bare JID, or a domain. A domain stands for all
-//! JIDs at it, and below [`Level::EXACT_DOMAIN_BLOCKS`] also at its subdomains. The user's own JID and the XMPP domain itself are never
-//! blocked, because a client needs both.
+//! JIDs at it, and below [`Level::EXACT_DOMAIN_BLOCKS`] also at its subdomains. The user's own JID
+//! and the XMPP domain itself are never blocked, because a client needs both.
 //!
 //! # Bounds
 //! A user blocks at most [`BLOCKED`] JIDs, whose list takes at most [`LIST_BYTES`].
@@ -129,7 +129,8 @@ impl Module for Blocking {
         user: BareJid<'_>,
     ) -> Option<Outcome> {
         let stanza = envelope.stanza;
-        // A remote room removes an occupant for an error, so one blocked occupant could push the user out.
+        // A remote room removes an occupant for an error, so one blocked occupant could push the
+        // user out.
         let is_of_occupant = || {
             let from = stanza.from().unwrap_or_default();
             envelope.origin.is_route()
@@ -188,7 +189,8 @@ impl Module for Blocking {
     }
 }
 
-/// Whether anybody may have blocked anything. It spares most clusters a look-up for each stanza and each occupant.
+/// Whether anybody may have blocked anything. It spares most clusters a look-up for each stanza and
+/// each occupant.
 pub(super) fn is_used(router: &Router) -> bool {
     router.budget(THIS).used > 0
 }
@@ -208,10 +210,11 @@ pub(super) fn has_blocked(router: &Router, owner: &str, other: &str) -> bool {
     })
 }
 
-/// A test for the other bare JIDs whose blocks and bans also cover this JID; `None` if there are none.
+/// A test for the other bare JIDs whose blocks and bans also cover this JID; `None` if there are
+/// none.
 ///
-/// Most servers take `weiß` and `weiss` for one user, and others for two. So neither may have the rights of the other, nor evade its
-/// blocks.
+/// Most servers take `weiß` and `weiss` for one user, and others for two. So neither may have the
+/// rights of the other, nor evade its blocks.
 pub(super) fn remote_spellings<'a>(
     router: &Router,
     jid: &'a str,

@@ -1,10 +1,13 @@
-//! The capabilities of clients (XEP-0115), as far as PEP needs them: a feature `node+notify` is an *interest* in the events of that node.
+//! The capabilities of clients (XEP-0115), as far as PEP needs them: a feature `node+notify` is an
+//! *interest* in the events of that node.
 //!
-//! A presence names a hash. If the table lacks it, the server asks the client. An answer that has this hash serves all clients with the
-//! same one; any other answer serves only the client that gave it. `remote` does the same for contacts at other servers.
+//! A presence names a hash. If the table lacks it, the server asks the client. An answer that has
+//! this hash serves all clients with the same one; any other answer serves only the client that
+//! gave it. `remote` does the same for contacts at other servers.
 //!
 //! # Bounds
-//! The interests of a client take at most [`INTEREST_BYTES`]. Beyond [`REMEMBERED`] entries, the table keeps only those in use.
+//! The interests of a client take at most [`INTEREST_BYTES`]. Beyond [`REMEMBERED`] entries, the
+//! table keeps only those in use.
 
 mod remote;
 mod verification;
@@ -41,7 +44,8 @@ pub(crate) struct Capabilities(());
 
 const THIS: Capabilities = Capabilities(());
 
-/// Interests by their keys: `function hash` if they are verified, or else the id of the one session that they serve.
+/// Interests by their keys: `function hash` if they are verified, or else the id of the one session
+/// that they serve.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Table {
     entries: Shared<ChecksummedMap<String, Entry>>,
@@ -279,7 +283,8 @@ fn read_presence(presence: &RoutedStanza) -> Option<(String, Xml)> {
 fn read_answer(answer: &RoutedStanza) -> Option<(String, BTreeSet<String>)> {
     let query = answer.children().find(|it| it.is("query", ns::DISCO_INFO));
     let query = query.filter(|_| answer.stanza_type().as_deref() == Some("result"))?;
-    // Different answers can have one verification string. The interests follow from that string alone, so no answer can mislead others.
+    // Different answers can have one verification string. The interests follow from that string
+    // alone, so no answer can mislead others.
     let (text, mut bytes) = (verification(&query), 0);
     let names = text.split('<').filter_map(|it| it.strip_suffix("+notify"));
     let fits = |name: &&str| {
@@ -327,7 +332,8 @@ fn take_answer(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza) 
     Some(Outcome::Handled)
 }
 
-/// Gives a client the interests of a key, and sends it the last items of those that it did not have.
+/// Gives a client the interests of a key, and sends it the last items of those that it did not
+/// have.
 fn adopt(cx: &mut Effects<'_>, session: SessionId, key: &str, if_unknown: BTreeSet<String>) {
     let old = interests(cx, session).clone();
     let held = cx.change_session(THIS, session, |it| {

@@ -16,8 +16,8 @@
 //! had the original ends, the client with the copy may get the original too, and recognises it by
 //! that id.
 //!
-//! Copies and chat states are dropped if half of a client's queue is full. Otherwise they would pile up for a sleeping phone, and
-//! messages for the user would be refused.
+//! Copies and chat states are dropped if half of a client's queue is full. Otherwise they would
+//! pile up for a sleeping phone, and messages for the user would be refused.
 
 use crate::jid::Jid;
 use crate::module::{Envelope, Event, Iq, Module, NoCommand, Outcome, Target};
@@ -87,7 +87,8 @@ pub(super) fn as_delivered(router: &Router, message: RoutedStanza) -> RoutedStan
     }
 }
 
-/// Copies a message that a client has sent to all clients of its user but `except`, among which the sender is.
+/// Copies a message that a client has sent to all clients of its user but `except`, among which the
+/// sender is.
 pub(super) fn copy_sent(
     cx: &mut Effects<'_>,
     sender: SessionId,

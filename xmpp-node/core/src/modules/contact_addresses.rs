@@ -1,4 +1,5 @@
-//! Whom to contact about the service (XEP-0157). Administrators set the addresses, and service discovery shows them.
+//! Whom to contact about the service (XEP-0157). Administrators set the addresses, and service
+//! discovery shows them.
 //!
 //! An `xmpp:` address follows a renamed user, and ends with its user or domain. Otherwise, reports
 //! would go to the next holder of the name.

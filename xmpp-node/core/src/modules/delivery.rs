@@ -12,18 +12,20 @@
 //! is full, the sender gets `resource-constraint`. An IQ does not reveal whether a user exists.
 //! Subscriptions are in `roster`, probes in `presence`.
 //!
-//! A message of type `error` from another server to a full address counts as one of type `normal`, also when a session ends.
+//! A message of type `error` from another server to a full address counts as one of type `normal`,
+//! also when a session ends.
 //!
-//! The traffic of a remote room that a client has joined has its own space in the queue, like private messages through local rooms. If
-//! that is full, the room gets `recipient-unavailable` and removes the client, which thus learns that it has missed something. The answers
-//! to the client's own requests use that space too: see `remote_requests`.
+//! The traffic of a remote room that a client has joined has its own space in the queue, like
+//! private messages through local rooms. If that is full, the room gets `recipient-unavailable` and
+//! removes the client, which thus learns that it has missed something. The answers to the client's
+//! own requests use that space too: see `remote_requests`.
 //!
 //! The ledger counts a stanza that goes to several resources once. The further copies count as
 //! stanzas of the server's own.
 //!
 //! # When a session ends
-//! Stanzas that its client has not confirmed are treated as if they were sent to a resource that does not exist (RFC 6121, 8.5.3.2;
-//! XEP-0198, 5):
+//! Stanzas that its client has not confirmed are treated as if they were sent to a resource that
+//! does not exist (RFC 6121, 8.5.3.2; XEP-0198, 5):
 //!
 //! | Stanza | Outcome |
 //! |---|---|
@@ -161,8 +163,8 @@ fn to_client(
     outcome
 }
 
-/// Whether a stanza is talk or available presence in a room that a client has joined. The presence that removes the client is not, so it
-/// finds space.
+/// Whether a stanza is talk or available presence in a room that a client has joined. The presence
+/// that removes the client is not, so it finds space.
 fn is_room_traffic(router: &Router, client: SessionId, stanza: &RoutedStanza) -> bool {
     let is_of_room = match (stanza.kind, stanza.stanza_type().as_deref()) {
         (Kind::Presence, None) => stanza.has_child("x", ns::MUC_USER),
@@ -184,7 +186,8 @@ fn is_remote_groupchat(router: &Router, message: &RoutedStanza) -> bool {
             .is_some_and(|(from, _)| router.is_remote(from.domain()))
 }
 
-/// Sends a stanza to all available resources with at least this priority: the stanza itself to the first, copies to the others.
+/// Sends a stanza to all available resources with at least this priority: the stanza itself to the
+/// first, copies to the others.
 fn to_all(
     cx: &mut Effects<'_>,
     sender: SessionId,
@@ -206,14 +209,16 @@ fn to_all(
     cx.deliver(sender, *first, stanza.clone())
 }
 
-/// The best resource, unless offline messages must be delivered first. With stored ones, [`offline::hold`] decides that.
+/// The best resource, unless offline messages must be delivered first. With stored ones,
+/// [`offline::hold`] decides that.
 fn direct_recipient(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
     let is_open = |it: &&User| it.offline.is_empty() || offline::has_stored(router, user);
     router.account(user).filter(is_open)?;
     offline::best_resource(router, user)
 }
 
-/// Gives an item of an ended session to the `best` resource, or ends it. Returns the item if it is to be stored offline.
+/// Gives an item of an ended session to the `best` resource, or ends it. Returns the item if it is
+/// to be stored offline.
 fn redirect(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -231,7 +236,8 @@ fn redirect(
             Policy::of_content(cx, &item.stanza)
         }
         (Kind::Message, Policy::Discard) | (Kind::Presence, _) => Policy::Discard,
-        // The room is told that the client has left. Thousands of errors would tell it nothing more.
+        // The room is told that the client has left. Thousands of errors would tell it nothing
+        // more.
         (Kind::Message, Policy::Bounce) if is_remote_groupchat(cx, &item.stanza) => Policy::Discard,
         (Kind::Message | Kind::Iq, _) => Policy::Bounce,
     };

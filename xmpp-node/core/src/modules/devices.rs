@@ -1,15 +1,19 @@
 //! The devices that have logged in by SASL2 (XEP-0388), and their tokens (FAST, XEP-0484).
 //!
-//! The state has only the nonce of a token. A node derives the token from that nonce and the sealing key.
+//! The state has only the nonce of a token. A node derives the token from that nonce and the
+//! sealing key.
 //!
-//! Each login by a token issues the next one. The token that was used stays valid until the next one is used, so a client that has not
-//! received its `<success/>` can log in again. Tokens belong to one generation of the user's credentials, and so end with a new password
-//! and when the user is disabled. The tokens of a directory's user end [`DIRECTORY_LIFETIME`] after the directory has checked the user.
+//! Each login by a token issues the next one. The token that was used stays valid until the next
+//! one is used, so a client that has not received its `<success/>` can log in again. Tokens belong
+//! to one generation of the user's credentials, and so end with a new password and when the user is
+//! disabled. The tokens of a directory's user end [`DIRECTORY_LIFETIME`] after the directory has
+//! checked the user.
 //!
 //! A device has one resource at most. Its push registration belongs to that resource.
 //!
-//! Bounds: a device has two tokens, and a user has [`DEVICES`] devices. A further one replaces the device that has not logged in for
-//! the longest time, preferably one without a session. A device with a push registration stays, so that it can be revoked.
+//! Bounds: a device has two tokens, and a user has [`DEVICES`] devices. A further one replaces the
+//! device that has not logged in for the longest time, preferably one without a session. A device
+//! with a push registration stays, so that it can be revoked.
 //!
 //! Length: tokens, resources and revocation change one record of a device.
 
@@ -88,7 +92,8 @@ pub struct Login {
     pub generation: u32,
     /// The device.
     pub agent: UserAgent,
-    /// The nonce of its newest token. A late command of a node that the client has left must not replace a token that the client has.
+    /// The nonce of its newest token. A late command of a node that the client has left must not
+    /// replace a token that the client has.
     pub expected: Option<u64>,
     /// The nonce of the token that it has proved.
     pub used: Option<u64>,
@@ -293,7 +298,8 @@ fn make_room(cx: &mut Effects<'_>, user: BareJid<'_>, new: &Device) -> Result<()
         let claimed = cx.claim_for(THIS, user, new.size());
         return claimed.map_err(|_| ConfigureError::Full);
     }
-    // A program that chooses a new id at each start leaves devices without a resource behind. They go first.
+    // A program that chooses a new id at each start leaves devices without a resource behind. They
+    // go first.
     let rank = |it: &&Device| {
         let resource = it.resource.as_deref();
         resource.map(|it| {
@@ -348,7 +354,8 @@ fn assign(cx: &mut Effects<'_>, user: BareJid<'_>, resource: &str, to: Option<De
 fn revoke(cx: &mut Effects<'_>, user: BareJid<'_>, id: DeviceId) -> Result<(), ConfigureError> {
     let device = cx.change_user(THIS, user, |known| known.take(id));
     let device = device.flatten().ok_or(ConfigureError::Unknown)?;
-    // The device may have proved a token on a stream that has no session yet. The tokens of the other devices stay valid.
+    // The device may have proved a token on a stream that has no session yet. The tokens of the
+    // other devices stay valid.
     let before = generation(cx, user);
     cx.void_proofs(user);
     if let Some((before, after)) = before.zip(generation(cx, user)) {

@@ -1,4 +1,5 @@
-//! Service discovery (XEP-0030) of the domain and of a user's own bare JID, and the domain's capabilities (XEP-0115).
+//! Service discovery (XEP-0030) of the domain and of a user's own bare JID, and the domain's
+//! capabilities (XEP-0115).
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;

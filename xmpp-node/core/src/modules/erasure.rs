@@ -1,7 +1,9 @@
-//! Erasure with a grace period. A target goes out of service at once and keeps all its data. Until the deadline, cancelling puts it back.
+//! Erasure with a grace period. A target goes out of service at once and keeps all its data. Until
+//! the deadline, cancelling puts it back.
 //!
-//! This module holds the schedule, and names no other one. It announces each [`Step`] as [`Event::Erasure`], and the module that has the
-//! data acts on it. That module also calls [`forget`] when an explicit command removes the target or puts it back into service, so that a
+//! This module holds the schedule, and names no other one. It announces each [`Step`] as
+//! [`Event::Erasure`], and the module that has the data acts on it. That module also calls
+//! [`forget`] when an explicit command removes the target or puts it back into service, so that a
 //! pending erasure never meets a later user or service of the same name.
 //!
 //! | Target | Out of service means |
@@ -79,7 +81,8 @@ pub(crate) enum Step {
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Takes a target out of service, and erases it after so many milliseconds. A pending erasure is never brought forward.
+    /// Takes a target out of service, and erases it after so many milliseconds. A pending erasure
+    /// is never brought forward.
     Schedule(Target, u64),
     /// Puts a pending target back into service.
     Cancel(Target),
@@ -93,7 +96,8 @@ pub fn schedule(router: &Router) -> &Schedule {
     router.state(THIS)
 }
 
-/// Whether the domain of users or the room service with this name is out of service. A tenant's domain counts as its service's.
+/// Whether the domain of users or the room service with this name is out of service. A tenant's
+/// domain counts as its service's.
 #[must_use]
 pub fn is_suspended(router: &Router, domain: &str) -> bool {
     let schedule = schedule(router);
@@ -147,8 +151,9 @@ pub(super) fn forget(cx: &mut Effects<'_>, target: &Target) {
     cx.change_state(THIS, |it| it.remove(target));
 }
 
-/// An administrator sets a retention of `wanted` days, and the module keeps its data for `kept` days. Returns whether the module takes the
-/// new value now. If not, it lies between the pending retention and `kept`, and the rest of the data waits for its deadline.
+/// An administrator sets a retention of `wanted` days, and the module keeps its data for `kept`
+/// days. Returns whether the module takes the new value now. If not, it lies between the pending
+/// retention and `kept`, and the rest of the data waits for its deadline.
 pub(super) fn set_retention(
     cx: &mut Effects<'_>,
     content: Content,
@@ -165,7 +170,8 @@ pub(super) fn set_retention(
     !waits
 }
 
-/// Gives all pending targets their whole grace period again. Somebody who restores a backup to get them back needs that time.
+/// Gives all pending targets their whole grace period again. Somebody who restores a backup to get
+/// them back needs that time.
 pub(crate) fn restart(cx: &mut Effects<'_>) {
     cx.change_state(THIS, |it| it.restarts = it.count() > 0);
 }
@@ -252,7 +258,8 @@ fn begin(cx: &mut Effects<'_>, target: &Target, grace: u64) -> Result<(), Config
     Ok(())
 }
 
-/// Checks that a target can be scheduled, and returns its earliest deadline: a domain outlives its users.
+/// Checks that a target can be scheduled, and returns its earliest deadline: a domain outlives its
+/// users.
 fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
     let exists = match target {
         Target::User(user) => {
@@ -279,7 +286,8 @@ fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
     exists.then_some(0).ok_or(ConfigureError::Unknown)
 }
 
-/// Puts a target back into service, with what it needs for that. It has no effect on a target that is not pending.
+/// Puts a target back into service, with what it needs for that. It has no effect on a target that
+/// is not pending.
 pub(super) fn cancel(cx: &mut Effects<'_>, target: &Target) {
     let was_pending = cx.change_state(THIS, |it| it.remove(target).is_some());
     match target {

@@ -1,6 +1,7 @@
 //! External services (XEP-0215): the STUN and TURN servers that clients use for calls.
 //!
-//! Only the sender's node has their secrets and a clock, so it writes the answer into the request: see `stanza::extdisco`.
+//! Only the sender's node has their secrets and a clock, so it writes the answer into the request:
+//! see `stanza::extdisco`.
 
 use crate::error::StanzaCondition;
 use crate::module::{Iq, Module, NoCommand, Outcome, Target};

@@ -1,7 +1,9 @@
-//! The settings of federation, and the policy that follows from them. The kernel (`router::routes`) queues and receives the stanzas.
+//! The settings of federation, and the policy that follows from them. The kernel (`router::routes`)
+//! queues and receives the stanzas.
 //!
-//! A *pair* is a local and a remote domain. The local one is a domain of users, a room service that an administrator has opened, or
-//! a bridge that an administrator has named. Services and bridges follow the [`Policy`] of the domain above them.
+//! A *pair* is a local and a remote domain. The local one is a domain of users, a room service that
+//! an administrator has opened, or a bridge that an administrator has named. Services and bridges
+//! follow the [`Policy`] of the domain above them.
 //!
 //! Bounds: [`MAX_LISTED`], [`MAX_AUTHORITY_BYTES`] and [`MAX_NETWORKS`].
 
@@ -39,9 +41,11 @@ pub(crate) struct State {
     checksum: u64,
     generation: u64,
     was_enabled: bool,
-    /// The room services that were just closed or removed, each with the time at which its routes end.
+    /// The room services that were just closed or removed, each with the time at which its routes
+    /// end.
     closing: BTreeMap<String, u64>,
-    /// The same for the remote domains that had occupants when the policy excluded them, by room service.
+    /// The same for the remote domains that had occupants when the policy excluded them, by room
+    /// service.
     closing_pairs: Added<{ Level::EXCLUDED_OCCUPANTS.0 }, BTreeMap<String, BTreeMap<String, u64>>>,
 }
 
@@ -72,7 +76,8 @@ pub(crate) fn was_enabled(router: &Router) -> bool {
     router.state(THIS).was_enabled
 }
 
-/// Forgets the settings of domains, services and bridges that no longer exist, so that a new one with such a name starts closed.
+/// Forgets the settings of domains, services and bridges that no longer exist, so that a new one
+/// with such a name starts closed.
 pub(crate) fn forget_removed(cx: &mut Effects<'_>) {
     let mut new = settings(cx).clone();
     new.domains.retain(|name, _| cx.is_local(name));
@@ -81,7 +86,8 @@ pub(crate) fn forget_removed(cx: &mut Effects<'_>) {
     replace(cx, new);
 }
 
-/// Lets a room service tell its occupants at a remote domain that they have left, although the policy has just closed that pair.
+/// Lets a room service tell its occupants at a remote domain that they have left, although the
+/// policy has just closed that pair.
 pub(super) fn keep_closing(cx: &mut Effects<'_>, service: &str, remote: &str) {
     let (level, end) = (cx.level(), cx.now() + CLOSING_TIME);
     if is_closing(cx, service, remote) {

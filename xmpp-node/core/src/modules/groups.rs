@@ -1,7 +1,7 @@
 //! What users get without asking: the rooms of their groups, the group of all users, and bookmarks.
 //!
-//! `shared_roster` has the members of groups, whoever has set them. So all of this also applies to the
-//! groups of a directory or an import.
+//! `shared_roster` has the members of groups, whoever has set them. So all of this also applies to
+//! the groups of a directory or an import.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -11,12 +11,12 @@
 //! | `seats` | the membership and the bookmark of one user for one room |
 //! | `welcome` | what an invitation gives a new user |
 //!
-//! The rooms of a group become real affiliations and bookmarks. They are marked, and only marked ones
-//! end with the group.
+//! The rooms of a group become real affiliations and bookmarks. They are marked, and only marked
+//! ones end with the group.
 //!
 //! A change only notes in the *backlog* whom it may concern. Each entry is then compared with the
-//! present settings, so the order of changes does not matter. One command works off a limited part of
-//! the backlog, and ticks continue.
+//! present settings, so the order of changes does not matter. One command works off a limited part
+//! of the backlog, and ticks continue.
 //!
 //! Bounds: [`MAX_GROUPS`] groups have settings, and each has [`MAX_ROOMS`] rooms. Memberships and
 //! bookmarks count towards the budgets of rooms and PEP.

@@ -1,10 +1,13 @@
-//! Separates a user from former users of the same name, and records what an administrator has last erased, so that nodes scrub
-//! their logs at once. That costs a snapshot, so no action of a user may request it.
+//! Separates a user from former users of the same name, and records what an administrator has last
+//! erased, so that nodes scrub their logs at once. That costs a snapshot, so no action of a user
+//! may request it.
 //!
-//! The roster of a removed or [renamed](rename) user does not show who else has it in a list, so a [`Sweep`] visits all users in the
-//! background. If one of the names changes its owner before the sweep has finished, that command visits them all.
+//! The roster of a removed or [renamed](rename) user does not show who else has it in a list, so a
+//! [`Sweep`] visits all users in the background. If one of the names changes its owner before the
+//! sweep has finished, that command visits them all.
 //!
-//! It remembers a hash of up to [`FORMER_NAMES`] names that have become free, so that only an administrator can assign them again.
+//! It remembers a hash of up to [`FORMER_NAMES`] names that have become free, so that only an
+//! administrator can assign them again.
 //!
 //! Anonymous users are not concerned: their names are random, and they store nothing.
 
@@ -29,7 +32,8 @@ const THIS: Incarnations = Incarnations(());
 const BATCH_SIZE: usize = 1024;
 const FORMER_NAMES: usize = 100_000;
 
-/// Higher than that of every former user of the same name. It is 0 for a user who was created below level 6.
+/// Higher than that of every former user of the same name. It is 0 for a user who was created below
+/// level 6.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Incarnation(pub(crate) u32);
 
@@ -64,7 +68,8 @@ impl Sweep {
     }
 }
 
-/// The index of the entry by which an administrator has last erased data, once the state has none of that data; otherwise 0.
+/// The index of the entry by which an administrator has last erased data, once the state has none
+/// of that data; otherwise 0.
 #[must_use]
 pub fn removed_at(router: &Router) -> u64 {
     let removal = router.state(THIS);
@@ -93,7 +98,8 @@ impl Router {
     }
 }
 
-/// A user was created. `removed_generation` is the highest generation of credentials that a removed user had.
+/// A user was created. `removed_generation` is the highest generation of credentials that a removed
+/// user had.
 pub(crate) fn begin(cx: &mut Effects<'_>, user: BareJid<'_>, removed_generation: u32) {
     if cx.level() < Incarnations::SINCE {
         return;

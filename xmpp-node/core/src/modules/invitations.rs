@@ -1,8 +1,10 @@
-//! Invitations: single-use tokens that create an account or reset a password (XEP-0445), or that approve a contact (XEP-0379).
+//! Invitations: single-use tokens that create an account or reset a password (XEP-0445), or that
+//! approve a contact (XEP-0379).
 //!
-//! Only the hash of a token enters the log. One command spends a token and makes its change, so concurrent attempts on several nodes
-//! cannot use it twice, and a refused attempt leaves it valid. `apply` cannot read how a domain authenticates its users, so nodes refuse
-//! registration in domains with a directory.
+//! Only the hash of a token enters the log. One command spends a token and makes its change, so
+//! concurrent attempts on several nodes cannot use it twice, and a refused attempt leaves it valid.
+//! `apply` cannot read how a domain authenticates its users, so nodes refuse registration in
+//! domains with a directory.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -58,8 +60,9 @@ pub enum Command {
     },
     /// Removes an invitation, if it exists.
     Revoke(TokenHash),
-    /// Spends a token, and creates the user or resets the password. It fails with [`ConfigureError::Unknown`] if the token is not
-    /// valid, [`ConfigureError::Full`] if there are `most` users, and otherwise like [`check_user`].
+    /// Spends a token, and creates the user or resets the password. It fails with
+    /// [`ConfigureError::Unknown`] if the token is not valid, [`ConfigureError::Full`] if there
+    /// are `most` users, and otherwise like [`check_user`].
     Redeem {
         /// The hash of the token.
         hash: TokenHash,
@@ -74,7 +77,8 @@ pub enum Command {
     SetInviters(BTreeSet<String>),
     /// Replaces [`Table::url`].
     SetUrl(Option<String>),
-    /// [`Self::Create`] for an account that starts with a [`Welcome`], from [`Level::GROUP_ROOMS`] on.
+    /// [`Self::Create`] for an account that starts with a [`Welcome`], from [`Level::GROUP_ROOMS`]
+    /// on.
     CreateWithWelcome {
         /// The hash of its token.
         hash: TokenHash,
@@ -97,8 +101,8 @@ pub fn table(router: &Router) -> &Table {
 
 /// The invitation of a token with what it permits at the time `now`; `None` if it permits nothing.
 ///
-/// A new password, a lock-out and disabling all raise the generation of a user. So each of them ends the user's reset, and the power
-/// of the user's own invitations to create accounts.
+/// A new password, a lock-out and disabling all raise the generation of a user. So each of them
+/// ends the user's reset, and the power of the user's own invitations to create accounts.
 #[must_use]
 pub fn find(router: &Router, hash: TokenHash, now: u64) -> Option<Invitation> {
     let found = table(router).get(hash).filter(|it| now < it.expires)?;
@@ -126,7 +130,8 @@ pub fn find(router: &Router, hash: TokenHash, now: u64) -> Option<Invitation> {
     })
 }
 
-/// Replaces the tokens of pending invitations in a stanza with their hashes. A node calls this before it proposes the stanza.
+/// Replaces the tokens of pending invitations in a stanza with their hashes. A node calls this
+/// before it proposes the stanza.
 pub fn hide_tokens(router: &Router, stanza: &mut Stanza) {
     stanza.hide_invitation_tokens(|token| {
         let hash = TokenHash::of(token);
@@ -134,8 +139,9 @@ pub fn hide_tokens(router: &Router, stanza: &mut Stanza) {
     });
 }
 
-/// Keeps a user's reset valid when the generation rises although the password stays. The user's own invitations still lose the power
-/// to create accounts, since a revoked device may have created them.
+/// Keeps a user's reset valid when the generation rises although the password stays. The user's own
+/// invitations still lose the power to create accounts, since a revoked device may have created
+/// them.
 pub(super) fn keep_reset(cx: &mut Effects<'_>, user: BareJid<'_>, before: u32, after: u32) {
     cx.change_state(THIS, |it| it.keep_reset(user.as_str(), before, after));
 }
@@ -143,8 +149,9 @@ pub(super) fn keep_reset(cx: &mut Effects<'_>, user: BareJid<'_>, before: u32, a
 /// Whether a valid invitation may be redeemed for this user.
 ///
 /// # Errors
-/// [`ConfigureError::Changed`] if it is for another user or domain, and [`ConfigureError::Exists`] if the name is taken or reserved.
-/// [`ConfigureError::Confusable`] if the invitee has chosen a name that not all apps can use.
+/// [`ConfigureError::Changed`] if it is for another user or domain, and [`ConfigureError::Exists`]
+/// if the name is taken or reserved. [`ConfigureError::Confusable`] if the invitee has chosen a
+/// name that not all apps can use.
 pub fn check_user(
     router: &Router,
     invitation: &Invitation,
@@ -179,7 +186,8 @@ fn is_privileged(router: &Router, user: BareJid<'_>) -> bool {
         && (table(router).inviters.contains(user.as_str()) || router.holds(Fact::Privileged(user)))
 }
 
-/// Whether a removed user had this name, or an administrator has invited somebody under it or has granted it privileges in a room service.
+/// Whether a removed user had this name, or an administrator has invited somebody under it or has
+/// granted it privileges in a room service.
 fn is_reserved(router: &Router, user: &str, now: u64) -> bool {
     let mut invited = table(router).of_owner(user).iter();
     let services = router.room_services();
@@ -208,7 +216,8 @@ impl Module for Invitations {
     type Session = ();
     type Command = Command;
 
-    /// The roster handles a request between two users in its own `outbound`, so `inbound` sees only those of bridges and other servers.
+    /// The roster handles a request between two users in its own `outbound`, so `inbound` sees only
+    /// those of bridges and other servers.
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         if envelope.origin.is_client() {
             preapprove(cx, envelope.stanza);
@@ -346,7 +355,8 @@ fn redeem(
     }
     cx.change_state(THIS, |it| it.remove(hash));
     if let Some(inviter) = invitation.inviter() {
-        // Both approve first, so that neither is asked. A full roster does not undo the registration.
+        // Both approve first, so that neither is asked. A full roster does not undo the
+        // registration.
         for what in [Subscription::Subscribed, Subscription::Subscribe] {
             let _ = roster::send_as(cx, user, inviter, what);
             let _ = roster::send_as(cx, inviter, user, what);
@@ -355,8 +365,9 @@ fn redeem(
     Ok(())
 }
 
-/// If a subscription request has a token of its recipient, approves the sender in advance and subscribes in return. The roster then
-/// handles the request as usual. Other tokens stay in the request, since the recipient's client may have issued them.
+/// If a subscription request has a token of its recipient, approves the sender in advance and
+/// subscribes in return. The roster then handles the request as usual. Other tokens stay in the
+/// request, since the recipient's client may have issued them.
 fn preapprove(cx: &mut Effects<'_>, stanza: &RoutedStanza) -> Option<()> {
     if !matches!(Subscription::of(stanza), Some(Subscription::Subscribe)) {
         return None;

@@ -1,11 +1,13 @@
-//! What Jitsi Meet needs of its XMPP server. Without a [`Site`], the module does nothing and announces nothing.
+//! What Jitsi Meet needs of its XMPP server. Without a [`Site`], the module does nothing and
+//! announces nothing.
 //!
-//! A *conference* is a room of MUC, which jicofo, the *focus*, creates. This module sees each stanza to such a room before `muc` does, which
-//! knows nothing of Jitsi. It also runs *components*: addresses that take *commands* from participants, and send them *notices* in JSON.
+//! A *conference* is a room of MUC, which jicofo, the *focus*, creates. This module sees each
+//! stanza to such a room before `muc` does, which knows nothing of Jitsi. It also runs
+//! *components*: addresses that take *commands* from participants, and send them *notices* in JSON.
 //! A refused command changes nothing.
 //!
-//! This is a module because an external component could not decide who enters or change presences, and would have to replicate its own
-//! state.
+//! This is a module because an external component could not decide who enters or change presences,
+//! and would have to replicate its own state.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -74,7 +76,8 @@ use crate::xml::{Xml, element};
 
 /// The namespace of most of Jitsi's elements.
 const NS: &str = "http://jitsi.org/jitmeet";
-/// The answer to a command that is malformed, or that its sender may not give. Jitsi's clients wait for none.
+/// The answer to a command that is malformed, or that its sender may not give. Jitsi's clients wait
+/// for none.
 const REFUSED: StanzaCondition = StanzaCondition::ServiceUnavailable;
 
 #[derive(Clone, Copy)]
@@ -253,7 +256,8 @@ impl Seat {
 }
 
 impl Request<'_> {
-    /// The seat of the sender in the room with this JID. Most commands name no room: a client is in only one.
+    /// The seat of the sender in the room with this JID. Most commands name no room: a client is in
+    /// only one.
     fn seat(&self, router: &Router, named: Option<&str>) -> Result<Seat, StanzaCondition> {
         let is_meant = |room: BareJid<'_>| {
             conference(router, room).is_some()
@@ -313,7 +317,8 @@ fn serve(cx: &mut Effects<'_>, request: &Request<'_>, service: Service) -> Optio
     Some(done.map_or_else(Outcome::Error, |()| Outcome::Handled))
 }
 
-/// Answers service discovery. Clients ask the services with rooms about the node that is named like their identity.
+/// Answers service discovery. Clients ask the services with rooms about the node that is named like
+/// their identity.
 fn describe(stanza: &RoutedStanza, service: Service) -> Option<Outcome> {
     let is_discovery = stanza.stanza_type().as_deref() == Some("get")
         && stanza

@@ -1,6 +1,7 @@
 //! Last activity (XEP-0012): when a user was last available, and with which status the user left.
 //!
-//! Only those who may see the presence of a user may ask. A domain answers local senders with the uptime of the sender's node: see `stanza::uptime`.
+//! Only those who may see the presence of a user may ask. A domain answers local senders with the
+//! uptime of the sender's node: see `stanza::uptime`.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,11 +1,12 @@
 //! Chat rooms (XEP-0045), which outlive every node.
 //!
-//! Rooms have domains of their own, which an administrator chooses; there are none until then. An occupant belongs
-//! to a *session*, and never to a connection. A node that dies changes no session, so nobody sees anybody leave. A
-//! session that ends leaves its rooms once, at the same place in the log of all nodes.
+//! Rooms have domains of their own, which an administrator chooses; there are none until then. An
+//! occupant belongs to a *session*, and never to a connection. A node that dies changes no session,
+//! so nobody sees anybody leave. A session that ends leaves its rooms once, at the same place in
+//! the log of all nodes.
 //!
-//! A bridge may be in rooms too, with any of its addresses. These leave when its last session ends. Users of other servers
-//! may enter once an administrator has opened the service.
+//! A bridge may be in rooms too, with any of its addresses. These leave when its last session ends.
+//! Users of other servers may enter once an administrator has opened the service.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -50,18 +51,21 @@
 //! | `cost` | the limits, and how many stanzas a command causes |
 //!
 //! # One stanza for all
-//! A stanza to a room is one command in the log, whatever the number of occupants. Each queue gets a reference to the
-//! same text, which has no `to`: the node that delivers it writes the address of the recipient. Likewise, what passes
-//! through a room to one client keeps the address of the occupant as `to` while it waits. If the client does not return,
-//! the error therefore comes from that address, and reveals no other.
+//! A stanza to a room is one command in the log, whatever the number of occupants. Each queue gets
+//! a reference to the same text, which has no `to`: the node that delivers it writes the address of
+//! the recipient. Likewise, what passes through a room to one client keeps the address of the
+//! occupant as `to` while it waits. If the client does not return, the error therefore comes from
+//! that address, and reveals no other.
 //!
-//! The ledger counts the accepted stanza as delivered when it is told to the room. The copies are stanzas of the server's
-//! own. An occupant whose queue has no space leaves the room, so nobody misses a message without knowing it.
+//! The ledger counts the accepted stanza as delivered when it is told to the room. The copies are
+//! stanzas of the server's own. An occupant whose queue has no space leaves the room, so nobody
+//! misses a message without knowing it.
 //!
 //! # Bounds
-//! [`ROOMS`] rooms, and [`OCCUPANTS`] occupants of each. An address may be in [`ROOMS_OF_ONE`] rooms, or in
-//! [`ROOMS_OF_ANONYMOUS`] if its user is temporary, unless it owns all rooms. A room has [`AFFILIATIONS`] affiliations of at
-//! most [`AFFILIATION_BYTES`], and a history as `history` says.
+//! [`ROOMS`] rooms, and [`OCCUPANTS`] occupants of each. An address may be in [`ROOMS_OF_ONE`]
+//! rooms, or in [`ROOMS_OF_ANONYMOUS`] if its user is temporary, unless it owns all rooms. A room
+//! has [`AFFILIATIONS`] affiliations of at most [`AFFILIATION_BYTES`], and a history as `history`
+//! says.
 //!
 //! Length: the list of its parts, all of its hooks, and the routing of a stanza to a room.
 
@@ -310,7 +314,8 @@ impl Module for Muc {
         matches!(fact, Fact::Privileged(user) if router.state(THIS).grants_rights_to(user.as_str()))
     }
 
-    /// A room can admit a whole domain, and members can invite others. Their number has no bound, so their domain is charged.
+    /// A room can admit a whole domain, and members can invite others. Their number has no bound,
+    /// so their domain is charged.
     fn remote_contact(router: &Router, room: BareJid<'_>, address: &Jid) -> Option<Jid> {
         remote::is_member(router, room, address)
             .then(|| Jid::from_normalized(address.domain()).ok())?
@@ -429,8 +434,8 @@ pub(super) fn find_occupant<'a>(
 
 /// Reads the bare address in a request of a client.
 ///
-/// All nodes must read it alike, whatever version of Unicode they know. So only capitals of ASCII are changed, and other
-/// characters must be as they are in normalised addresses.
+/// All nodes must read it alike, whatever version of Unicode they know. So only capitals of ASCII
+/// are changed, and other characters must be as they are in normalised addresses.
 pub(super) fn bare_address(text: &str) -> Option<Jid> {
     let bare = text.split('/').next()?;
     Jid::from_normalized(&bare.to_ascii_lowercase()).ok()

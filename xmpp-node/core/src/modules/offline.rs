@@ -1,7 +1,9 @@
-//! Offline messages (XEP-0160): which messages wait for a user without an available resource, and when they are delivered.
+//! Offline messages (XEP-0160): which messages wait for a user without an available resource, and
+//! when they are delivered.
 //!
-//! The queue and its bounds belong to the kernel, since its stanzas are accepted ones. If the cluster has a store, the queue moves there
-//! (`storage`), and memory keeps only a summary (`backlog`). While a client fetches stored messages, later ones from the same senders wait
+//! The queue and its bounds belong to the kernel, since its stanzas are accepted ones. If the
+//! cluster has a store, the queue moves there (`storage`), and memory keeps only a summary
+//! (`backlog`). While a client fetches stored messages, later ones from the same senders wait
 //! in the queue. The stored messages of a removed user are returned to their senders (`removal`).
 
 mod backlog;
@@ -117,7 +119,8 @@ impl Policy {
         }
     }
 
-    /// Decides by the type of the message (RFC 6121, 8.5.2.2.1). An unknown type counts as `normal`.
+    /// Decides by the type of the message (RFC 6121, 8.5.2.2.1). An unknown type counts as
+    /// `normal`.
     pub(super) fn of_type(message: &RoutedStanza) -> Self {
         match message.stanza_type().as_deref() {
             Some("groupchat") => Self::Bounce,
@@ -126,7 +129,8 @@ impl Policy {
         }
     }
 
-    /// Decides on a message of type `chat` or `normal`. A mere chat state would be out of date (XEP-0160, 3).
+    /// Decides on a message of type `chat` or `normal`. A mere chat state would be out of date
+    /// (XEP-0160, 3).
     pub(super) fn of_content(router: &Router, message: &RoutedStanza) -> Self {
         if router.level() < Level::DEVICES {
             Self::Store
@@ -140,8 +144,9 @@ impl Policy {
     }
 }
 
-/// Whether this is the error for a message that a client has sent to another server. It can come hours later, so it waits for the user
-/// although XEP-0160, 3 advises against that. Errors for a bare JID answer the server's own messages, such as PEP events.
+/// Whether this is the error for a message that a client has sent to another server. It can come
+/// hours later, so it waits for the user although XEP-0160, 3 advises against that. Errors for a
+/// bare JID answer the server's own messages, such as PEP events.
 pub(crate) fn is_remote_error(router: &Router, stanza: &RoutedStanza) -> bool {
     !stanza.answerable
         && stanza.kind == Kind::Message
@@ -179,7 +184,8 @@ fn queue(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedStanza) -> Out
     strangers::within_share(cx, user, message, |cx| cx.store(user, stored))
 }
 
-/// Whether the archive of a user has a message. Nodes remove the ids that senders write in the name of a user.
+/// Whether the archive of a user has a message. Nodes remove the ids that senders write in the name
+/// of a user.
 pub(super) fn is_archived(message: &RoutedStanza, user: BareJid<'_>) -> bool {
     message.kind == Kind::Message
         && message.children().next().is_some_and(|it| {
@@ -187,7 +193,8 @@ pub(super) fn is_archived(message: &RoutedStanza, user: BareJid<'_>) -> bool {
         })
 }
 
-/// Queues an accepted message for a client behind the earlier ones of its sender, if those are still being fetched.
+/// Queues an accepted message for a client behind the earlier ones of its sender, if those are
+/// still being fetched.
 pub(super) fn hold(cx: &mut Effects<'_>, to: SessionId, message: &RoutedStanza) -> Option<Outcome> {
     let client = &cx.session(to).filter(|_| offload::is_on(cx))?.name;
     let user = client.entity()?;
@@ -241,8 +248,8 @@ pub(super) fn move_out(cx: &mut Effects<'_>, user: BareJid<'_>) {
     }
 }
 
-/// Delivers the queued messages that need not wait for stored ones: each to the client that it names or was held for, or else to
-/// the best resource.
+/// Delivers the queued messages that need not wait for stored ones: each to the client that it
+/// names or was held for, or else to the best resource.
 fn flush(cx: &mut Effects<'_>, user: BareJid<'_>) {
     let Some(account) = cx.account(user) else {
         return;
@@ -262,7 +269,8 @@ fn flush(cx: &mut Effects<'_>, user: BareJid<'_>) {
                 && (!it.is_stalled || backlog.of_sender(&item.stanza).stanzas > 0)
         });
         let named = || sessions.get(item.stanza.to()?.split_once('/')?.1).copied();
-        // The other clients got carbons of a held message, so it must go to the client that was chosen then.
+        // The other clients got carbons of a held message, so it must go to the client that was
+        // chosen then.
         let chosen = || backlog.held_for(item).filter(|id| available.contains(id));
         (!waits).then(|| named().or_else(chosen).or(best))?
     });
@@ -271,7 +279,8 @@ fn flush(cx: &mut Effects<'_>, user: BareJid<'_>) {
     }
 }
 
-/// A session that takes stored messages: the best resource, or else a client that some of them name.
+/// A session that takes stored messages: the best resource, or else a client that some of them
+/// name.
 fn recipient(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
     let is_named = |id: &SessionId| {
         let client = router.session(*id).map(|it| it.name.as_str());

@@ -1,12 +1,14 @@
 //! Decides when data that routing does not need moves from memory to the store.
 //!
-//! A module [schedules](schedule) a user or a room, and gets [`Event::Offload`] for it at that time or earlier. It then writes at most
-//! [`space`] bytes, and schedules the next step if data remains. When the cluster gets a store or reaches level 6, a sweep emits the
-//! event for every user. Schedule and sweep are replicated, so a migration continues after a restart or a leader change.
+//! A module [schedules](schedule) a user or a room, and gets [`Event::Offload`] for it at that time
+//! or earlier. It then writes at most [`space`] bytes, and schedules the next step if data remains.
+//! When the cluster gets a store or reaches level 6, a sweep emits the event for every user.
+//! Schedule and sweep are replicated, so a migration continues after a restart or a leader change.
 //!
-//! Bounds: the schedule has one entry for each user or room. One tick handles [`TICK_OWNERS`] of them, and writes about [`TICK_BYTES`].
-//! While the journal is more than five eighths full, data stays in memory: modules [`postpone`] their moves, and the sweep
-//! pauses. Owners that are due still get the event, because it also drives retries and timeouts.
+//! Bounds: the schedule has one entry for each user or room. One tick handles [`TICK_OWNERS`] of
+//! them, and writes about [`TICK_BYTES`]. While the journal is more than five eighths full, data
+//! stays in memory: modules [`postpone`] their moves, and the sweep pauses. Owners that are due
+//! still get the event, because it also drives retries and timeouts.
 
 use std::collections::BTreeSet;
 
@@ -101,7 +103,8 @@ impl Module for Offload {
     }
 }
 
-/// The number of users that the sweep has not reached, plus the owners that wait for space in the journal. It visits only those owners.
+/// The number of users that the sweep has not reached, plus the owners that wait for space in the
+/// journal. It visits only those owners.
 #[must_use]
 pub fn pending(router: &Router) -> u64 {
     let Schedule { order, sweep, .. } = router.state(THIS);
@@ -124,7 +127,8 @@ pub(super) fn schedule(cx: &mut Effects<'_>, owner: BareJid<'_>, delay: u64) {
     schedule_at(cx, owner, time);
 }
 
-/// If the journal is too full for a move, requests [`Event::Offload`] for when it has space again, and returns true.
+/// If the journal is too full for a move, requests [`Event::Offload`] for when it has space again,
+/// and returns true.
 pub(super) fn postpone(cx: &mut Effects<'_>, owner: BareJid<'_>) -> bool {
     let is_congested = is_congested(cx);
     if is_congested {
@@ -190,7 +194,8 @@ fn tick(cx: &mut Effects<'_>) {
     }
 }
 
-/// Takes the next owner that is due. Unless paused, a postponed one comes next, and then the next user of the sweep.
+/// Takes the next owner that is due. Unless paused, a postponed one comes next, and then the next
+/// user of the sweep.
 fn next(cx: &mut Effects<'_>) -> Option<String> {
     let schedule = cx.state(THIS);
     let is_paused = schedule.paused_until > cx.now();

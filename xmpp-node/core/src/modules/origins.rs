@@ -1,8 +1,10 @@
-//! Remembers the source of each imported user and room, so that a later import can follow what has changed there.
+//! Remembers the source of each imported user and room, so that a later import can follow what has
+//! changed there.
 //!
-//! An import is a three-way merge of the source, the state here, and a *baseline*: fingerprints of what the source had at the previous
-//! import. An entry that still matches the baseline follows the source, and any other stays. This module merges rights and settings;
-//! `transfer` adds the content.
+//! An import is a three-way merge of the source, the state here, and a *baseline*: fingerprints of
+//! what the source had at the previous import. An entry that still matches the baseline follows the
+//! source, and any other stays. This module merges rights and settings; `transfer` adds the
+//! content.
 //!
 //! Fingerprints spare the other modules from reporting their changes. The command line recognises a
 //! source by its users and rooms.
@@ -16,8 +18,8 @@
 //! | `plan` | what a command would change; nodes report it |
 //! | `merge` | makes these changes |
 //!
-//! Bound: eight bytes for each imported contact, blocked address, PEP node, setting and affiliation, and for each right that an
-//! import has withdrawn. Only administrators add them.
+//! Bound: eight bytes for each imported contact, blocked address, PEP node, setting and
+//! affiliation, and for each right that an import has withdrawn. Only administrators add them.
 
 mod baseline;
 mod entries;
@@ -53,9 +55,11 @@ const THIS: Origins = Origins(());
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Merges a list of a user or a room. [`List::Account`] and [`List::Room`] come first, and add an owner that does not exist.
+    /// Merges a list of a user or a room. [`List::Account`] and [`List::Room`] come first, and add
+    /// an owner that does not exist.
     Merge(Box<Merge>),
-    /// Disables a user or destroys a room that its source no longer has, unless it was changed here.
+    /// Disables a user or destroys a room that its source no longer has, unless it was changed
+    /// here.
     Retire(Jid),
     /// The same as [`Self::Merge`], with what is needed to give no access back.
     MergeWith(Box<Merge>, Box<Details>),
@@ -77,7 +81,8 @@ impl Command {
 pub struct Merge {
     /// The bare JID of the user or the room.
     pub owner: Jid,
-    /// The name of the source. Without one, or if the owner has another one, a user only gets entries that it lacks.
+    /// The name of the source. Without one, or if the owner has another one, a user only gets
+    /// entries that it lacks.
     pub source: Option<String>,
     /// Whether entries that the list lacks may be removed.
     pub removes: bool,
@@ -119,7 +124,8 @@ pub enum List {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Origin {
     source: String,
-    /// Whether the user has got its password or its name here, or somebody may have written in the room.
+    /// Whether the user has got its password or its name here, or somebody may have written in the
+    /// room.
     is_local: bool,
     baseline: Shared<Baseline>,
     history: Added<{ Level::WITHDRAWN_ACCESS.0 }, History>,
@@ -226,7 +232,8 @@ pub fn source_of<'a>(router: &'a Router, owner: BareJid<'_>) -> Option<&'a str> 
     origin(router, owner).map(|it| it.source.as_str())
 }
 
-/// Whether a user or a room is known to come from an import that has recorded no source. A user is known only until its first login.
+/// Whether a user or a room is known to come from an import that has recorded no source. A user is
+/// known only until its first login.
 #[must_use]
 pub fn is_unrecorded(router: &Router, owner: BareJid<'_>) -> bool {
     origin(router, owner).is_none()

@@ -1,8 +1,10 @@
-//! Lets users change their own passwords (XEP-0077, 3.3). Nobody can remove an account, and only an invitation creates one.
+//! Lets users change their own passwords (XEP-0077, 3.3). Nobody can remove an account, and only an
+//! invitation creates one.
 //!
-//! A password never enters the log. The node that reads the request puts a random *ticket* in its place
-//! ([`Stanza::take_password`](crate::stanza::Stanza::take_password)), derives the keys, and proposes them sealed, with the ticket. If it
-//! fails before that, the request gets an error after [`TIMEOUT`]. The user's other sessions end with the old password.
+//! A password never enters the log. The node that reads the request puts a random *ticket* in its
+//! place ([`Stanza::take_password`](crate::stanza::Stanza::take_password)), derives the keys, and
+//! proposes them sealed, with the ticket. If it fails before that, the request gets an error after
+//! [`TIMEOUT`]. The user's other sessions end with the old password.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,10 @@
-//! The personal eventing protocol (XEP-0163): each user is a service for publish-subscribe (XEP-0060), where clients keep keys of OMEMO,
-//! avatars and bookmarks. vCards (XEP-0054) are kept in the same way.
+//! The personal eventing protocol (XEP-0163): each user is a service for publish-subscribe
+//! (XEP-0060), where clients keep keys of OMEMO, avatars and bookmarks. vCards (XEP-0054) are kept
+//! in the same way.
 //!
-//! The router has each user's *directory*: the nodes with their settings, and the ids of their items. So `apply` decides access, displaces
-//! items and notifies from memory. A small item is in the directory too, and a large one is a row in the store.
+//! The router has each user's *directory*: the nodes with their settings, and the ids of their
+//! items. So `apply` decides access, displaces items and notifies from memory. A small item is in
+//! the directory too, and a large one is a row in the store.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -22,7 +24,8 @@
 //! | `transfer` | imports and exports |
 //! | `vcard`, `avatar`, `rooms` | vCards of users, their photos as avatars, and both in rooms |
 //!
-//! While it is switched off, it keeps what users have published. Anonymous users may read, but store nothing.
+//! While it is switched off, it keeps what users have published. Anonymous users may read, but
+//! store nothing.
 
 mod access;
 mod avatar;
@@ -92,7 +95,8 @@ pub(crate) struct State {
     is_on: bool,
     /// The vCards of rooms, by their JIDs.
     rooms: LargeMap<String, rooms::Card>,
-    /// `user/owner` for each user who has a subscription or an affiliation at a node of that owner.
+    /// `user/owner` for each user who has a subscription or an affiliation at a node of that
+    /// owner.
     named: LargeMap<String, ()>,
 }
 
@@ -211,7 +215,8 @@ impl Module for Pep {
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, directory: Directory) {
         if directory != Directory::EMPTY {
-            // Small items have no collection, but only such a record makes nodes replace the files of their logs.
+            // Small items have no collection, but only such a record makes nodes replace the files
+            // of their logs.
             let collection = directory
                 .collection()
                 .unwrap_or_else(|| store::new_collection(cx, Content::Items));
@@ -331,7 +336,8 @@ fn serve(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Outcome, PepErro
     Ok(Outcome::Result(answer))
 }
 
-/// The directory of a user. One who does not exist has an empty one, so that no answer tells the difference.
+/// The directory of a user. One who does not exist has an empty one, so that no answer tells the
+/// difference.
 fn directory<'a>(router: &'a Router, user: BareJid<'_>) -> &'a Directory {
     static EMPTY: Directory = Directory::EMPTY;
     router.user_state(THIS, user).unwrap_or(&EMPTY)

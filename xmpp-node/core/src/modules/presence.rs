@@ -8,8 +8,9 @@
 //! | probes a contact | the client gets the contact's presence, if its user is subscribed to it |
 //! | sends unavailable presence, or its session ends | subscribed contacts, the other clients of the user, and JIDs that got directed presence; also the client itself if it said so |
 //!
-//! A session that waits to be resumed keeps its presence. The server asks bridges and other servers for the presence
-//! of contacts by probes, and they may ask for the presence of users in the same way.
+//! A session that waits to be resumed keeps its presence. The server asks bridges and other servers
+//! for the presence of contacts by probes, and they may ask for the presence of users in the same
+//! way.
 //!
 //! # Bounds
 //! [`PRESENCE_BYTES`] of a stored presence, and [`DIRECTED`] JIDs of directed presence a
@@ -145,8 +146,9 @@ pub(super) fn is_available(router: &Router, user: BareJid<'_>) -> bool {
     resources(router, user).next().is_some()
 }
 
-/// Sends a stanza of the server's own to a JID: to the client with that full JID, to all available clients of a user, or to a
-/// bridge or another server. Only subscriptions pass between a user and a JID that the user has blocked.
+/// Sends a stanza of the server's own to a JID: to the client with that full JID, to all available
+/// clients of a user, or to a bridge or another server. Only subscriptions pass between a user and
+/// a JID that the user has blocked.
 pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
     if blocking::is_used(cx)
         && roster::Subscription::of(stanza).is_none()
@@ -183,8 +185,8 @@ pub(super) fn renew(
     }
 }
 
-/// Sends the presence of an available client to the chosen contacts, and probes them, as its initial presence did. Returns the number
-/// of stanzas.
+/// Sends the presence of an available client to the chosen contacts, and probes them, as its
+/// initial presence did. Returns the number of stanzas.
 pub(super) fn exchange_again(
     cx: &mut Effects<'_>,
     (session, client): Client<'_>,
@@ -332,7 +334,8 @@ fn broadcast(cx: &mut Effects<'_>, from: &Jid, stanza: &RoutedStanza) {
     }
 }
 
-/// Answers an initial presence by the presences and subscription requests that the client has missed.
+/// Answers an initial presence by the presences and subscription requests that the client has
+/// missed.
 fn catch_up(cx: &mut Effects<'_>, (session, client): Client<'_>) {
     let Some(user) = client.entity() else { return };
     for contact in roster::contacts(cx, user, |_, it| it.to) {

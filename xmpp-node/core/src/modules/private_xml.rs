@@ -1,10 +1,11 @@
 //! Private XML storage (XEP-0049), where clients keep such things as their bookmarks (XEP-0048).
 //!
-//! The server keeps each element as it was sent, by its name and namespace, and never looks into it. Only bookmarks are
-//! shared with PEP: see `pep::private_storage`, which wraps this module.
+//! The server keeps each element as it was sent, by its name and namespace, and never looks into
+//! it. Only bookmarks are shared with PEP: see `pep::private_storage`, which wraps this module.
 //!
 //! # Bounds
-//! A user stores at most [`ELEMENTS`] elements of [`STORED_BYTES`] together. An anonymous user stores none.
+//! A user stores at most [`ELEMENTS`] elements of [`STORED_BYTES`] together. An anonymous user
+//! stores none.
 
 use serde::{Deserialize, Serialize};
 
@@ -62,7 +63,8 @@ impl Module for PrivateXml {
 /// Elements by their [`key`]s.
 pub(super) type Elements<'a> = Vec<(String, Child<'a>)>;
 
-/// Answers a request. `overlay` returns an element that replaces the stored one, and `store` takes the place of [`put`].
+/// Answers a request. `overlay` returns an element that replaces the stored one, and `store` takes
+/// the place of [`put`].
 pub(super) fn serve(
     cx: &mut Effects<'_>,
     iq: &Iq<'_>,

@@ -1,14 +1,16 @@
-//! Push notifications (XEP-0357) to an app server at a bridge or another server. The text and the sender of a message are in a notification only if
-//! the device has registered a key for them.
+//! Push notifications (XEP-0357) to an app server at a bridge or another server. The text and the
+//! sender of a message are in a notification only if the device has registered a key for them.
 //!
 //! | The device that has registered | The app server is notified of a message | and of a call |
 //! |---|---|---|
 //! | has no session, or no stream | at once; those within [`INTERVAL`] become one | at once |
 //! | has a stream | if the device has not confirmed it after [`ACK_TIMEOUT`] | at once, but see `notifications` for VoIP pushes |
 //!
-//! Notifications are part of the replicated state, so a change of leader neither loses nor repeats one.
+//! Notifications are part of the replicated state, so a change of leader neither loses nor repeats
+//! one.
 //!
-//! Bounds: a user has [`REGISTRATIONS`] of at most [`BYTES`] each; a further one replaces the oldest. Each holds at most one notification.
+//! Bounds: a user has [`REGISTRATIONS`] of at most [`BYTES`] each; a further one replaces the
+//! oldest. Each holds at most one notification.
 
 mod answers;
 mod catch_up;
@@ -74,7 +76,8 @@ pub fn is_on(router: &Router) -> bool {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Index {
     is_on: bool,
-    /// The user of each registration, by its number. The id of a notification has that number, and so tells the app server no JID.
+    /// The user of each registration, by its number. The id of a notification has that number, and
+    /// so tells the app server no JID.
     users: LargeMap<u64, String>,
     last_number: u64,
     /// When to look at which registration again.
@@ -271,7 +274,8 @@ pub(crate) fn is_registered(router: &Router, session: SessionId) -> bool {
     of_session(router, session).next().is_some()
 }
 
-/// Asks the client of this session to connect, without alerting its user. Does nothing if it was just notified.
+/// Asks the client of this session to connect, without alerting its user. Does nothing if it was
+/// just notified.
 pub(crate) fn wake(cx: &mut Effects<'_>, session: SessionId) {
     let numbers: Vec<u64> = of_session(cx, session).map(|it| it.number).collect();
     if cx.level() >= Level::SLEEP {

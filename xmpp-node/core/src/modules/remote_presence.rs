@@ -1,4 +1,5 @@
-//! Keeps the presence that clients have of other servers correct when such a server cannot send its own unavailable presence.
+//! Keeps the presence that clients have of other servers correct when such a server cannot send its
+//! own unavailable presence.
 //!
 //! | Event | Contacts at that server | Rooms at that server |
 //! |---|---|---|
@@ -6,10 +7,11 @@
 //! | the server confirms a stanza again, or the policy opens the pair | get the client's presence, and are probed | are told that the client has left, unless it has asked to join again |
 //! | a shorter gap has ended | get the client's presence, and are probed; those that do not answer become unavailable | are pinged; one that has lost the client removes it, with the status code 333 |
 //!
-//! Rosters never change. `view` holds what one client has seen, `pairs` finds and visits the clients of a pair, and `checks` handles
-//! shorter gaps.
+//! Rosters never change. `view` holds what one client has seen, `pairs` finds and visits the
+//! clients of a pair, and `checks` handles shorter gaps.
 //!
-//! Bounds: the budget of this module, and the share of a user in it. What does not fit is delivered all the same, but never corrected.
+//! Bounds: the budget of this module, and the share of a user in it. What does not fit is delivered
+//! all the same, but never corrected.
 
 mod checks;
 mod pairs;
@@ -130,7 +132,8 @@ impl Module for RemotePresence {
     }
 }
 
-/// Follows the available presence of a client. From its initial presence on, it watches the servers of its contacts.
+/// Follows the available presence of a client. From its initial presence on, it watches the servers
+/// of its contacts.
 fn see_sent(cx: &mut Effects<'_>, client: SessionId, stanza: &RoutedStanza) -> Option<()> {
     let jid = cx.jid_of(client)?;
     let user = jid.entity().filter(|_| stanza.stanza_type().is_none())?;

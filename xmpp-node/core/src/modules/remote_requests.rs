@@ -1,8 +1,10 @@
-//! Paces the requests of a client to other servers, so that their answers fit into its queue at any reading speed.
+//! Paces the requests of a client to other servers, so that their answers fit into its queue at any
+//! reading speed.
 //!
-//! A link serves many clients, so it cannot pause for one. Instead, a request waits here while the client is behind, or while too many
-//! answers are under way: see `window`. The answers use the client's space for rooms. They count against its user and not against the
-//! remote domain, whose share other users need.
+//! A link serves many clients, so it cannot pause for one. Instead, a request waits here while the
+//! client is behind, or while too many answers are under way: see `window`. The answers use the
+//! client's space for rooms. They count against its user and not against the remote domain, whose
+//! share other users need.
 //!
 //! | Stanza of a client to another server | Outcome |
 //! |---|---|
@@ -10,10 +12,12 @@
 //! | a ping, or other available presence | waits only behind an earlier stanza to its recipient or room |
 //! | any other | never waits, and takes those earlier stanzas along |
 //!
-//! So the order is kept, nothing that a user writes is delayed, and nothing of value is lost when the session ends. The ledger counts a
-//! stanza that waits as delivered, and as accepted again when it is sent.
+//! So the order is kept, nothing that a user writes is delayed, and nothing of value is lost when
+//! the session ends. The ledger counts a stanza that waits as delivered, and as accepted again when
+//! it is sent.
 //!
-//! Bounds: [`MAX_HELD`] stanzas of a client, and the share of its user in the budget. A request that does not fit is sent at once.
+//! Bounds: [`MAX_HELD`] stanzas of a client, and the share of its user in the budget. A request
+//! that does not fit is sent at once.
 
 mod state;
 mod window;
@@ -91,7 +95,8 @@ pub(super) fn expect_presence(cx: &mut Effects<'_>, client: SessionId) {
     }
 }
 
-/// Queues a stanza from another server if the client has asked for it. Returns false if not, or if there is no space.
+/// Queues a stanza from another server if the client has asked for it. Returns false if not, or if
+/// there is no space.
 pub(super) fn deliver_answer(
     cx: &mut Effects<'_>,
     client: SessionId,
@@ -145,7 +150,8 @@ fn answered(
     Some((key, open))
 }
 
-/// Whether a stanza is the presence or a PEP notification of a contact that was just probed. These leave half of the space to rooms.
+/// Whether a stanza is the presence or a PEP notification of a contact that was just probed. These
+/// leave half of the space to rooms.
 fn is_from_probed(cx: &Effects<'_>, client: SessionId, bare: &str, stanza: &RoutedStanza) -> bool {
     let is_state = || match stanza.kind {
         Kind::Presence => stanza.can_wait(),
@@ -255,7 +261,8 @@ fn send(cx: &mut Effects<'_>, client: SessionId, numbers: Vec<u64>) {
     }
 }
 
-/// A client that waits for answers needs a timer, because they may never come. One that is behind confirms stanzas, or ends.
+/// A client that waits for answers needs a timer, because they may never come. One that is behind
+/// confirms stanzas, or ends.
 fn schedule(cx: &mut Effects<'_>, client: SessionId) {
     let Some(lists) = lists(cx, client) else {
         return;

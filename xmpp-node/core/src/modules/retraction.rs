@@ -1,10 +1,11 @@
-//! Authors retract their messages (XEP-0424). The retraction is delivered and archived like any message. The original and its
-//! corrections (XEP-0308) leave the history of the room and the queues, tombstones take their places in
-//! archives, and their files are deleted. The same follows if a moderator or an administrator
-//! removes a message.
+//! Authors retract their messages (XEP-0424). The retraction is delivered and archived like any
+//! message. The original and its corrections (XEP-0308) leave the history of the room and the
+//! queues, tombstones take their places in archives, and their files are deleted. The same follows
+//! if a moderator or an administrator removes a message.
 //!
-//! `apply` cannot read the store, so it records a *pending* retraction for each collection. The leader runs a [`Search`] for it, and proposes
-//! the tombstones. So a retraction survives the end of its sender's session, an outage of the store and a leader change.
+//! `apply` cannot read the store, so it records a *pending* retraction for each collection. The
+//! leader runs a [`Search`] for it, and proposes the tombstones. So a retraction survives the end
+//! of its sender's session, an outage of the store and a leader change.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -16,8 +17,9 @@
 //! | `files` | deletes their files |
 //! | `remains` | begins all this after a moderator or an administrator has removed a message |
 //!
-//! Bounds: a sender can have [`MAX_OF_SENDER`] pending retractions. Once [`MAX_PENDING`] exist, it can have [`GUARANTEED`].
-//! Another server has a quarter of that share, within the first half of all, and its guarantee ends at [`MAX_PENDING`].
+//! Bounds: a sender can have [`MAX_OF_SENDER`] pending retractions. Once [`MAX_PENDING`] exist, it
+//! can have [`GUARANTEED`]. Another server has a quarter of that share, within the first half of
+//! all, and its guarantee ends at [`MAX_PENDING`].
 
 mod copies;
 mod files;
@@ -63,8 +65,9 @@ const THIS: Retractions = Retractions(());
 pub enum Command {
     /// Ends the pending retraction with this number. Each tombstone replaces the row with its id.
     Finish(u64, Vec<Row>),
-    /// Ends a pending retraction of offline messages, and erases the rows with these heads. They were read at this version of the
-    /// backlog. If it has changed since, the retraction stays pending.
+    /// Ends a pending retraction of offline messages, and erases the rows with these heads. They
+    /// were read at this version of the backlog. If it has changed since, the retraction stays
+    /// pending.
     Withdraw(u64, u64, Vec<Row>),
     /// As [`Self::Finish`], for messages that link to these files. This command and the following
     /// ones need [`Level::COMPLETE_REMOVAL`].
@@ -93,8 +96,8 @@ struct Pending {
     collection: Collection,
     /// The peer of the rows among which the original is.
     peer: String,
-    /// The time of the retraction in the archive. Later messages are not affected, even if they reuse the id. For offline
-    /// messages, it is the last record of the journal.
+    /// The time of the retraction in the archive. Later messages are not affected, even if they
+    /// reuse the id. For offline messages, it is the last record of the journal.
     time: u64,
     /// The hash of the party that has sent it.
     sender: u64,
@@ -251,7 +254,8 @@ fn has_space(cx: &Effects<'_>) -> bool {
 fn retract_sent(cx: &mut Effects<'_>, envelope: &Envelope<'_>, target: String) -> Option<()> {
     let message = envelope.stanza;
     let (from, to) = message.parties()?;
-    // A message to the user's own JID is archived when it is received. A room sends an invitation in its own name.
+    // A message to the user's own JID is archived when it is received. A room sends an invitation
+    // in its own name.
     let is_own = envelope.client(cx) == Some(&from);
     if is_own && is_personal(message) && to.bare_str() != from.bare_str() {
         let retraction = Retraction::new(message, target, Author::User(from.bare()));

@@ -15,8 +15,8 @@
 //! | `subscriptions` | users subscribe to the presence of others, and approve or cancel subscriptions |
 //! | `remote` | the bounds of requests from other servers, and the repetition of requests to them |
 //!
-//! If a change by the user would exceed a bound or the budget, the client gets `resource-constraint`. Subscription requests of others
-//! are ignored in that case.
+//! If a change by the user would exceed a bound or the budget, the client gets
+//! `resource-constraint`. Subscription requests of others are ignored in that case.
 
 mod commands;
 mod gateway;
@@ -58,7 +58,8 @@ impl Module for Rosters {
 
     type State = ();
     type User = Roster;
-    /// Whether the client has requested the roster, and therefore gets pushes (an *interested resource*, RFC 6121, 2.2).
+    /// Whether the client has requested the roster, and therefore gets pushes (an *interested
+    /// resource*, RFC 6121, 2.2).
     type Session = bool;
     type Command = Command;
 
@@ -115,7 +116,8 @@ impl Module for Rosters {
         Roster::new(position)
     }
 
-    /// Ends the subscriptions. Otherwise the next user of this name would see the presence of these contacts.
+    /// Ends the subscriptions. Otherwise the next user of this name would see the presence of these
+    /// contacts.
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, roster: Roster) {
         for (jid, contact) in roster.iter() {
             subscriptions::cancel(cx, user, jid, &contact);
@@ -147,8 +149,8 @@ impl Module for Rosters {
     }
 }
 
-/// Takes `removed` users out of the groups in the roster of `owner`, which can open PEP nodes, and withdraws pre-approvals of their
-/// subscriptions.
+/// Takes `removed` users out of the groups in the roster of `owner`, which can open PEP nodes, and
+/// withdraws pre-approvals of their subscriptions.
 pub(super) fn revoke_grants(
     cx: &mut Effects<'_>,
     owner: BareJid<'_>,
@@ -262,10 +264,12 @@ pub(super) fn contacts(
     found
 }
 
-/// Changes a contact. The contact is added if it did not exist, and removed if there is nothing left to store.
+/// Changes a contact. The contact is added if it did not exist, and removed if there is nothing
+/// left to store.
 ///
 /// # Errors
-/// `resource-constraint` if the roster would become longer than it may be, and longer than it was. Nothing is changed then.
+/// `resource-constraint` if the roster would become longer than it may be, and longer than it was.
+/// Nothing is changed then.
 fn change_contact(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -289,8 +293,9 @@ fn change_contact(
     Ok(effect)
 }
 
-/// Checks that there is space for this contact. An existing contact may always change, because it must always be possible to end a
-/// subscription. A new one replaces a request that a block hides, if the roster is full.
+/// Checks that there is space for this contact. An existing contact may always change, because it
+/// must always be possible to end a subscription. A new one replaces a request that a block hides,
+/// if the roster is full.
 fn check_space(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<(), StanzaCondition> {
     let is_full = |it: &Roster| it.len() >= CONTACTS && it.flags(jid).is_none();
     if cx.user_state(THIS, user).is_some_and(is_full) {

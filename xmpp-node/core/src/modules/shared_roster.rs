@@ -1,9 +1,11 @@
-//! Shared roster groups: the members of a group have each other in their rosters, with subscriptions in both directions.
+//! Shared roster groups: the members of a group have each other in their rosters, with
+//! subscriptions in both directions.
 //!
-//! Their items are stored nowhere, since a group of a thousand would have a million. `roster` lays them over what a user has stored.
+//! Their items are stored nowhere, since a group of a thousand would have a million. `roster` lays
+//! them over what a user has stored.
 //!
-//! Bounds: a group belongs to one domain, and has [`MEMBERS`] members. A user is in [`GROUPS`] groups,
-//! and in one *automatic* group, which the module `groups` assigns.
+//! Bounds: a group belongs to one domain, and has [`MEMBERS`] members. A user is in [`GROUPS`]
+//! groups, and in one *automatic* group, which the module `groups` assigns.
 
 mod state;
 

@@ -1,7 +1,8 @@
-//! Stores who has caused what, where that does not follow from other state, and enforces the daily quota of rows.
+//! Stores who has caused what, where that does not follow from other state, and enforces the daily
+//! quota of rows.
 //!
-//! The rules of shares are in the kernel (`router::shares`). Each entry here belongs to a user, room, stanza, record or lookup, whose
-//! limits bound it.
+//! The rules of shares are in the kernel (`router::shares`). Each entry here belongs to a user,
+//! room, stanza, record or lookup, whose limits bound it.
 
 mod disk;
 mod remote;
@@ -23,7 +24,8 @@ use crate::shared_map::SharedMap;
 
 /// In milliseconds.
 const DAY: u64 = 86_400_000;
-/// The daily quotas of all guests together. Those from one address have one, so they cannot silence the others.
+/// The daily quotas of all guests together. Those from one address have one, so they cannot silence
+/// the others.
 const GUEST_QUOTAS: u64 = 4;
 /// The addresses of guests share this many counters.
 const ORIGINS: u64 = 4093;
@@ -47,7 +49,8 @@ pub(crate) struct Usage {
     /// The bytes of each domain's files by day: in the store, and in the bucket.
     pub(super) files: BTreeMap<u32, [Tally; 2]>,
     rows: DailyRows,
-    /// An estimate of what is left of the rows of earlier days, for domains and for parties that have stored much.
+    /// An estimate of what is left of the rows of earlier days, for domains and for parties that
+    /// have stored much.
     pub(crate) earlier_rows: Tally,
     /// The last report of each node, and its time.
     disks: BTreeMap<u64, (u64, Disk)>,
@@ -147,8 +150,9 @@ fn row_payer<'a>(cx: &'a Effects<'_>) -> Cow<'a, Party> {
     }
 }
 
-/// Checks that the sender may store a row of so many bytes today, with `reserve` beyond its quota. Bridges and administrators have no quota.
-/// A sender beyond its share of the disks has only the reserve.
+/// Checks that the sender may store a row of so many bytes today, with `reserve` beyond its quota.
+/// Bridges and administrators have no quota. A sender beyond its share of the disks has only the
+/// reserve.
 pub(super) fn check_quota(
     cx: &Effects<'_>,
     bytes: u64,

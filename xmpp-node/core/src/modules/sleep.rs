@@ -1,4 +1,5 @@
-//! Sleeping phones: a detached session with a push registration stays resumable, and in its rooms, for days.
+//! Sleeping phones: a detached session with a push registration stays resumable, and in its rooms,
+//! for days.
 //!
 //! | When | The phone is woken | The session ends |
 //! |---|---|---|
@@ -6,14 +7,16 @@
 //! | its queue grows | at one fifth of the limits | at two fifths, before any sender is refused or slowed down |
 //! | all queues together grow, larger ones first | towards one eighth of `state_bytes` | towards one quarter |
 //!
-//! A session that exceeds its space *overflows*: it cannot be resumed, and drops all but accepted stanzas at once. Ticks then end such
-//! sessions a few at a time. Otherwise the departures from a large room would fill the queues of the remaining sleepers.
+//! A session that exceeds its space *overflows*: it cannot be resumed, and drops all but accepted
+//! stanzas at once. Ticks then end such sessions a few at a time. Otherwise the departures from a
+//! large room would fill the queues of the remaining sleepers.
 //!
-//! Strangers cannot cause an overflow. What they send counts only towards the wake-up, and is refused beyond one tenth of the limits.
-//! A second tenth is reserved for those who have queued less than one hundredth, so that one stranger cannot lock out the others.
+//! Strangers cannot cause an overflow. What they send counts only towards the wake-up, and is
+//! refused beyond one tenth of the limits. A second tenth is reserved for those who have queued
+//! less than one hundredth, so that one stranger cannot lock out the others.
 //!
-//! An IQ request to a sleeper gets an error after [`REQUEST_TIMEOUT`]. The module also remembers the `h` of a user's last
-//! [`ENDED_SESSIONS`] resumable sessions, for `<failed/>` (XEP-0198, 5).
+//! An IQ request to a sleeper gets an error after [`REQUEST_TIMEOUT`]. The module also remembers
+//! the `h` of a user's last [`ENDED_SESSIONS`] resumable sessions, for `<failed/>` (XEP-0198, 5).
 //!
 //! Length: the thresholds and the timers change one record of a sleeper.
 
@@ -34,17 +37,19 @@ use crate::stanza::Kind;
 
 /// The default of [`timeout`], in seconds.
 pub const DEFAULT_TIMEOUT: u32 = 72 * 3600;
-/// [`Session::detach_seconds`] of a session with the default resumption timeout. No session is granted exactly this time, so it
-/// differs from ten minutes that an administrator has set.
+/// [`Session::detach_seconds`] of a session with the default resumption timeout. No session is
+/// granted exactly this time, so it differs from ten minutes that an administrator has set.
 pub const DEFAULT_DETACH_SECONDS: u32 = 601;
 
 const WAKE_BEFORE: u64 = 300_000;
 const REQUEST_TIMEOUT: u64 = 60_000;
 const ENDED_SESSIONS: usize = 4;
-/// The work after which a tick leaves the remaining sessions to the next one, and the work that each counts for.
+/// The work after which a tick leaves the remaining sessions to the next one, and the work that
+/// each counts for.
 const TICK_WORK: usize = 2048;
 const SESSION_WORK: usize = 8;
-/// Review times that have always passed. Wake-ups come first, because they are quick and may prevent an overflow.
+/// Review times that have always passed. Wake-ups come first, because they are quick and may
+/// prevent an overflow.
 const WAKE_NOW: u64 = 0;
 const END_NOW: u64 = 1;
 
@@ -174,8 +179,9 @@ impl Module for Sleep {
     }
 }
 
-/// How many seconds a session with a push registration waits, if an administrator has set that; 0 disables sleeping. By default,
-/// sessions with [`DEFAULT_DETACH_SECONDS`] wait for [`DEFAULT_TIMEOUT`], and others do not sleep.
+/// How many seconds a session with a push registration waits, if an administrator has set that; 0
+/// disables sleeping. By default, sessions with [`DEFAULT_DETACH_SECONDS`] wait for
+/// [`DEFAULT_TIMEOUT`], and others do not sleep.
 #[must_use]
 pub fn timeout(router: &Router) -> Option<u32> {
     router.state(THIS).timeout
@@ -191,8 +197,8 @@ pub fn can_sleep(router: &Router, id: SessionId) -> bool {
         && push::is_registered(router, id)
 }
 
-/// Whether a session is exempt from its resumption timeout. That ends with its registration, for example if the phone has logged
-/// in again under another resource.
+/// Whether a session is exempt from its resumption timeout. That ends with its registration, for
+/// example if the phone has logged in again under another resource.
 #[must_use]
 pub fn is_asleep(router: &Router, id: SessionId) -> bool {
     sleeper(router, id).is_some() && can_sleep(router, id)
@@ -308,7 +314,8 @@ fn is_from_stranger(router: &Router, (id, user): (SessionId, BareJid<'_>), item:
     !is_trusted && !roster::is_listed(router, user, bare)
 }
 
-/// An item was added to the queue of a detached session. This sends no stanza, because a broadcast may be in progress.
+/// An item was added to the queue of a detached session. This sends no stanza, because a broadcast
+/// may be in progress.
 pub(crate) fn on_queued(cx: &mut Effects<'_>, id: SessionId, is_request: bool) {
     let Some((old, session)) = sleeper(cx, id).and_then(|it| Some((it, cx.session(id)?))) else {
         return;
@@ -334,7 +341,8 @@ pub(crate) fn on_queued(cx: &mut Effects<'_>, id: SessionId, is_request: bool) {
     }
 }
 
-/// Whether the queue of a sleeper exceeds the first or the second threshold in the table above, without `exempt` stanzas and bytes.
+/// Whether the queue of a sleeper exceeds the first or the second threshold in the table above,
+/// without `exempt` stanzas and bytes.
 fn exceeds(router: &Router, session: &Session, threshold: u64, exempt: (u64, u64)) -> bool {
     let limits = router.limits();
     let (stanzas, bytes) = session.queue_limits(&limits);

@@ -1,7 +1,9 @@
-//! Spam reports (XEP-0377): a user who blocks a JID can also report it. Reports wait for an administrator, and are sent nowhere else.
+//! Spam reports (XEP-0377): a user who blocks a JID can also report it. Reports wait for an
+//! administrator, and are sent nowhere else.
 //!
-//! Bounds: [`MAX_REPORTS`] in all and [`MAX_OF_REPORTER`] of one user; a further one replaces the oldest. A user has one report for each
-//! JID. A report expires after [`RETENTION`], and ends with the user who has made it or whom it names.
+//! Bounds: [`MAX_REPORTS`] in all and [`MAX_OF_REPORTER`] of one user; a further one replaces the
+//! oldest. A user has one report for each JID. A report expires after [`RETENTION`], and ends with
+//! the user who has made it or whom it names.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,13 +1,16 @@
-//! The replicated side of the *store*, which holds what grows for years: messages, items of PEP, and files. `apply` never reads it.
+//! The replicated side of the *store*, which holds what grows for years: messages, items of PEP,
+//! and files. `apply` never reads it.
 //!
-//! - Modules append numbered [`Record`]s to the *journal*. Each node's store takes them in order, and remembers the last number, its
-//!   *cursor*. The leader trims the journal up to what enough stores have synced. So each record is in the journal or in a store.
-//! - A module that needs rows begins a [`Lookup`]. The node of the client that has asked reads a store and proposes the answer, which the
-//!   module gets as [`Event::Answered`]. The first answer counts. Rows that a module only passes on to a client stay out of the log:
-//!   see [`Deferred`]. Rows that return to the state are fetched by [`load`].
+//! - Modules append numbered [`Record`]s to the *journal*. Each node's store takes them in order,
+//!   and remembers the last number, its *cursor*. The leader trims the journal up to what enough
+//!   stores have synced. So each record is in the journal or in a store.
+//! - A module that needs rows begins a [`Lookup`]. The node of the client that has asked reads a
+//!   store and proposes the answer, which the module gets as [`Event::Answered`]. The first answer
+//!   counts. Rows that a module only passes on to a client stay out of the log: see [`Deferred`].
+//!   Rows that return to the state are fetched by [`load`].
 //!
-//! Bounds: the budget of this module bounds the journal. Lookups have bounds of their own, so that they keep no message out: [`LOOKUPS`] and
-//! [`LOOKUP_LIMITS`].
+//! Bounds: the budget of this module bounds the journal. Lookups have bounds of their own, so that
+//! they keep no message out: [`LOOKUPS`] and [`LOOKUP_LIMITS`].
 
 mod access;
 mod deferred;
@@ -42,11 +45,13 @@ use crate::router::{
 };
 use crate::stanza::{Kind, RoutedStanza};
 
-/// The most lookups of one session. A client that starts asks for the avatars and keys of all its contacts at once.
+/// The most lookups of one session. A client that starts asks for the avatars and keys of all its
+/// contacts at once.
 const LOOKUPS: usize = 1024;
 /// The bytes that a lookup counts for, besides its request.
 const LOOKUP_BYTES: u64 = 256;
-/// The bytes of lookups that a session may always have, that it may have at most, and from which on all may only have the first amount.
+/// The bytes of lookups that a session may always have, that it may have at most, and from which on
+/// all may only have the first amount.
 const LOOKUP_LIMITS: [u64; 3] = [32 << 10, 1 << 20, 16 << 20];
 
 /// More records and collections than a lost majority can have had beyond its survivor.
@@ -62,7 +67,8 @@ const THIS: Store = Store(());
 pub struct Settings {
     /// A random number, which makes ids unpredictable.
     pub key: u128,
-    /// Where the rows are, in a form that only nodes read; empty for the embedded store of each node.
+    /// Where the rows are, in a form that only nodes read; empty for the embedded store of each
+    /// node.
     pub backend: Vec<u8>,
 }
 
@@ -80,7 +86,8 @@ impl Settings {
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Switches the store on, for ever, with this key. It has no effect on a cluster that has a store.
+    /// Switches the store on, for ever, with this key. It has no effect on a cluster that has a
+    /// store.
     Start(u128),
     /// Replaces [`Settings::backend`], if that still is the first of these.
     SetBackend(Vec<u8>, Vec<u8>),
@@ -88,11 +95,14 @@ pub enum Command {
     Trim(u64),
     /// Ends the lookup of a session that has this number.
     Answer(SessionId, u64, Answer),
-    /// As [`Self::Trim`], while [`Settings::backend`] has this hash. What one database has synced, the next one may lack.
+    /// As [`Self::Trim`], while [`Settings::backend`] has this hash. What one database has synced,
+    /// the next one may lack.
     TrimFor(u128, u64),
-    /// As [`Self::SetBackend`], for a database with this cursor. It is refused if the journal has dropped more.
+    /// As [`Self::SetBackend`], for a database with this cursor. It is refused if the journal has
+    /// dropped more.
     Switch(Vec<u8>, Vec<u8>, u64),
-    /// As [`Self::Answer`], with the [`outline`] of a page whose rows the node keeps. Since level 6.
+    /// As [`Self::Answer`], with the [`outline`] of a page whose rows the node keeps. Since level
+    /// 6.
     Defer(SessionId, u64, Page),
 }
 
@@ -163,13 +173,15 @@ impl Journal {
         self.trimmed
     }
 
-    /// The number of the last record. The first one is 1. After a recovery, many numbers are left out.
+    /// The number of the last record. The first one is 1. After a recovery, many numbers are left
+    /// out.
     #[must_use]
     pub fn last(&self) -> u64 {
         self.last
     }
 
-    /// The index of the entry at which the journal last dropped the erasure of a whole collection, and with it the rows.
+    /// The index of the entry at which the journal last dropped the erasure of a whole collection,
+    /// and with it the rows.
     #[must_use]
     pub fn erased_at(&self) -> u64 {
         self.erased_at
@@ -353,7 +365,8 @@ impl Module for Store {
     }
 }
 
-/// The cluster goes on with one copy of the state. A store may have later records, so their numbers and collections are not used again.
+/// The cluster goes on with one copy of the state. A store may have later records, so their numbers
+/// and collections are not used again.
 pub(crate) fn leap(cx: &mut Effects<'_>) {
     if is_on(cx) {
         cx.change_state(THIS, |it| {
@@ -363,7 +376,8 @@ pub(crate) fn leap(cx: &mut Effects<'_>) {
     }
 }
 
-/// Ends the lookups of sessions that have ended. No event tells of the end of one session of a shared bridge.
+/// Ends the lookups of sessions that have ended. No event tells of the end of one session of a
+/// shared bridge.
 fn end_orphans(cx: &mut Effects<'_>) {
     let all = journal(cx).lookups.keys().copied();
     for (session, number) in all

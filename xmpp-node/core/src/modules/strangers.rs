@@ -1,8 +1,9 @@
 //! Protects users from senders at other servers.
 //!
-//! A remote JID is a *stranger* to a user unless it is in the user's roster, a client of the user has sent it directed presence (as to a
-//! room that it has joined), or the user has lately sent it a message or an IQ `set`. New JIDs cost nothing, so limits count domains,
-//! each with its subdomains.
+//! A remote JID is a *stranger* to a user unless it is in the user's roster, a client of the user
+//! has sent it directed presence (as to a room that it has joined), or the user has lately sent it
+//! a message or an IQ `set`. New JIDs cost nothing, so limits count domains, each with its
+//! subdomains.
 //!
 //! | From a stranger | Outcome |
 //! |---|---|
@@ -10,8 +11,9 @@
 //! | a message, or an IQ `set` to a client, if the user's domain refuses strangers | an error, unless it is a contact's invitation to a room |
 //! | an error for a client that has no session, if the user's domain refuses strangers | discarded |
 //!
-//! Subscription requests always pass, within the limits of `roster`, and end by `expiry`. Anonymous users get nothing from other servers.
-//! The stanzas of those who are no strangers are charged apart, in all shares and quotas.
+//! Subscription requests always pass, within the limits of `roster`, and end by `expiry`. Anonymous
+//! users get nothing from other servers. The stanzas of those who are no strangers are charged
+//! apart, in all shares and quotas.
 //!
 //! Bounds: for each user, the hashes of [`ADDRESSED`] JIDs and the sums of [`DOMAINS`] domains.
 
@@ -32,7 +34,8 @@ use crate::stanza::{Kind, RoutedStanza};
 const ADDRESSED: usize = 128;
 /// The strangers of one domain may take this part of a user's offline queue.
 const DOMAIN_SHARE: u64 = 40;
-/// The maximum number of domains that are counted separately. All further ones have one share together.
+/// The maximum number of domains that are counted separately. All further ones have one share
+/// together.
 const DOMAINS: usize = 128;
 const REFUSED: &str =
     "The recipient accepts this only from contacts. Send a subscription request first";
@@ -50,7 +53,8 @@ pub(crate) struct Record(Option<Shared<Details>>);
 struct Details {
     /// The hashes of the bare JIDs that the user has addressed, most recent last.
     addressed: Vec<u64>,
-    /// The number and the bytes of the messages of strangers since the offline queue was last empty, by the hash of their domain.
+    /// The number and the bytes of the messages of strangers since the offline queue was last
+    /// empty, by the hash of their domain.
     offline: BTreeMap<u64, (u64, u64)>,
     requests: expiry::Times,
 }
@@ -170,7 +174,8 @@ impl Module for Strangers {
     }
 }
 
-/// Lets `store` put the accepted message into the offline queue of a user, unless it exceeds the share of strangers.
+/// Lets `store` put the accepted message into the offline queue of a user, unless it exceeds the
+/// share of strangers.
 pub(super) fn within_share(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -245,7 +250,8 @@ fn inviter(message: &RoutedStanza) -> Option<Jid> {
     Jid::from_normalized(&x.child("invite")?.value("from")?).ok()
 }
 
-/// Whether this is a push of the roster or the blocklist, which only the user's own server may send (RFC 6121, 2.1.6).
+/// Whether this is a push of the roster or the blocklist, which only the user's own server may send
+/// (RFC 6121, 2.1.6).
 fn imitates_server(stanza: &RoutedStanza) -> bool {
     stanza.kind == Kind::Iq
         && stanza.payload().is_some_and(|(_, namespace)| {

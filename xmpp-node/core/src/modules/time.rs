@@ -1,4 +1,5 @@
-//! The time of the server (XEP-0202). It is the time stamp of the log entry, so all nodes answer alike.
+//! The time of the server (XEP-0202). It is the time stamp of the log entry, so all nodes answer
+//! alike.
 
 use jiff::Timestamp;
 

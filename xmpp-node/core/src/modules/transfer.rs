@@ -1,8 +1,11 @@
-//! Imports what users and rooms have on another server, and exports what they have here. Each module does so for its own state.
+//! Imports what users and rooms have on another server, and exports what they have here. Each
+//! module does so for its own state.
 //!
-//! A node checks and normalises all that it proposes, as it does for stanzas. An import removes nothing, and can be repeated. It replaces
-//! what it has brought before, as long as its user has never bound a resource here; so a rehearsal can precede the move. For all other
-//! users, and for rooms, it only adds what is missing. The module `origins` also follows removals and changes of rights.
+//! A node checks and normalises all that it proposes, as it does for stanzas. An import removes
+//! nothing, and can be repeated. It replaces what it has brought before, as long as its user has
+//! never bound a resource here; so a rehearsal can precede the move. For all other users, and for
+//! rooms, it only adds what is missing. The module `origins` also follows removals and changes of
+//! rights.
 //!
 //! The command line reads and sorts the files, so no node parses a foreign format. Records are
 //! idempotent, so an interrupted import needs no checkpoint.
@@ -46,11 +49,13 @@ const THIS: Transfer = Transfer(());
 /// The commands of this module. Each names a user or a room by its bare JID.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Adds a user. It is refused with [`ConfigureError::Exists`] if the user is in use here. One of a directory gets no password.
+    /// Adds a user. It is refused with [`ConfigureError::Exists`] if the user is in use here. One
+    /// of a directory gets no password.
     User(Jid, Box<NewUser>),
     /// Adds to what a user has, or a room that was imported.
     Add(Jid, Part),
-    /// Appends messages to an archive that has this progress, all or none. The node has left out those that the archive has.
+    /// Appends messages to an archive that has this progress, all or none. The node has left out
+    /// those that the archive has.
     Archive(Jid, Progress, Vec<Message>),
 }
 
@@ -67,7 +72,8 @@ pub struct NewUser {
     pub most: u32,
 }
 
-/// What an archive has of imports. A message after `latest` is new to it; for any other, a store must be asked.
+/// What an archive has of imports. A message after `latest` is new to it; for any other, a store
+/// must be asked.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
     /// The number of messages.
@@ -82,14 +88,16 @@ impl ChecksumInput for Progress {
     }
 }
 
-/// The rooms that were imported. Any other room of the same name may be a stranger's, who must not get the archive.
+/// The rooms that were imported. Any other room of the same name may be a stranger's, who must not
+/// get the archive.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Rooms(Shared<ChecksummedMap<String, Progress>>);
 
 /// What a user has of imports.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Imports {
-    /// Whether an import or a directory has added it, and it has neither bound a resource nor got a password since.
+    /// Whether an import or a directory has added it, and it has neither bound a resource nor got
+    /// a password since.
     is_untouched: bool,
     archive: Progress,
     /// The checksums of the waiting messages, also of those that were delivered since.
@@ -108,7 +116,8 @@ impl Stored for Rooms {
 }
 
 impl Stored for Imports {
-    /// Only administrators make it grow, by a few bytes for each message that found space in a queue.
+    /// Only administrators make it grow, by a few bytes for each message that found space in a
+    /// queue.
     fn size(&self) -> u64 {
         0
     }
@@ -188,7 +197,8 @@ impl Module for Transfer {
 /// What the archive of a user or a room has of imports.
 ///
 /// # Errors
-/// [`ConfigureError::Unknown`] if there is no such owner, and [`ConfigureError::Exists`] for a room that was not imported.
+/// [`ConfigureError::Unknown`] if there is no such owner, and [`ConfigureError::Exists`] for a room
+/// that was not imported.
 pub fn progress(router: &Router, owner: BareJid<'_>) -> Result<Progress, ConfigureError> {
     match muc::find_room(router, owner) {
         Some(_) => router
@@ -219,8 +229,8 @@ pub fn archive_of(router: &Router, owner: BareJid<'_>) -> Option<Collection> {
     archive::transfer::collection(router, owner)
 }
 
-/// All that a user or a room has, but for credentials and archive; `None` if there is no such owner. `rows` answer the queries of
-/// [`stored()`].
+/// All that a user or a room has, but for credentials and archive; `None` if there is no such
+/// owner. `rows` answer the queries of [`stored()`].
 #[must_use]
 pub fn export(router: &Router, owner: BareJid<'_>, rows: &StoredRows) -> Option<Vec<Part<Text>>> {
     let mut waiting = None;
@@ -291,7 +301,8 @@ pub(super) fn add_user(
     if cx.account(user).is_some() && !is_untouched(cx, user) {
         return Err(ConfigureError::Exists);
     }
-    // A source without accounts, such as the database of an archive, must not take the passwords of an earlier one away.
+    // A source without accounts, such as the database of an archive, must not take the passwords of
+    // an earlier one away.
     if cx.account(user).is_none() || !new.sealed.is_empty() && !is_of_directory(cx, user) {
         cx.put_user(user, &new.sealed, new.most)?;
         accounts::set_lacking(cx, user, new.lacks);

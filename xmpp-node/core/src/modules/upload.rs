@@ -1,10 +1,13 @@
-//! HTTP File Upload (XEP-0363): slots, quotas and expiry. The service of a domain is at `upload.` before it.
+//! HTTP File Upload (XEP-0363): slots, quotas and expiry. The service of a domain is at `upload.`
+//! before it.
 //!
-//! The state has no entry for a file. A file is a [`Head`] in its user's collection, which the [`FileId`] in its URL finds. Its content
-//! is in further rows, which a node proposes one by one, or in a bucket. Only nodes have the key of the bucket, so the leader signs the
-//! URL of a slot, and does each [`Deletion`].
+//! The state has no entry for a file. A file is a [`Head`] in its user's collection, which the
+//! [`FileId`] in its URL finds. Its content is in further rows, which a node proposes one by one,
+//! or in a bucket. Only nodes have the key of the bucket, so the leader signs the URL of a slot,
+//! and does each [`Deletion`].
 //!
-//! Quotas and expiry count by days in UTC, so the state has one number for each day, and one for each user or bridge and day.
+//! Quotas and expiry count by days in UTC, so the state has one number for each day, and one for
+//! each user or bridge and day.
 
 mod deletion;
 mod file;
@@ -46,7 +49,8 @@ pub struct Settings {
     pub file_bytes: u64,
     /// What one user may upload in a day.
     pub daily_bytes: u64,
-    /// What the files in the store, or those in the bucket, may take together, or [`DEFAULT_QUOTA`]. See [`total_bytes`].
+    /// What the files in the store, or those in the bucket, may take together, or
+    /// [`DEFAULT_QUOTA`]. See [`total_bytes`].
     pub total_bytes: u64,
     /// The whole days for which a file stays.
     pub days: u32,
@@ -80,13 +84,17 @@ impl Settings {
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Grants slots with these settings, if the cluster has a store. The first such command also sets the [`Keys`].
+    /// Grants slots with these settings, if the cluster has a store. The first such command also
+    /// sets the [`Keys`].
     Set(Settings, Keys),
-    /// Grants no more slots. The files stay until they expire. Below level 6, it drops [`Settings::sealed`].
+    /// Grants no more slots. The files stay until they expire. Below level 6, it drops
+    /// [`Settings::sealed`].
     Stop,
-    /// Begins the attempt with this number to fill a slot, if it is the next one. It ends the attempt before.
+    /// Begins the attempt with this number to fill a slot, if it is the next one. It ends the
+    /// attempt before.
     Begin(FileId, u8),
-    /// Adds the part with this index, if it is the next one of this attempt. The last part finishes the file.
+    /// Adds the part with this index, if it is the next one of this attempt. The last part finishes
+    /// the file.
     Part(FileId, u8, u16, Data),
     /// Answers the request for a slot in the bucket with this URL for the PUT.
     Sign(FileId, String),
@@ -124,7 +132,8 @@ pub fn uploads(router: &Router) -> &Uploads {
     router.state(THIS)
 }
 
-/// As [`Settings::total_bytes`], it lets the quota follow the size of the cluster. It needs level 6.
+/// As [`Settings::total_bytes`], it lets the quota follow the size of the cluster. It needs level
+/// 6.
 pub const DEFAULT_QUOTA: u64 = 0;
 
 /// The quota for all files that is in effect with these settings.
@@ -207,7 +216,8 @@ impl Uploads {
         days.map(|it| it.bytes[usize::from(in_bucket)]).sum()
     }
 
-    /// The days for which files are kept; 0 if upload was never switched on. A shorter retention may be [pending](erasure::pending_retention).
+    /// The days for which files are kept; 0 if upload was never switched on. A shorter retention
+    /// may be [pending](erasure::pending_retention).
     #[must_use]
     pub fn kept_days(&self) -> u32 {
         self.settings.as_ref().map_or(0, |it| it.days)

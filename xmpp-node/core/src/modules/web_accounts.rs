@@ -1,6 +1,7 @@
 //! The accounts of the web pages. Each node applies these changes to its password file.
 //!
-//! A removal leaves a tombstone, so that it also reaches a member that was down, and accounts that only the members' files had.
+//! A removal leaves a tombstone, so that it also reaches a member that was down, and accounts that
+//! only the members' files had.
 //!
 //! Bounds: [`ACCOUNTS`] accounts. Beyond [`RECORDS`] records, the oldest tombstone is dropped.
 

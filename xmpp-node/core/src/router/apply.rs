@@ -33,7 +33,8 @@ pub enum Refusal {
     TooManyUsers,
     /// The session to resume does not exist (XEP-0198, 5).
     ItemNotFound,
-    /// The session of a client has ended, and its count of handled stanzas is still known (XEP-0198, 5).
+    /// The session of a client has ended, and its count of handled stanzas is still known
+    /// (XEP-0198, 5).
     Expired {
         /// That count.
         h: u32,
@@ -222,8 +223,8 @@ impl Router {
         Ok(())
     }
 
-    /// The number of the last request accepted from a node; `None` for a run that has ended. The first
-    /// request of a new run ends the run before, and detaches its sessions.
+    /// The number of the last request accepted from a node; `None` for a run that has ended. The
+    /// first request of a new run ends the run before, and detaches its sessions.
     fn last_request_of(
         &mut self,
         at: NodeRun,

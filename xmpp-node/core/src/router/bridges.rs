@@ -21,8 +21,8 @@ pub(super) const MAX_SECRETS: usize = 2;
 /// A secret, encrypted with the sealing key of the cluster. The router never sees it in clear.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedSecret {
-    /// The number of the secret. Each new secret of a bridge has the next number. The first one has
-    /// a number above those of all removed bridges and users.
+    /// The number of the secret. Each new secret of a bridge has the next number. The first one
+    /// has a number above those of all removed bridges and users.
     pub generation: u32,
     /// Nonce and ciphertext.
     pub sealed: Vec<u8>,

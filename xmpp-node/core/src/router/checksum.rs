@@ -122,7 +122,8 @@ impl ChecksumInput for RoutedStanza {
     }
 }
 
-/// A value that clones share until one of them changes, so that a clone of the state for a snapshot copies nothing.
+/// A value that clones share until one of them changes, so that a clone of the state for a snapshot
+/// copies nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Shared<T>(Arc<T>);
 
@@ -283,8 +284,8 @@ where
     }
 }
 
-/// A [`ChecksummedMap`] for an index of all users or rooms, with the same checksum and encoding. A change after a snapshot copies
-/// only one shard of the [`SharedMap`].
+/// A [`ChecksummedMap`] for an index of all users or rooms, with the same checksum and encoding. A
+/// change after a snapshot copies only one shard of the [`SharedMap`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LargeMap<K, V> {
     map: SharedMap<K, V>,

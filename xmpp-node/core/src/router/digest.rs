@@ -3,8 +3,8 @@
 //! Every request for the status asks for a digest, and the state is locked meanwhile, so a digest
 //! must be cheap. Small things, such as bridges and the fields of sessions, are read each time.
 //! Queues, presences, contacts and users are represented by checksums that are kept up to date (see
-//! [`mod@super::checksum`]). A digest therefore costs about a microsecond a session, and each stanza
-//! pays for two short checksums of numbers.
+//! [`mod@super::checksum`]). A digest therefore costs about a microsecond a session, and each
+//! stanza pays for two short checksums of numbers.
 //!
 //! Members that compare their states all the time use [`Router::partial_digest`], whose cost hardly
 //! grows with the state.
@@ -27,8 +27,8 @@ const GATHERED: usize = 16 << 10;
 const PART: usize = 256;
 
 impl Router {
-    /// Digests are compared only between builds with the same version. It must rise when a build computes another digest
-    /// for a state at a level that is released.
+    /// Digests are compared only between builds with the same version. It must rise when a build
+    /// computes another digest for a state at a level that is released.
     pub const DIGEST_VERSION: u32 = 1;
 
     /// SHA-256 over the whole state, as 64 hexadecimal digits. Queued stanzas are represented by
@@ -38,8 +38,9 @@ impl Router {
         self.digest_of(None)
     }
 
-    /// Like [`Self::digest`], with only a part of the bridges, sessions and rooms if there are many. Consecutive values of
-    /// `turn` cover all of them. Everything else is in each: the ledger, and all users with what waits for them.
+    /// Like [`Self::digest`], with only a part of the bridges, sessions and rooms if there are
+    /// many. Consecutive values of `turn` cover all of them. Everything else is in each: the
+    /// ledger, and all users with what waits for them.
     #[must_use]
     pub fn partial_digest(&self, turn: u64) -> String {
         self.digest_of(Some(turn))
@@ -187,7 +188,8 @@ fn domains(all: &BTreeMap<String, Domain>) -> Vec<(&str, &[u8])> {
         .collect()
 }
 
-/// The checksum of a module's state of a user or session. It is 0 for the default, so that a new module changes no released digest.
+/// The checksum of a module's state of a user or session. It is 0 for the default, so that a new
+/// module changes no released digest.
 pub(super) fn tagged<M: Listed>(state: &impl Stored) -> u64 {
     tagged_as(M::NAME, state)
 }

@@ -37,7 +37,8 @@ macro_rules! each {
 }
 pub(crate) use {each, first};
 
-/// A command for one module, which knows its encoding. Each module has a conversion from its own commands into [`Command`].
+/// A command for one module, which knows its encoding. Each module has a conversion from its own
+/// commands into [`Command`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModuleCommand {
     module: String,
@@ -165,7 +166,8 @@ impl Router {
 }
 
 impl Effects<'_> {
-    /// Lets `queue` deliver a message to a user, and calls the message hooks around it. Each delivery path calls this once.
+    /// Lets `queue` deliver a message to a user, and calls the message hooks around it. Each
+    /// delivery path calls this once.
     pub(crate) fn deliver_message(
         &mut self,
         to: BareJid<'_>,

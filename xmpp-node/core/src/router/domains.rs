@@ -1,7 +1,9 @@
-//! The domains at which users are. The first one is fixed when the cluster is initialised; further ones come and go by commands.
+//! The domains at which users are. The first one is fixed when the cluster is initialised; further
+//! ones come and go by commands.
 //!
-//! Commands, snapshots and the admin API give a user a *name*: the localpart in the first domain, and the bare JID in any other. A
-//! localpart has no `@`, so the data of releases that knew one domain needs no migration.
+//! Commands, snapshots and the admin API give a user a *name*: the localpart in the first domain,
+//! and the bare JID in any other. A localpart has no `@`, so the data of releases that knew one
+//! domain needs no migration.
 
 use serde::{Deserialize, Serialize};
 
@@ -31,7 +33,8 @@ impl Router {
         domain == self.domain || self.domains.contains_key(domain)
     }
 
-    /// The settings of domains. The first domain is among them only if its settings replace those in the nodes' files.
+    /// The settings of domains. The first domain is among them only if its settings replace those
+    /// in the nodes' files.
     #[must_use]
     pub fn domains(&self) -> &std::collections::BTreeMap<String, Domain> {
         &self.domains
@@ -62,7 +65,8 @@ impl Router {
         self.is_local(domain) || self.bridges.contains_key(domain) || self.is_service(domain)
     }
 
-    /// Reads an address that a person has written. The result depends on the version of Unicode, so `apply` must not use this.
+    /// Reads an address that a person has written. The result depends on the version of Unicode, so
+    /// `apply` must not use this.
     ///
     /// # Errors
     /// The part that is not valid. Other servers may have more names than this one.
@@ -80,13 +84,15 @@ impl Router {
         named.map(String::as_str).chain(self.services())
     }
 
-    /// The domain that lists a service or a bridge in service discovery: the nearest one above it, or else the first.
+    /// The domain that lists a service or a bridge in service discovery: the nearest one above it,
+    /// or else the first.
     pub(crate) fn domain_above<'a>(&'a self, name: &'a str) -> &'a str {
         let mut above = name.match_indices('.').map(|(at, _)| &name[at + 1..]);
         above.find(|it| self.is_local(it)).unwrap_or(&self.domain)
     }
 
-    /// Adds or changes a domain; without `settings`, removes it. The first domain only loses its settings.
+    /// Adds or changes a domain; without `settings`, removes it. The first domain only loses its
+    /// settings.
     pub(super) fn put_domain(
         &mut self,
         name: &str,
@@ -128,7 +134,8 @@ impl Router {
         Ok(())
     }
 
-    /// Each user with a password must be removed before, by a command of its own: removing thousands at once would stop the cluster.
+    /// Each user with a password must be removed before, by a command of its own: removing
+    /// thousands at once would stop the cluster.
     fn check_removal(&self, name: &str) -> Result<(), ConfigureError> {
         if !self.domains.contains_key(name) {
             return Err(ConfigureError::Unknown);

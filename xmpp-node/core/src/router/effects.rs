@@ -1,7 +1,8 @@
-//! The only way in which a module changes anything: its own state, and queues. Reading goes through [`Router`].
+//! The only way in which a module changes anything: its own state, and queues. Reading goes through
+//! [`Router`].
 //!
-//! The methods keep the ledger, the quotas and the positions in the log right, so modules do no bookkeeping. Those for the queues
-//! of users are in `users::offline`.
+//! The methods keep the ledger, the quotas and the positions in the log right, so modules do no
+//! bookkeeping. Those for the queues of users are in `users::offline`.
 
 use std::ops::Deref;
 
@@ -60,14 +61,16 @@ impl Effects<'_> {
         (self.context.index, self.context.offset)
     }
 
-    /// Reserves consecutive positions for stanzas that need ids of their own, and returns the first.
+    /// Reserves consecutive positions for stanzas that need ids of their own, and returns the
+    /// first.
     pub(crate) fn reserve(&mut self, positions: u32) -> Position {
         let first = self.position();
         self.context.offset += positions;
         first
     }
 
-    /// Adds to the work that this command has done, and returns the sum. A module defers what would make one command too long.
+    /// Adds to the work that this command has done, and returns the sum. A module defers what would
+    /// make one command too long.
     pub(crate) fn add_work(&mut self, stanzas: usize) -> usize {
         self.context.work += stanzas;
         self.context.work
@@ -132,7 +135,8 @@ impl Effects<'_> {
         self.router.deliver(sender, to, stanza, self.context)
     }
 
-    /// Queues the accepted stanza under other JIDs than it came with. Returns whether there was space.
+    /// Queues the accepted stanza under other JIDs than it came with. Returns whether there was
+    /// space.
     pub(crate) fn forward(&mut self, to: SessionId, stanza: &RoutedStanza) -> bool {
         let mut item = self.context.item(stanza.clone(), true);
         item.relayed =
@@ -153,7 +157,8 @@ impl Effects<'_> {
         }
     }
 
-    /// Routes several stanzas in place of the accepted one. Each counts as accepted, and `None` as discarded.
+    /// Routes several stanzas in place of the accepted one. Each counts as accepted, and `None` as
+    /// discarded.
     pub(crate) fn reroute(
         &mut self,
         sender: SessionId,
@@ -195,7 +200,8 @@ impl Effects<'_> {
         fits
     }
 
-    /// Sends a stanza of the server's own to a client's full JID, or to a JID at a bridge or at another server.
+    /// Sends a stanza of the server's own to a client's full JID, or to a JID at a bridge or at
+    /// another server.
     pub(crate) fn send_to(&mut self, to: &Jid, stanza: &RoutedStanza) {
         if let Some(session) = self.session_of(to, stanza)
             && self.send(session, stanza.clone())
@@ -214,13 +220,14 @@ impl Effects<'_> {
         })
     }
 
-    /// The session that receives a stanza to a client's full JID, or to a JID at a bridge or at another server.
+    /// The session that receives a stanza to a client's full JID, or to a JID at a bridge or at
+    /// another server.
     pub(crate) fn session_of(&mut self, to: &Jid, stanza: &RoutedStanza) -> Option<SessionId> {
         self.router.session_of(to, stanza, self.context)
     }
 
-    /// Queues a stanza without `to` that many clients get. Those with the same `position` share its text. Returns whether there
-    /// was space.
+    /// Queues a stanza without `to` that many clients get. Those with the same `position` share its
+    /// text. Returns whether there was space.
     pub(crate) fn broadcast(
         &mut self,
         to: SessionId,
@@ -234,12 +241,14 @@ impl Effects<'_> {
         fits
     }
 
-    /// The presence that was [broadcast](Self::broadcast) with this `position`, while a queue has it.
+    /// The presence that was [broadcast](Self::broadcast) with this `position`, while a queue has
+    /// it.
     pub(crate) fn queued_presence(&self, position: Position) -> Option<RoutedStanza> {
         self.router.copies.presence(position).cloned()
     }
 
-    /// Like [`Self::broadcast`] for a JID at a bridge. Several of them may have one queue, so each gets its own text and position.
+    /// Like [`Self::broadcast`] for a JID at a bridge. Several of them may have one queue, so each
+    /// gets its own text and position.
     pub(crate) fn broadcast_to_bridge(&mut self, to: &Jid, stanza: &RoutedStanza) -> bool {
         let (stanza, position) = (stanza.with(Some(to.as_str()), ""), self.position());
         let Some(session) = self.session_of(to, &stanza) else {

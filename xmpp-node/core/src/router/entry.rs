@@ -1,5 +1,5 @@
-//! The content of a log entry: a batch of chunks. Each chunk holds the next commands of one node, in
-//! order.
+//! The content of a log entry: a batch of chunks. Each chunk holds the next commands of one node,
+//! in order.
 //!
 //! ```text
 //! batch   = version u8, stamp u64 (milliseconds since 1970), chunk*
@@ -162,13 +162,15 @@ pub fn check_chunk(chunk: &Bytes) -> Result<ChunkHeader, Unreadable> {
     Ok(header)
 }
 
-/// The time stamp of the leader in a batch, in milliseconds since 1970; `None` if it cannot be read.
+/// The time stamp of the leader in a batch, in milliseconds since 1970; `None` if it cannot be
+/// read.
 #[must_use]
 pub fn stamp_of(batch: &[u8]) -> Option<u64> {
     open_batch(batch).ok().map(|(stamp, _)| stamp)
 }
 
-/// The session of each command in a batch that holds only stanzas and acknowledgements; `None` for any other batch.
+/// The session of each command in a batch that holds only stanzas and acknowledgements; `None` for
+/// any other batch.
 #[must_use]
 pub fn sessions_of(batch: &[u8]) -> Option<Vec<SessionId>> {
     let (mut chunks, mut sessions) = (open_batch(batch).ok()?.1, Vec::new());

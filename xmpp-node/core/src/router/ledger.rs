@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 /// Counts what became of every accepted stanza since the cluster was initialised.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ledger {
-    /// Stanzas accepted from sessions. Replies of the server are not included, except for the errors that routes return for the
-    /// messages of users.
+    /// Stanzas accepted from sessions. Replies of the server are not included, except for the
+    /// errors that routes return for the messages of users.
     pub accepted: u64,
     /// Stanzas that the recipient confirmed, or that the server itself handled, such as a ping to
     /// its domain.
@@ -17,8 +17,9 @@ pub struct Ledger {
     /// Stanzas that were queued and later answered by an error, because the recipient did not
     /// return within `timing.detach_timeout`, ended its session, or was removed.
     pub expired: u64,
-    /// Stanzas that could not be delivered and must not be answered by an error: errors and results
-    /// (RFC 6120, 8.3.1), and presences and headlines for users who are away (RFC 6121, 8.5).
+    /// Stanzas that could not be delivered and must not be answered by an error: errors and
+    /// results (RFC 6120, 8.3.1), and presences and headlines for users who are away (RFC
+    /// 6121, 8.5).
     pub discarded: u64,
     /// Stanzas that the server itself wrote, and further copies of stanzas that went to several
     /// resources.

@@ -1,5 +1,5 @@
-//! What releases 0.1 and 0.2 have fixed, before there were modules: digests, snapshots and quotas below level 5, and three commands.
-//! Nothing new goes here.
+//! What releases 0.1 and 0.2 have fixed, before there were modules: digests, snapshots and quotas
+//! below level 5, and three commands. Nothing new goes here.
 
 pub(super) mod quota;
 pub(super) mod snapshot;
@@ -14,7 +14,8 @@ use crate::modules::presence::Presence;
 use crate::modules::private_xml::PrivateXml;
 use crate::modules::roster::Rosters;
 
-/// Whether a client gets carbons, whether it has asked for its blocklist, and how long its session waits.
+/// Whether a client gets carbons, whether it has asked for its blocklist, and how long its session
+/// waits.
 type ClientOptions = (bool, bool, u32);
 
 pub(super) fn serve_rooms(

@@ -1,4 +1,5 @@
-//! Quotas: how much may wait in a queue, for one user, and in all queues together, and how much each module may store.
+//! Quotas: how much may wait in a queue, for one user, and in all queues together, and how much
+//! each module may store.
 //!
 //! | Stanzas | In a queue, times its limits | In all queues, times `state_bytes` |
 //! |---|---|---|
@@ -9,8 +10,9 @@
 //!
 //! Routes to other servers have another quarter of `state_bytes`: see `routes::sending`.
 //!
-//! So no talk in a room takes the space of a personal message, and no personal message pushes an occupant out of its
-//! rooms.  Each module has a [`Budget`], which `shares` divides. `legacy::quota` has the rules of old levels.
+//! So no talk in a room takes the space of a personal message, and no personal message pushes an
+//! occupant out of its rooms.  Each module has a [`Budget`], which `shares` divides.
+//! `legacy::quota` has the rules of old levels.
 
 use serde::{Deserialize, Serialize};
 
@@ -32,7 +34,8 @@ const USER_SHARE: u64 = 4;
 /// The equal part of a guest assumes at least this many users.
 const GUEST_PARTS: u64 = 1024;
 
-/// The bytes that a module stores, and may store. Beyond its limit, a module refuses what would make its state grow.
+/// The bytes that a module stores, and may store. Beyond its limit, a module refuses what would
+/// make its state grow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Budget {
     /// The bytes in use.
@@ -48,7 +51,8 @@ impl Budget {
     }
 }
 
-/// New values for limits and budgets. Those that are absent stay. A limit cannot be lowered below what waits. A lower budget removes nothing.
+/// New values for limits and budgets. Those that are absent stay. A limit cannot be lowered below
+/// what waits. A lower budget removes nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LimitChange {
     /// See [`Limits::queue_stanzas`].
@@ -62,7 +66,8 @@ pub struct LimitChange {
 }
 
 impl Effects<'_> {
-    /// Gives [`Limits::state_bytes`] the default of a new size, if it has the default of the current one.
+    /// Gives [`Limits::state_bytes`] the default of a new size, if it has the default of the
+    /// current one.
     pub(crate) fn resize_queues(&mut self, new: Size) -> Result<(), ConfigureError> {
         let is_default = self.limits.state_bytes == self.size().state_bytes();
         let state_bytes = new.state_bytes().max(self.limits.queue_bytes);
@@ -103,7 +108,8 @@ impl Router {
         }
     }
 
-    /// The same, with the point at which an offline user has no more than the least share. With many users that is a few messages.
+    /// The same, with the point at which an offline user has no more than the least share. With
+    /// many users that is a few messages.
     #[must_use]
     pub fn offline_budget(&self) -> Budget {
         Budget {
@@ -142,7 +148,8 @@ impl Router {
         self.persistent_bytes = self.persistent_bytes + after - before;
     }
 
-    /// The value of `persistent_bytes` up to which shared bridges remember requests. They have a default budget of their own.
+    /// The value of `persistent_bytes` up to which shared bridges remember requests. They have a
+    /// default budget of their own.
     pub(super) fn most_persistent_bytes(&self) -> u64 {
         if self.level < Level::BUDGETS {
             return legacy::quota::budget(self).limit;
@@ -200,8 +207,8 @@ impl Router {
         self.sessions.get(&to).is_some_and(fits) && self.has_space_in_state(to, bytes, false)
     }
 
-    /// Whether a copy of what is said in a room would find space in the queue of a session. `place` is the one in the log
-    /// that it would have.
+    /// Whether a copy of what is said in a room would find space in the queue of a session. `place`
+    /// is the one in the log that it would have.
     pub(super) fn has_space_for_broadcast(
         &self,
         to: SessionId,
@@ -222,7 +229,8 @@ impl Router {
         })
     }
 
-    /// Whether what rooms have sent, to all and to the user of this session, may grow by this many bytes.
+    /// Whether what rooms have sent, to all and to the user of this session, may grow by this many
+    /// bytes.
     fn has_space_for_broadcasts(&self, session: &Session, cost: u64) -> bool {
         let (once, used) = (self.limits.state_bytes, self.copies.bytes());
         let space = once / 4 * 3;
@@ -250,7 +258,8 @@ impl Router {
             })
     }
 
-    /// How much of the server's own stanzas waits for a session, as a part of the limits of its queue.
+    /// How much of the server's own stanzas waits for a session, as a part of the limits of its
+    /// queue.
     pub(crate) fn server_load(&self, session: &Session) -> f64 {
         let (stanzas, bytes) = session.queue_limits(&self.limits);
         let load = self.own_load(session);
@@ -301,10 +310,11 @@ impl Router {
         user.offline.cost() + waits + cost <= self.user_share(user, spaces, self.personal_bytes())
     }
 
-    /// A quarter of the space that is left, or an equal part of half of `space` if that is more: however little is left,
-    /// a user who has next to nothing waiting may have some of it.
+    /// A quarter of the space that is left, or an equal part of half of `space` if that is more:
+    /// however little is left, a user who has next to nothing waiting may have some of it.
     ///
-    /// Anybody can add guests, so their quarter is of a smaller space, and their equal part shrinks with what is left.
+    /// Anybody can add guests, so their quarter is of a smaller space, and their equal part shrinks
+    /// with what is left.
     fn user_share(&self, user: &User, (space, for_guests): (u64, u64), used: u64) -> u64 {
         if user.is_temporary() && self.level >= Level::GUEST_QUEUE_SHARES {
             let least =
@@ -345,7 +355,8 @@ impl Router {
     }
 }
 
-/// The server's own stanzas in a queue. A route has a copy of a room's stanza for each occupant, so only the bytes of those count.
+/// The server's own stanzas in a queue. A route has a copy of a room's stanza for each occupant, so
+/// only the bytes of those count.
 pub(super) fn own_load(Session { queue, route, .. }: &Session) -> Load {
     let mut load = queue.load().without(queue.accepted_load().0);
     if route.is_some() {

@@ -1,13 +1,15 @@
 //! Disaster recovery: one copy of the state becomes a cluster of one node.
 //!
-//! - A *recovered* cluster goes on with what one of its members had. The other members are left behind for good: their
-//!   commands have no effect, and they are told so when they come back.
+//! - A *recovered* cluster goes on with what one of its members had. The other members are left
+//!   behind for good: their commands have no effect, and they are told so when they come back.
 //! - A *restored* cluster is a new one, with the content of a backup.
 //!
-//! Bridges and clients may have confirmed more stanzas than this copy knows of, and their count would confirm new ones that
-//! they never got. So no session can be resumed, unless the copy is that of the last leader. What waits for a bridge, a user or another server still waits.
+//! Bridges and clients may have confirmed more stanzas than this copy knows of, and their count
+//! would confirm new ones that they never got. So no session can be resumed, unless the copy is
+//! that of the last leader. What waits for a bridge, a user or another server still waits.
 //!
-//! No entry of the log makes these changes, since there is no other member that would have to decide alike.
+//! No entry of the log makes these changes, since there is no other member that would have to
+//! decide alike.
 
 use super::{Context, Level, NodeRun, Queue, Router, SessionId};
 use crate::module::{Event, Module as _};
@@ -15,12 +17,14 @@ use crate::modules::{erasure, store};
 
 /// Stands for the last run of a node that was left behind. No node counts so many starts.
 const LEFT_BEHIND: u64 = u64::MAX;
-/// How long restored stanzas wait for their bridge. An administrator must first add members and correct DNS.
+/// How long restored stanzas wait for their bridge. An administrator must first add members and
+/// correct DNS.
 const RESTORED_SECONDS: u32 = 3600;
 
 impl Router {
-    /// Goes on without the other nodes, as of the entry `index` at the time `stamp`. `keeper` is the node that has this
-    /// copy, `led` says whether it led to the end, and `members` are all members that there were.
+    /// Goes on without the other nodes, as of the entry `index` at the time `stamp`. `keeper` is
+    /// the node that has this copy, `led` says whether it led to the end, and `members` are all
+    /// members that there were.
     pub fn recover(
         &mut self,
         keeper: u64,
@@ -57,8 +61,9 @@ impl Router {
 
     /// Becomes the state of the new cluster `cluster`, as of the entry `index` at the time `stamp`.
     ///
-    /// A recipient may have got a waiting stanza from the former cluster, and knows it by its id. Only the state of
-    /// [`Level::RESTORED_IDS`] has a place for such ids, so the level rises to that if anything waits.
+    /// A recipient may have got a waiting stanza from the former cluster, and knows it by its id.
+    /// Only the state of [`Level::RESTORED_IDS`] has a place for such ids, so the level rises
+    /// to that if anything waits.
     pub fn restore(&mut self, cluster: &str, index: u64, stamp: u64) {
         let former = std::mem::replace(&mut self.cluster, cluster.to_owned());
         self.emit(Event::Rewound, &mut Context::new(index, stamp, Vec::new()));
@@ -108,8 +113,8 @@ impl Router {
         });
     }
 
-    /// Ends all streams, and each session that cannot be resumed, as if all nodes had failed. Unless the counters are
-    /// `complete`, none can be.
+    /// Ends all streams, and each session that cannot be resumed, as if all nodes had failed.
+    /// Unless the counters are `complete`, none can be.
     fn end_streams(&mut self, complete: bool, index: u64, stamp: u64) {
         let mut context = Context::new(index, stamp, Vec::new());
         self.forget_receivers(|_| true);
@@ -121,7 +126,8 @@ impl Router {
         for session in self.sessions.values_mut() {
             session.managed &= complete;
         }
-        // A session of a shared bridge hands its queue to those that are left, so those that can be resumed come last.
+        // A session of a shared bridge hands its queue to those that are left, so those that can be
+        // resumed come last.
         let mut ending: Vec<(bool, SessionId)> = self
             .sessions
             .iter()

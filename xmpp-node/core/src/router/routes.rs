@@ -1,8 +1,9 @@
 //! Routes: the sessions through which stanzas go to other servers.
 //!
-//! A route belongs to a pair of a local and a remote domain, and its session has the remote domain as its name. `apply` opens it for
-//! the first stanza in either direction. It is *attached* while a node has a *link* to the remote server, or tries to get one. It is
-//! also the sender of the stanzas that come from that server, so replies take the same way as for any other session.
+//! A route belongs to a pair of a local and a remote domain, and its session has the remote domain
+//! as its name. `apply` opens it for the first stanza in either direction. It is *attached* while a
+//! node has a *link* to the remote server, or tries to get one. It is also the sender of the
+//! stanzas that come from that server, so replies take the same way as for any other session.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -55,7 +56,8 @@ pub struct Route {
     pub reached: Option<u64>,
     /// When the remote server last connected or sent a stanza.
     pub heard: Option<u64>,
-    /// The node that has received from it then, and answers the lookups of the route. If it is gone, any node does.
+    /// The node that has received from it then, and answers the lookups of the route. If it is
+    /// gone, any node does.
     pub receiver: Option<NodeRun>,
     /// The stanzas that the remote server has confirmed.
     pub sent: u64,
@@ -63,12 +65,13 @@ pub struct Route {
     pub returned: u64,
     /// The last failure, unless a stanza was confirmed since.
     pub failure: Option<LinkFailure>,
-    /// Until this position is confirmed, a link has one stanza in flight. That shows which stanza makes the remote server end links.
+    /// Until this position is confirmed, a link has one stanza in flight. That shows which stanza
+    /// makes the remote server end links.
     pub careful_until: u64,
     /// The numbers of the last [trial pings](trial_ping_id) that were answered.
     pub trials: Vec<u64>,
-    /// Whether the queue comes from a backup, and asks for no link until it grows or any remote server connects. So a cluster that is
-    /// restored for a test sends nothing by itself.
+    /// Whether the queue comes from a backup, and asks for no link until it grows or any remote
+    /// server connects. So a cluster that is restored for a test sends nothing by itself.
     pub is_held: bool,
     /// The first stanza of the queue, and the number of failed links on which it was written.
     writes: (Position, u32),
@@ -121,7 +124,8 @@ impl Session {
         self.route.as_deref()
     }
 
-    /// The time from which a node should claim this route, in milliseconds since 1970; `None` if it needs no link or has one.
+    /// The time from which a node should claim this route, in milliseconds since 1970; `None` if it
+    /// needs no link or has one.
     #[must_use]
     pub fn wants_link(&self) -> Option<u64> {
         let failure = self.route().filter(|it| !it.is_held)?.failure.as_ref();
@@ -145,8 +149,9 @@ impl Router {
         self.route_count() > 0 && self.sessions.get(&id).is_some_and(|it| it.route.is_some())
     }
 
-    /// Whether a domain counts as another server's: federation was enabled at some time, and neither users nor a bridge have the
-    /// domain. The policy does not matter, so that what a remote JID holds stays with one party.
+    /// Whether a domain counts as another server's: federation was enabled at some time, and
+    /// neither users nor a bridge have the domain. The policy does not matter, so that what a
+    /// remote JID holds stays with one party.
     #[must_use]
     pub fn is_remote(&self, domain: &str) -> bool {
         federation::was_enabled(self)
@@ -171,7 +176,8 @@ impl Router {
         }
     }
 
-    /// Lets modules drop the JIDs at a remote domain, before users or a bridge get that domain and its party changes.
+    /// Lets modules drop the JIDs at a remote domain, before users or a bridge get that domain and
+    /// its party changes.
     pub(super) fn before_taking(&mut self, remote: &str, context: &mut Context) {
         if self.is_remote(remote) {
             let local = None;

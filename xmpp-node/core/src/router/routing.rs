@@ -32,7 +32,8 @@ use crate::module::{Envelope, Iq, Module, Outcome, Target};
 use crate::modules::sleep;
 use crate::stanza::{Coalescing, Kind, RoutedStanza};
 
-/// Of so many presences for a client without a stream, one makes the router look for outdated ones; of more, if more waits.
+/// Of so many presences for a client without a stream, one makes the router look for outdated ones;
+/// of more, if more waits.
 const PRESENCES: u64 = 64;
 
 impl Router {
@@ -363,8 +364,9 @@ impl Router {
 
 /// Whether it is time to look for outdated presences in the queue of a session.
 ///
-/// Everybody in a room gets the same presence at the same place in the log. So the time also depends on the session, or one
-/// presence would make the router read the queues of all. The longer a queue is, the more seldom it is read.
+/// Everybody in a room gets the same presence at the same place in the log. So the time also
+/// depends on the session, or one presence would make the router read the queues of all. The longer
+/// a queue is, the more seldom it is read.
 fn is_turn(session: &Session, id: SessionId, item: &Item) -> bool {
     let every = PRESENCES.max(session.queue.len() as u64 / 2);
     let number = checksum_numbers([item.index, u64::from(item.offset), id.0 as u64]);

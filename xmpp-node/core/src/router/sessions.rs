@@ -118,13 +118,13 @@ pub struct Session {
     /// The name that it serves: the domain of a bridge (`cb1.example.test`), the full address of
     /// a client, or the remote domain of a route.
     pub name: Jid,
-    /// Whether the peer uses XEP-0198. If so, the session can be resumed. If not, the node confirms
-    /// deliveries by pings.
+    /// Whether the peer uses XEP-0198. If so, the session can be resumed. If not, the node
+    /// confirms deliveries by pings.
     pub managed: bool,
     /// Where the counters of XEP-0198 began.
     pub counter_base: CounterBase,
-    /// The number of the attachment. Each resumption raises it, so decisions of the leader about an
-    /// earlier stream have no effect.
+    /// The number of the attachment. Each resumption raises it, so decisions of the leader about
+    /// an earlier stream have no effect.
     pub epoch: u32,
     /// The run of the node that has the stream; `None` while the session waits for a stream.
     pub attached: Option<NodeRun>,
@@ -138,15 +138,16 @@ pub struct Session {
     /// The stanzas that wait for the peer.
     pub queue: Queue,
     /// The position up to which the queue comes from an earlier stream or session. These stanzas
-    /// are sent with their delay, as they may be repeats. While the session of a client waits for a
-    /// stream, nothing after it can have been written.
+    /// are sent with their delay, as they may be repeats. While the session of a client waits for
+    /// a stream, nothing after it can have been written.
     pub carried: u64,
     /// The stream that wants the name of this session.
     pub newcomer: Option<BindRequest>,
-    /// Whether the peer answers no pings, so that stanzas count as delivered when they are written.
+    /// Whether the peer answers no pings, so that stanzas count as delivered when they are
+    /// written.
     pub unconfirmed: bool,
-    /// How long the session of a client waits to be resumed, in seconds (XEP-0198). If 0, the leader's `timing.detach_timeout`
-    /// applies.
+    /// How long the session of a client waits to be resumed, in seconds (XEP-0198). If 0, the
+    /// leader's `timing.detach_timeout` applies.
     pub detach_seconds: u32,
     /// Set if the client polls by HTTP.
     pub polling: Option<Box<Polling>>,
@@ -208,8 +209,9 @@ impl Session {
         self.name.local().is_some()
     }
 
-    /// The address that must be written as `to` when a stanza is delivered to this client; `None` if the stanza has the
-    /// right one. What comes from a chat room has none, or that of an occupant.
+    /// The address that must be written as `to` when a stanza is delivered to this client; `None`
+    /// if the stanza has the right one. What comes from a chat room has none, or that of an
+    /// occupant.
     #[must_use]
     pub fn address_for(&self, stanza: &RoutedStanza) -> Option<&str> {
         let own = |to: &str| {

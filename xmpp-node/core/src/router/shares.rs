@@ -1,7 +1,8 @@
 //! Shares: how much of a shared limit one party may use, from level 6 on.
 //!
-//! A party may grow while what it holds is at most a multiple of the space that is still free. So it always leaves space for
-//! the next one, a large party can use what small ones do not need, and nothing has to be configured.
+//! A party may grow while what it holds is at most a multiple of the space that is still free. So
+//! it always leaves space for the next one, a large party can use what small ones do not need, and
+//! nothing has to be configured.
 //!
 //! | [`Priority`] | One user | One remote domain | All guests, or all remote domains | A domain among several, or a service |
 //! |---|---|---|---|---|
@@ -10,11 +11,12 @@
 //! | essential | 1 | 1 | 2 | 16 |
 //! | conference | 1 | 4 | 8 | 32 |
 //!
-//! From level 7 on, the two columns for remote domains count only strangers. They apply again to one contact, and to all contacts at one
-//! remote domain.
+//! From level 7 on, the two columns for remote domains count only strangers. They apply again to
+//! one contact, and to all contacts at one remote domain.
 //!
-//! A module calls [`Effects::claim`] before its state grows. The kernel counts the state of users and sessions itself, and adds the
-//! text of a [`Shortage`] to the error. Shares apply only to stanzas: commands of administrators, such as imports, have the whole limit.
+//! A module calls [`Effects::claim`] before its state grows. The kernel counts the state of users
+//! and sessions itself, and adds the text of a [`Shortage`] to the error. Shares apply only to
+//! stanzas: commands of administrators, such as imports, have the whole limit.
 
 mod queues;
 mod report;
@@ -51,9 +53,11 @@ pub(crate) enum Party {
     Service(String),
     /// Nobody: an administrator has created it.
     Server,
-    /// Another server with all its subdomains and users, by [`federation::party_name`], unless they are a [`Self::Contact`].
+    /// Another server with all its subdomains and users, by [`federation::party_name`], unless they
+    /// are a [`Self::Contact`].
     Remote(String),
-    /// A bare JID at another server that the recipient knows, or the members of rooms at one remote domain.
+    /// A bare JID at another server that the recipient knows, or the members of rooms at one remote
+    /// domain.
     Contact(Jid),
 }
 
@@ -71,7 +75,8 @@ impl Party {
 /// How much a claim matters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Priority {
-    /// Others add it to what the party holds, so it must leave half of the share: the history of a room, or a subscription.
+    /// Others add it to what the party holds, so it must leave half of the share: the history of a
+    /// room, or a subscription.
     Optional,
     Normal,
     /// It may use the reserve: joining a room, or publishing OMEMO keys.
@@ -89,8 +94,8 @@ pub(crate) struct Pool {
     pub(crate) has_reserve: bool,
 }
 
-/// What a party holds of a pool, and what its domain holds. For remote strangers, the latter is what all of them hold. For a
-/// contact, it is what all contacts at its registered domain hold.
+/// What a party holds of a pool, and what its domain holds. For remote strangers, the latter is
+/// what all of them hold. For a contact, it is what all contacts at its registered domain hold.
 #[derive(Clone, Copy)]
 pub(crate) struct Held {
     pub(crate) own: u64,
@@ -157,7 +162,8 @@ impl Router {
         }
     }
 
-    /// Takes a removed user out of the holders. Its sessions end next, when nothing shows any more that it was a guest.
+    /// Takes a removed user out of the holders. Its sessions end next, when nothing shows any more
+    /// that it was a guest.
     pub(super) fn discharge_user<M: Listed>(&mut self, jid: BareJid<'_>, user: &User) {
         let (all, own) = (self.size_of::<M>(user), M::user(&user.slots).size());
         let holders = &mut M::entry_mut(&mut self.modules).holders;
@@ -183,7 +189,8 @@ impl Router {
         holders
     }
 
-    /// Why a party may not take more of a pool. Only what it holds already counts, so no share is too small for one object.
+    /// Why a party may not take more of a pool. Only what it holds already counts, so no share is
+    /// too small for one object.
     fn shortage_in(
         &self,
         pool: Pool,
@@ -297,7 +304,8 @@ impl Effects<'_> {
         shortage.map_or(Ok(()), |it| Err(self.refuse(it)))
     }
 
-    /// Charges a party for a change in the size of a module's state for the cluster. `Module::holders` must count the same.
+    /// Charges a party for a change in the size of a module's state for the cluster.
+    /// `Module::holders` must count the same.
     pub(crate) fn attribute<M: Listed>(&mut self, _: M, party: &Party, sizes: (u64, u64)) {
         M::entry_mut(&mut self.router.modules)
             .holders
@@ -364,7 +372,8 @@ impl Effects<'_> {
         self.context.cause = outer;
     }
 
-    /// Whether the stanza has stored a row. Its further rows pass all quotas, so that it is not stored in part.
+    /// Whether the stanza has stored a row. Its further rows pass all quotas, so that it is not
+    /// stored in part.
     pub(crate) fn has_row(&self) -> bool {
         self.context.cause.has_row
     }

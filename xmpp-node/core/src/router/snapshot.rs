@@ -4,13 +4,15 @@
 //! snapshot = version u8 (9), section of the kernel, text of all queued stanzas, section of the routes?, section of a module*, 0 u64
 //! section  = length u64, then in postcard: tag, version of the section, content
 //! ```
-//! Integers are little-endian. A module whose state is the default has no section. Below level 5, `legacy` writes the versions 5 to 8.
+//! Integers are little-endian. A module whose state is the default has no section. Below level 5,
+//! `legacy` writes the versions 5 to 8.
 //!
 //! The level decides which fields a section has (see `format`), and so its version. Only the
 //! kernel's section always has version 1, because it begins with the level itself.
 //!
-//! A snapshot is written from a clone that shares users, sessions and rooms with the state, so writing does not block `apply`. Values
-//! are encoded directly into the file and decoded directly from it, so the encoded state is never in memory.
+//! A snapshot is written from a clone that shares users, sessions and rooms with the state, so
+//! writing does not block `apply`. Values are encoded directly into the file and decoded directly
+//! from it, so the encoded state is never in memory.
 
 pub(super) mod metadata;
 pub(super) mod section;

@@ -1,5 +1,6 @@
-//! The steps in which an entry is applied. A node observes them to measure the work of each sender, to name a step that fails, and to
-//! skip that step afterwards. All code of modules runs inside a step.
+//! The steps in which an entry is applied. A node observes them to measure the work of each sender,
+//! to name a step that fails, and to skip that step afterwards. All code of modules runs inside a
+//! step.
 
 use super::{Command, NodeRun, Router, SessionId};
 
@@ -10,7 +11,8 @@ pub enum Step<'a> {
     Restart,
     /// A command, and the node that proposed it.
     Command(&'a Command<'a>, NodeRun),
-    /// One stanza of the current [`Command::Stanzas`] or [`Command::Remote`]. If it is skipped, its sender gets `internal-server-error`.
+    /// One stanza of the current [`Command::Stanzas`] or [`Command::Remote`]. If it is skipped, its
+    /// sender gets `internal-server-error`.
     Stanza(&'a [u8]),
 }
 
@@ -42,7 +44,8 @@ impl Observer for () {
 }
 
 impl Command<'_> {
-    /// The name of the command or of its module, and the session that it acts for. Unlike `Debug`, this reveals no text of a user.
+    /// The name of the command or of its module, and the session that it acts for. Unlike `Debug`,
+    /// this reveals no text of a user.
     #[must_use]
     pub fn summary(&self) -> (&'static str, Option<SessionId>) {
         macro_rules! by_variant {

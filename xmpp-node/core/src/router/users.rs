@@ -55,7 +55,8 @@ impl User {
         }
     }
 
-    /// The generation of the credentials. Each change raises it. 0 for an anonymous user, who has none.
+    /// The generation of the credentials. Each change raises it. 0 for an anonymous user, who has
+    /// none.
     #[must_use]
     pub fn generation(&self) -> u32 {
         self.credentials.generation
@@ -258,7 +259,8 @@ impl Router {
     }
 
     /// The session that receives what is sent to an address: the session of a client with this full
-    /// address, the session of the bridge that the address belongs to, or a route, which is opened if need be.
+    /// address, the session of the bridge that the address belongs to, or a route, which is opened
+    /// if need be.
     pub(super) fn session_of(
         &mut self,
         address: &Jid,

@@ -1,5 +1,5 @@
-//! The data that the server stores for a password: a salt, the number of iterations, and two keys for each
-//! hash function (RFC 5802, 3).
+//! The data that the server stores for a password: a salt, the number of iterations, and two keys
+//! for each hash function (RFC 5802, 3).
 //!
 //! The keys do not reveal the password, but they allow an offline search for it. They are therefore
 //! encrypted (sealed) as a whole wherever they are stored.
@@ -195,7 +195,8 @@ impl Credentials {
         }
     }
 
-    /// The credentials of an imported user, who may have keys for only one hash function. They need level 5.
+    /// The credentials of an imported user, who may have keys for only one hash function. They need
+    /// level 5.
     #[must_use]
     pub fn imported(sha1: Option<Keys>, sha256: Option<Keys>) -> Self {
         Self {
@@ -210,7 +211,8 @@ impl Credentials {
         self.of(hash).iterations > 0
     }
 
-    /// The same with the keys of `decoy` in place of those that are lacking, so that an exchange looks like any other and fails.
+    /// The same with the keys of `decoy` in place of those that are lacking, so that an exchange
+    /// looks like any other and fails.
     #[must_use]
     pub fn completed(self, decoy: Self) -> Self {
         let or = |own: Keys, decoy| if own.iterations > 0 { own } else { decoy };

@@ -1,4 +1,5 @@
-//! Requests for relays (XEP-0215): the servers for STUN and TURN through which clients reach each other.
+//! Requests for relays (XEP-0215): the servers for STUN and TURN through which clients reach each
+//! other.
 //!
 //! Only a node knows its relays, the secrets that they share with it, and the time. But every
 //! answer comes from `apply`, so that the counters of XEP-0198 and the order of stanzas stay right.
@@ -74,12 +75,12 @@ impl RelayOffer {
 }
 
 impl Stanza {
-    /// Writes the answer into a request for relays that is sent to `domain`. `offers` is called only for such a request, with
-    /// the name of the user or bridge that asks.
+    /// Writes the answer into a request for relays that is sent to `domain`. `offers` is called
+    /// only for such a request, with the name of the user or bridge that asks.
     pub fn fill_in_relays(&mut self, domain: &str, offers: impl FnOnce(&str) -> Vec<RelayOffer>) {
         let to_domain = self.to.as_ref().is_some_and(|to| to.as_str() == domain);
-        // Most requests need not be taken apart. A prefix may be declared in the start tag, and a namespace be written with
-        // escapes.
+        // Most requests need not be taken apart. A prefix may be declared in the start tag, and a
+        // namespace be written with escapes.
         let name = ns::RELAYS[0].trim_end_matches(|last: char| last.is_ascii_digit());
         let could_name = |text: &[u8]| {
             memchr::memmem::find(text, name.as_bytes()).is_some() || text.contains(&b'&')

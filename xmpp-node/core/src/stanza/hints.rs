@@ -7,8 +7,8 @@ use crate::ns;
 use crate::tag::Children;
 
 impl RoutedStanza {
-    /// Whether the other clients of a user get a copy of this message (XEP-0280, 6). `received` says
-    /// that the user received the message, and did not send it.
+    /// Whether the other clients of a user get a copy of this message (XEP-0280, 6). `received`
+    /// says that the user received the message, and did not send it.
     pub(crate) fn is_copied(&self, received: bool) -> bool {
         let message_type = self.stanza_type();
         let never = matches!(
@@ -61,7 +61,8 @@ impl RoutedStanza {
         }
     }
 
-    /// Whether this is the presence that a room sends an occupant about itself (XEP-0045, status code 110).
+    /// Whether this is the presence that a room sends an occupant about itself (XEP-0045, status
+    /// code 110).
     #[must_use]
     pub fn is_self_presence(&self) -> bool {
         self.kind == Kind::Presence
@@ -84,7 +85,8 @@ impl RoutedStanza {
         }
     }
 
-    /// What becomes of this stanza, and of an earlier presence of the same sender, while both wait for a client.
+    /// What becomes of this stanza, and of an earlier presence of the same sender, while both wait
+    /// for a client.
     pub(crate) fn coalescing(&self) -> Coalescing {
         let room = || self.child("x", ns::ROOM_USER);
         match (self.kind, self.stanza_type().as_deref()) {
@@ -104,8 +106,9 @@ impl RoutedStanza {
         }
     }
 
-    /// Like [`Self::coalescing`], but takes nothing apart that a peer has written: a queue can hold megabytes of that, and is
-    /// judged again and again. In a presence `from_room`, the first child is the server's own.
+    /// Like [`Self::coalescing`], but takes nothing apart that a peer has written: a queue can hold
+    /// megabytes of that, and is judged again and again. In a presence `from_room`, the first
+    /// child is the server's own.
     pub(crate) fn quick_coalescing(&self, from_room: bool) -> Coalescing {
         let needs_previous = match from_room {
             true => self.kind != Kind::Presence,
@@ -123,9 +126,11 @@ impl RoutedStanza {
 pub(crate) enum Coalescing {
     /// A presence that says how somebody is. The next one replaces it.
     State,
-    /// A presence that also says what happened to an occupant of a room. It stays, but replaces earlier ones.
+    /// A presence that also says what happened to an occupant of a room. It stays, but replaces
+    /// earlier ones.
     Event,
-    /// What an occupant of a room does. It makes sense only after the presence that came before it, which therefore stays.
+    /// What an occupant of a room does. It makes sense only after the presence that came before it,
+    /// which therefore stays.
     NeedsPrevious,
     /// Anything else.
     Other,

@@ -1,4 +1,5 @@
-//! Prepares stanzas about invitations for the log: adds to a request (XEP-0401) what `apply` cannot provide, and removes tokens.
+//! Prepares stanzas about invitations for the log: adds to a request (XEP-0401) what `apply` cannot
+//! provide, and removes tokens.
 
 use bytes::Bytes;
 use memchr::memmem;
@@ -9,12 +10,13 @@ use crate::ns;
 use crate::tag::checked;
 use crate::xml::element;
 
-/// A random nonce, the hash of the token that is derived from it, and whether the client's domain accepts registration.
+/// A random nonce, the hash of the token that is derived from it, and whether the client's domain
+/// accepts registration.
 pub type InvitationTicket = (u128, u128, bool);
 
 impl Stanza {
-    /// If this is such a request to the client's own domain, replaces its content with a new ticket. A request for a further step of
-    /// the command gets none.
+    /// If this is such a request to the client's own domain, replaces its content with a new
+    /// ticket. A request for a further step of the command gets none.
     pub fn put_invitation_ticket(
         &mut self,
         client: &Jid,
@@ -49,8 +51,9 @@ impl Stanza {
         self.children = 1;
     }
 
-    /// Replaces each token in `<preauth/>` (XEP-0379) for which `known` returns a hash with that hash. Other tokens stay, since a client
-    /// may have issued them. A hash that the sender has written is removed, because hashes are no secret.
+    /// Replaces each token in `<preauth/>` (XEP-0379) for which `known` returns a hash with that
+    /// hash. Other tokens stay, since a client may have issued them. A hash that the sender has
+    /// written is removed, because hashes are no secret.
     pub fn hide_invitation_tokens(&mut self, known: impl Fn(&str) -> Option<u128>) {
         if self.kind == Kind::Message || memmem::find(&self.content, b"preauth").is_none() {
             return;

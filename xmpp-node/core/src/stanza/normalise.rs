@@ -1,7 +1,9 @@
-//! Normalises the addresses and nicks inside stanzas before they enter the log (RFC 6121, 2.1.5; XEP-0191; XEP-0045).
+//! Normalises the addresses and nicks inside stanzas before they enter the log (RFC 6121, 2.1.5;
+//! XEP-0191; XEP-0045).
 //!
-//! This must happen before the log, as for `from` and `to`. Nodes of two releases may know different versions of Unicode,
-//! but must apply the same entry alike. Addresses at a domain that `is_own` accepts follow RFC 7622: see [`Jid::parse_for`].
+//! This must happen before the log, as for `from` and `to`. Nodes of two releases may know
+//! different versions of Unicode, but must apply the same entry alike. Addresses at a domain that
+//! `is_own` accepts follow RFC 7622: see [`Jid::parse_for`].
 
 use std::borrow::Cow;
 
@@ -18,8 +20,8 @@ use crate::text::escape;
 const NICK_FIELDS: [&str; 2] = ["muc#register_roomnick", "muc#roomnick"];
 
 impl Stanza {
-    /// Normalises the addresses in a request to change a contact list or affiliations with a room, or to block or unblock
-    /// addresses. Other stanzas stay as they are.
+    /// Normalises the addresses in a request to change a contact list or affiliations with a room,
+    /// or to block or unblock addresses. Other stanzas stay as they are.
     ///
     /// # Errors
     /// `bad-request` if an address is not valid.
@@ -45,9 +47,11 @@ impl Stanza {
         Ok(())
     }
 
-    /// Normalises all addresses and nicks in a stanza to a room at a domain that `is_service` accepts. Other stanzas stay as they are.
+    /// Normalises all addresses and nicks in a stanza to a room at a domain that `is_service`
+    /// accepts. Other stanzas stay as they are.
     ///
-    /// If the nick in `to` is not valid, the room becomes the recipient, so that the error comes from there.
+    /// If the nick in `to` is not valid, the room becomes the recipient, so that the error comes
+    /// from there.
     ///
     /// # Errors
     /// `bad-request` if an address is not valid, and `not-acceptable` if a nick is not.
@@ -150,13 +154,15 @@ impl Stanza {
         Ok(())
     }
 
-    /// Removes each `<stanza-id/>` that claims to be from a domain that `is_local` accepts, or from a JID there (XEP-0359, 3).
+    /// Removes each `<stanza-id/>` that claims to be from a domain that `is_local` accepts, or from
+    /// a JID there (XEP-0359, 3).
     pub fn remove_stanza_ids(&mut self, is_local: impl Fn(&str) -> bool) {
         self.remove_children("stanza-id", |child| is_local_id(child, &is_local));
     }
 
-    /// Removes from a stanza of another server what only this server may write: the ids of [`Self::remove_stanza_ids`], a `<delay/>`
-    /// in the name of a local domain (XEP-0203), and the wrapper of a carbon (XEP-0280).
+    /// Removes from a stanza of another server what only this server may write: the ids of
+    /// [`Self::remove_stanza_ids`], a `<delay/>` in the name of a local domain (XEP-0203), and
+    /// the wrapper of a carbon (XEP-0280).
     pub fn remove_forgeries(&mut self, is_local: impl Fn(&str) -> bool) {
         if self.kind == Kind::Iq {
             return;

@@ -1,4 +1,5 @@
-//! Takes the password out of a client's request to change it (XEP-0077, 3.3), before the request enters the log.
+//! Takes the password out of a client's request to change it (XEP-0077, 3.3), before the request
+//! enters the log.
 
 use bytes::Bytes;
 
@@ -10,8 +11,8 @@ use crate::scram::Password;
 use crate::xml::element;
 
 impl Stanza {
-    /// If this is such a request to the client's own server, leaves only the name in it, and a new `ticket` in place of the password.
-    /// Returns that ticket and the password.
+    /// If this is such a request to the client's own server, leaves only the name in it, and a new
+    /// `ticket` in place of the password. Returns that ticket and the password.
     pub fn take_password(
         &mut self,
         client: &Jid,

@@ -127,7 +127,8 @@ impl RoutedStanza {
         None
     }
 
-    /// Whether the start tag declares a prefix, which an element needs that is taken out of the stanza.
+    /// Whether the start tag declares a prefix, which an element needs that is taken out of the
+    /// stanza.
     pub(crate) fn declares_prefix(&self) -> bool {
         declares_prefix(self.start_tag())
     }

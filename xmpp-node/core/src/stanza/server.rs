@@ -1,8 +1,10 @@
-//! Converts stanzas between the content namespace of server streams and the stored form (RFC 6120, 4.8.3).
+//! Converts stanzas between the content namespace of server streams and the stored form (RFC 6120,
+//! 4.8.3).
 //!
-//! A stored stanza does not declare its content namespace, but a child such as `<body/>` may. Such a declaration is removed, so that
-//! the child takes the namespace of the next stream. That applies only while all ancestors are in the content namespace too. So the
-//! stanza inside `<forwarded/>` keeps its namespace (XEP-0297, 3).
+//! A stored stanza does not declare its content namespace, but a child such as `<body/>` may. Such
+//! a declaration is removed, so that the child takes the namespace of the next stream. That applies
+//! only while all ancestors are in the content namespace too. So the stanza inside `<forwarded/>`
+//! keeps its namespace (XEP-0297, 3).
 
 use bytes::{BufMut, Bytes, BytesMut};
 use memchr::memmem;
@@ -21,7 +23,8 @@ impl Stanza {
 }
 
 impl RoutedStanza {
-    /// Appends the stanza for a stream to a remote server, with the same arguments as [`Self::write_delivery`].
+    /// Appends the stanza for a stream to a remote server, with the same arguments as
+    /// [`Self::write_delivery`].
     pub fn write_to_server(&self, out: &mut BytesMut, to: Option<&str>, insert: &[u8]) {
         let content = self.bytes.get(self.tag_len as usize..).unwrap_or_default();
         self.write_delivery(out, to, insert);
@@ -34,7 +37,8 @@ impl RoutedStanza {
     }
 }
 
-/// The content of a stanza without the declarations of these content namespaces, which all begin with `common`; `None` if it has none.
+/// The content of a stanza without the declarations of these content namespaces, which all begin
+/// with `common`; `None` if it has none.
 fn undeclared(content: &[u8], common: &str, namespaces: &[&str]) -> Option<Bytes> {
     memmem::find(content, common.as_bytes())?;
     let (mut out, mut kept_from) = (BytesMut::new(), 0);

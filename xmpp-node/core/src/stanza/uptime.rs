@@ -1,6 +1,7 @@
 //! Requests for the uptime of the server (XEP-0012, 5).
 //!
-//! The uptime is that of the sender's node. As for relays, the node writes it into the request, and `apply` sends it back.
+//! The uptime is that of the sender's node. As for relays, the node writes it into the request, and
+//! `apply` sends it back.
 
 use bytes::Bytes;
 
@@ -9,7 +10,8 @@ use crate::ns;
 use crate::xml::element;
 
 impl Stanza {
-    /// Writes the answer into a request for the uptime that is sent to `domain`. `seconds` is called only for such a request.
+    /// Writes the answer into a request for the uptime that is sent to `domain`. `seconds` is
+    /// called only for such a request.
     pub fn fill_in_uptime(&mut self, domain: &str, seconds: impl FnOnce() -> u64) {
         let is_request = self.kind == Kind::Iq
             && self.to.as_ref().is_some_and(|to| to.as_str() == domain)

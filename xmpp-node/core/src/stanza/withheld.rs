@@ -35,7 +35,8 @@ impl Stanza {
             }
     }
 
-    /// Reduces an error to its condition and its text, without the stanza that it quotes. `false` if it has no `<error/>`.
+    /// Reduces an error to its condition and its text, without the stanza that it quotes. `false`
+    /// if it has no `<error/>`.
     pub(crate) fn keep_only_error(&mut self) -> bool {
         // The quoted stanza comes first, and may have such a child too.
         let error = self.children().filter(|it| it.name == "error").last();

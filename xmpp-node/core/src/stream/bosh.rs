@@ -1,5 +1,6 @@
-//! XMPP in the bodies of HTTP requests and responses (BOSH: XEP-0124, XEP-0206). Translates between `<body/>` and the text of an
-//! ordinary stream, so that the same machine serves these clients and all others.
+//! XMPP in the bodies of HTTP requests and responses (BOSH: XEP-0124, XEP-0206). Translates between
+//! `<body/>` and the text of an ordinary stream, so that the same machine serves these clients and
+//! all others.
 //!
 //! | Stream | `<body/>` |
 //! |---|---|
@@ -8,10 +9,11 @@
 //! | elements | its payload; those of the server get the namespace declarations that they would inherit |
 //! | `</stream:stream>` | `type='terminate'` |
 //!
-//! This module checks only the wrapper: a payload goes through the framer, like all input from a client. [`Requests`] puts the
-//! requests of a session in order.
+//! This module checks only the wrapper: a payload goes through the framer, like all input from a
+//! client. [`Requests`] puts the requests of a session in order.
 //!
-//! The optional parts of XEP-0124 are not offered: acknowledgements, pauses, key sequences and several streams in a session.
+//! The optional parts of XEP-0124 are not offered: acknowledgements, pauses, key sequences and
+//! several streams in a session.
 
 mod request;
 mod requests;
@@ -31,7 +33,8 @@ use crate::ns;
 use crate::router::{OPEN_REQUESTS, SessionId};
 use crate::xml::{self, Xml, element, stream_header};
 
-/// The `sid` of a session. Whoever knows it can act as the client, so it is in no log and not in the replicated state.
+/// The `sid` of a session. Whoever knows it can act as the client, so it is in no log and not in
+/// the replicated state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sid {
     /// The node that created the session. Only that one knows it until a resource is bound.
@@ -106,7 +109,8 @@ impl From<StreamCondition> for Condition {
     }
 }
 
-/// The session creation response (XEP-0124, 7.2; XEP-0206, 4). `written` is the beginning of the server's stream.
+/// The session creation response (XEP-0124, 7.2; XEP-0206, 4). `written` is the beginning of the
+/// server's stream.
 #[must_use]
 pub fn created(sid: &str, creation: &Creation, written: &[u8]) -> String {
     let header = match frames(written, Limits::NONE).next() {
@@ -130,7 +134,8 @@ pub fn created(sid: &str, creation: &Creation, written: &[u8]) -> String {
     wrap(start, written).unwrap_or_else(internal_error)
 }
 
-/// A response with the elements that the server has `written` to its stream. It has all of them, or terminates the session.
+/// A response with the elements that the server has `written` to its stream. It has all of them, or
+/// terminates the session.
 #[must_use]
 pub fn response(written: &[u8]) -> String {
     try_response(written).unwrap_or_else(internal_error)
@@ -139,7 +144,8 @@ pub fn response(written: &[u8]) -> String {
 /// Like [`response`], for stanzas of a queue.
 ///
 /// # Errors
-/// The text is not well-formed. The session must end then, before a further request confirms its stanzas.
+/// The text is not well-formed. The session must end then, before a further request confirms its
+/// stanzas.
 pub fn try_response(written: &[u8]) -> Result<String, FrameError> {
     wrap(body(), written)
 }
@@ -159,8 +165,8 @@ pub fn refuse_stream_management(element: &Element) -> Option<String> {
     (element.ns() == ns::SM).then(|| failed("feature-not-implemented"))
 }
 
-/// The result of the request in this payload that bound the resource `name`, if it is one. No queue has that result, so a node that
-/// has taken the session over makes it anew.
+/// The result of the request in this payload that bound the resource `name`, if it is one. No queue
+/// has that result, so a node that has taken the session over makes it anew.
 #[must_use]
 pub fn bound_again(payload: &str, name: &Jid) -> Option<String> {
     let Ok(Frame::Element(iq)) = frames(payload.as_bytes(), Limits::default()).nth(1)? else {
@@ -171,7 +177,8 @@ pub fn bound_again(payload: &str, name: &Jid) -> Option<String> {
     binds.then(|| client::bind_result(&iq.attribute("id").unwrap_or_default(), name))
 }
 
-/// Whether this payload is a step of SASL2. Only the node that has served the step can write its `<success/>`.
+/// Whether this payload is a step of SASL2. Only the node that has served the step can write its
+/// `<success/>`.
 #[must_use]
 pub fn authenticates(payload: &str) -> bool {
     let first = frames(payload.as_bytes(), Limits::default()).nth(1);
@@ -195,7 +202,8 @@ fn wrap(start: xml::Element<'_>, written: &[u8]) -> Result<String, FrameError> {
     })
 }
 
-/// The response in place of one that cannot be written. A client would take a partial response for the whole, and confirm it.
+/// The response in place of one that cannot be written. A client would take a partial response for
+/// the whole, and confirm it.
 fn internal_error(_: FrameError) -> String {
     let start = body().attr("type", "terminate");
     start
@@ -204,7 +212,8 @@ fn internal_error(_: FrameError) -> String {
         .into()
 }
 
-/// The frames of a part of a stream, up to the first error. The first one is a header, also if the part has none.
+/// The frames of a part of a stream, up to the first error. The first one is a header, also if the
+/// part has none.
 fn frames(part: &[u8], limits: Limits) -> impl Iterator<Item = Result<Frame, FrameError>> {
     let mut framer = Framer::new(limits);
     if !part.starts_with(b"<?xml") {

@@ -35,8 +35,9 @@
 //! here. Stanzas that arrive before a resource is bound are refused with `not-authorized` (7.1).
 //!
 //! The mechanisms are those of [`crate::scram`]. EXTERNAL is offered to clients whose certificate
-//! contains the address of a user (XEP-0178), and PLAIN and ANONYMOUS only if the configuration allows them.
-//! A domain with a directory offers PLAIN in place of SCRAM, and OAUTHBEARER if that checks tokens.
+//! contains the address of a user (XEP-0178), and PLAIN and ANONYMOUS only if the configuration
+//! allows them. A domain with a directory offers PLAIN in place of SCRAM, and OAUTHBEARER if that
+//! checks tokens.
 //!
 //! A client that logs in by ANONYMOUS gets a name that nobody can guess. The user of this name
 //! begins with its session. If the client resumes an earlier session instead, it gets its former
@@ -114,7 +115,8 @@ enum State {
     CheckingBearer {
         user: String,
     },
-    /// The client was sent the error, and must answer it before it gets the failure with this text (RFC 7628, 3.2.3).
+    /// The client was sent the error, and must answer it before it gets the failure with this text
+    /// (RFC 7628, 3.2.3).
     BearerRefused {
         text: String,
     },
@@ -144,8 +146,9 @@ enum State {
 }
 
 impl State {
-    /// Whether the client may have a session that it should resume after this condition. It then gets no stream error and no
-    /// closing tag: Smack and strophe.js would give their session up, and Jitsi Meet with it its conferences.
+    /// Whether the client may have a session that it should resume after this condition. It then
+    /// gets no stream error and no closing tag: Smack and strophe.js would give their session
+    /// up, and Jitsi Meet with it its conferences.
     fn outlasts(&self, condition: StreamCondition) -> bool {
         match (self, condition) {
             (
@@ -177,14 +180,16 @@ pub struct ClientStream {
     header_sent: bool,
     /// The stream was restarted after SASL, and the server has not written its new header yet.
     owes_header: bool,
-    /// `from` and `xml:lang` of the client's first header, until it has authenticated. With SASL2 there is no second one.
+    /// `from` and `xml:lang` of the client's first header, until it has authenticated. With SASL2
+    /// there is no second one.
     from: Option<Jid>,
     lang: Option<String>,
     /// The request of the present attempt to authenticate, if that uses SASL2.
     sasl2: Option<Box<sasl2::Request>>,
     device_key: Password,
     failures: u32,
-    /// The client has tried to log in as a user. If that fails, it must not become an anonymous user unnoticed.
+    /// The client has tried to log in as a user. If that fails, it must not become an anonymous
+    /// user unnoticed.
     is_somebody: bool,
     /// Why the client was not admitted as an anonymous user, until the caller has taken it.
     refusal: Option<String>,
@@ -242,7 +247,8 @@ impl ClientStream {
         }
     }
 
-    /// Neither offers nor grants XEP-0198 after the stream restart, so the session ends with its connection.
+    /// Neither offers nor grants XEP-0198 after the stream restart, so the session ends with its
+    /// connection.
     pub fn withhold_management(&mut self) {
         self.is_unmanaged = true;
     }
@@ -470,7 +476,8 @@ impl ClientStream {
     ) -> Result<State, StreamError> {
         let own = self.address(&user);
         let from = self.open(header, out)?;
-        // A client without a secret does not know its new name. It may say the one whose session it resumes next.
+        // A client without a secret does not know its new name. It may say the one whose session it
+        // resumes next.
         if user.generation.is_some() && from.is_some_and(|from| from.bare_str() != own) {
             return Err(StreamError::new(StreamCondition::InvalidFrom));
         }

@@ -7,8 +7,8 @@
 
 use crate::router::{Item, Queue};
 
-/// This many stanzas may wait. If half of them are left after the outdated ones were removed, all are
-/// written, so that a client with many contacts does not cause a command for each presence.
+/// This many stanzas may wait. If half of them are left after the outdated ones were removed, all
+/// are written, so that a client with many contacts does not cause a command for each presence.
 const MOST: u64 = 256;
 
 /// What a stream does with the stanzas that wait for its client.

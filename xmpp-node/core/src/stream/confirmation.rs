@@ -9,9 +9,11 @@
 //! ([`Confirmation::with_patience`]). It receives little, may be about to enable XEP-0198, and some
 //! clients end their streams when they get a ping that they do not know.
 //!
-//! Each answer wakes the node and becomes a command, so the questions to a client with XEP-0198 are [debounced](Confirmation::with_debounce).
-//! That must stay brief: many clients close their streams without an `<a/>`, and get again what they have not confirmed.
-//! The [presences](Confirmation::wrote_presences) of others end with the session, so they can wait longer.
+//! Each answer wakes the node and becomes a command, so the questions to a client with XEP-0198 are
+//! [debounced](Confirmation::with_debounce). That must stay brief: many clients close their streams
+//! without an `<a/>`, and get again what they have not confirmed.
+//! The [presences](Confirmation::wrote_presences) of others end with the session, so they can wait
+//! longer.
 //!
 //! # Peers that do not answer
 //! | The peer | Its queue |
@@ -20,9 +22,9 @@
 //! | does not read: its socket accepts no more bytes | is kept, and may fill |
 //! | answered pings before, and now sends nothing at all | is kept: the peer hangs or its machine is gone, even if the buffers of the socket still accept bytes |
 //!
-//! The 10 s are the setting `timing.barrier_timeout`. They count from the moment at which the socket
-//! accepted the question. The caller ends the stream of a peer that sends nothing at all, as it does
-//! with XEP-0198.
+//! The 10 s are the setting `timing.barrier_timeout`. They count from the moment at which the
+//! socket accepted the question. The caller ends the stream of a peer that sends nothing at all, as
+//! it does with XEP-0198.
 
 mod schedule;
 
@@ -144,7 +146,8 @@ impl Confirmation {
         }
     }
 
-    /// While a peer with XEP-0198 gets stanzas less than 100 ms apart, it is asked every 250 ms, and 100 ms after the last one.
+    /// While a peer with XEP-0198 gets stanzas less than 100 ms apart, it is asked every 250 ms,
+    /// and 100 ms after the last one.
     #[must_use]
     pub fn with_debounce(self) -> Self {
         Self {
@@ -153,7 +156,8 @@ impl Confirmation {
         }
     }
 
-    /// Undoes [`Self::with_debounce`], for a peer that cannot resume its session and say then what it has.
+    /// Undoes [`Self::with_debounce`], for a peer that cannot resume its session and say then what
+    /// it has.
     pub fn end_debounce(&mut self) {
         self.debounces = false;
     }
@@ -238,8 +242,9 @@ impl Confirmation {
         self.write(self.questions, server, peer, out);
     }
 
-    /// Appends a further request if many bytes have followed the last one, so that a slow reader gives signs of life while it
-    /// works through them. `bytes` counts all that was written to the stream.
+    /// Appends a further request if many bytes have followed the last one, so that a slow reader
+    /// gives signs of life while it works through them. `bytes` counts all that was written to
+    /// the stream.
     pub fn remind(&mut self, bytes: u64, server: &str, peer: &str, out: &mut impl Extend<u8>) {
         self.bytes.1 = bytes;
         if self.outstanding.is_none() || !self.answers() {

@@ -18,7 +18,8 @@ pub struct Request {
 pub enum Step {
     /// Look up the tokens of a device for this mechanism, then pass [`Answer::Tokens`].
     FindTokens(DeviceId, Mechanism),
-    /// Propose to record a login. Pass [`Answer::Recorded`] when that is decided, and before the decision on any later request.
+    /// Propose to record a login. Pass [`Answer::Recorded`] when that is decided, and before the
+    /// decision on any later request.
     Record {
         /// The generation of the credentials that were proved.
         generation: u32,
@@ -27,8 +28,8 @@ pub enum Step {
         /// What becomes of its tokens.
         tokens: TokenChange,
     },
-    /// Like [`Action::BindResource`](super::Action::BindResource), for the resource that belongs to this device. It replaces any
-    /// session that has it.
+    /// Like [`Action::BindResource`](super::Action::BindResource), for the resource that belongs to
+    /// this device. It replaces any session that has it.
     Bind {
         /// The generation of the credentials that were proved.
         generation: u32,
@@ -60,7 +61,8 @@ pub struct TokenChange {
 /// An answer of the caller.
 #[derive(Debug)]
 pub enum Answer {
-    /// The generation of the user's credentials, and the tokens of the device. There are none for an unknown user or device.
+    /// The generation of the user's credentials, and the tokens of the device. There are none for
+    /// an unknown user or device.
     Tokens(u32, Vec<KnownToken>),
     /// The login is decided, and has got this new token.
     Recorded(Option<NewToken>),

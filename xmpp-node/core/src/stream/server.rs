@@ -1,7 +1,7 @@
 //! Streams between servers (RFC 6120), and what their two directions share.
 //!
-//! A stream carries stanzas in one direction only, from the server that opened it. Both directions require TLS with a verified
-//! certificate.
+//! A stream carries stanzas in one direction only, from the server that opened it. Both directions
+//! require TLS with a verified certificate.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -10,7 +10,8 @@
 //! | `dialback` | the keys of dialback (XEP-0185) |
 //!
 //! [`Framer::for_server`](crate::framer::Framer::for_server) reads these streams, and
-//! [`RoutedStanza::write_to_server`](crate::stanza::RoutedStanza::write_to_server) writes their stanzas.
+//! [`RoutedStanza::write_to_server`](crate::stanza::RoutedStanza::write_to_server) writes their
+//! stanzas.
 
 mod dialback;
 pub mod incoming;
@@ -28,7 +29,8 @@ use crate::xml::stream_header;
 /// The ALPN identifier of direct TLS (XEP-0368, 3).
 pub const ALPN: &[u8] = b"xmpp-server";
 
-/// Why something that a server has sent, or should get, is not passed on, although its sender gets no error.
+/// Why something that a server has sent, or should get, is not passed on, although its sender gets
+/// no error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Dropped {
     /// A stanza is invalid or exceeds a limit, and may not be answered.
@@ -37,7 +39,8 @@ pub enum Dropped {
     Replaced,
     /// An element on an outgoing stream is no error for a stanza of that stream.
     Unexpected,
-    /// An incoming stream has ended before all of its input was handled. This counts once for the stream.
+    /// An incoming stream has ended before all of its input was handled. This counts once for the
+    /// stream.
     Unread,
 }
 
@@ -75,14 +78,16 @@ pub fn header(from: Option<&str>, to: Option<&str>, id: Option<&str>) -> String 
         .document_start()
 }
 
-/// The normalised domain in an attribute of a header or of dialback; `None` unless the text is a JID with only a domainpart.
+/// The normalised domain in an attribute of a header or of dialback; `None` unless the text is a
+/// JID with only a domainpart.
 #[must_use]
 pub fn domain(text: &str) -> Option<String> {
     let jid = Jid::parse(text).ok()?;
     (jid.as_str() == jid.domain()).then(|| jid.domain().to_owned())
 }
 
-/// A normalised domain as DNS, SNI and certificates have it: with A-labels in place of U-labels (RFC 5890).
+/// A normalised domain as DNS, SNI and certificates have it: with A-labels in place of U-labels
+/// (RFC 5890).
 #[must_use]
 pub fn ascii_name(domain: &str) -> Option<Cow<'_, str>> {
     let name = Uts46::new().to_ascii(

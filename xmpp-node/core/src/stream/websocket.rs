@@ -1,5 +1,5 @@
-//! XMPP in WebSocket messages (RFC 7395). Translates between them and the text of an ordinary stream, so that the same machine
-//! serves browsers and other clients.
+//! XMPP in WebSocket messages (RFC 7395). Translates between them and the text of an ordinary
+//! stream, so that the same machine serves browsers and other clients.
 //!
 //! | Stream | Message |
 //! |---|---|

@@ -39,7 +39,8 @@ impl<'a> Child<'a> {
         self.name == name && self.namespace() == Some(namespace)
     }
 
-    /// Whether the child has this name and no children but texts of its own: see [`Self::children`].
+    /// Whether the child has this name and no children but texts of its own: see
+    /// [`Self::children`].
     pub(crate) fn is_plain(&self, name: &str) -> bool {
         self.name == name && self.children().next().is_none()
     }
@@ -101,7 +102,8 @@ impl<'a> Child<'a> {
 /// The child elements of a checked element, in order.
 #[derive(Debug, Clone)]
 pub(crate) struct Children<'a> {
-    /// The namespaces that the parent declares, by prefix. A long tag must not be read again for each of many children.
+    /// The namespaces that the parent declares, by prefix. A long tag must not be read again for
+    /// each of many children.
     declared: BTreeMap<&'a str, Rc<str>>,
     content: &'a str,
     pieces: Pieces<'a>,
@@ -182,7 +184,8 @@ impl<'a> Iterator for Children<'a> {
     }
 }
 
-/// What follows the element that has this start tag before `content`; `None` if a search could find the wrong end tag.
+/// What follows the element that has this start tag before `content`; `None` if a search could find
+/// the wrong end tag.
 fn after_end<'a>(tag: &str, content: &'a str) -> Option<&'a str> {
     let name = start_tag_name(tag.as_bytes());
     let end = find(content.as_bytes(), &[b"</", name].concat())?;

@@ -1,8 +1,8 @@
 //! Reads the content of checked elements with quick-xml.
 //!
-//! The router decides by what it reads here, so all builds must read alike, whichever release of quick-xml they have. XML
-//! leaves no choice for content that passed the check. The tests here and those against rxml (`framer::property_tests`) notice
-//! a release that reads it differently.
+//! The router decides by what it reads here, so all builds must read alike, whichever release of
+//! quick-xml they have. XML leaves no choice for content that passed the check. The tests here and
+//! those against rxml (`framer::property_tests`) notice a release that reads it differently.
 
 use std::borrow::Cow;
 
@@ -25,7 +25,8 @@ pub(crate) enum Piece<'a> {
     CData(&'a str),
 }
 
-/// Splits checked content into pieces, which are slices of it. Stops at anything that cannot have passed the check.
+/// Splits checked content into pieces, which are slices of it. Stops at anything that cannot have
+/// passed the check.
 #[derive(Debug, Clone)]
 pub(crate) struct Pieces<'a> {
     reader: Reader<&'a [u8]>,
@@ -36,7 +37,8 @@ pub(crate) struct Pieces<'a> {
 impl<'a> Pieces<'a> {
     /// `content` must begin with a tag or with text.
     pub(crate) fn new(content: &'a str) -> Self {
-        // Here U+FEFF is text. quick-xml would skip it as a byte order mark, and it would become part of the next tag.
+        // Here U+FEFF is text. quick-xml would skip it as a byte order mark, and it would become
+        // part of the next tag.
         let mut reader = Reader::from_str(content.trim_start_matches('\u{feff}'));
         let config = reader.config_mut();
         config.check_end_names = false;
@@ -86,7 +88,8 @@ impl<'a> Iterator for Pieces<'a> {
     }
 }
 
-/// The character data directly inside a checked element, or inside the descendant to which the names of `path` lead.
+/// The character data directly inside a checked element, or inside the descendant to which the
+/// names of `path` lead.
 pub(crate) fn text_at<'a>(element: &'a str, path: &[&str]) -> Option<Cow<'a, str>> {
     let mut reader = Reader::from_str(element);
     let config = reader.config_mut();

@@ -31,8 +31,8 @@ impl Cluster {
     /// [`DemoError::File`], [`DemoError::Binary`].
     pub fn start_node(&self, node: usize) -> Result<(), DemoError> {
         let site = &self.sites[node];
-        // Without a cluster the first node waits for `initialize`. Later every node has seeds, so one that lost its
-        // disk joins again.
+        // Without a cluster the first node waits for `initialize`. Later every node has seeds, so
+        // one that lost its disk joins again.
         let others: Vec<&Site> = match self.formed.load(Ordering::Relaxed) {
             true => self
                 .sites
@@ -102,7 +102,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until the cluster is whole, as [`settled`] defines it, and returns the number of the leader.
+    /// Waits until the cluster is whole, as [`settled`] defines it, and returns the number of the
+    /// leader.
     ///
     /// # Errors
     /// [`DemoError::NodeDied`] as soon as a node ends; [`DemoError::Late`] with what was missing.

@@ -1,4 +1,5 @@
-//! Ends a demo: waits for open messages and restarted nodes, checks the delivery log, and stops the nodes.
+//! Ends a demo: waits for open messages and restarted nodes, checks the delivery log, and stops the
+//! nodes.
 
 use std::time::Duration;
 
@@ -12,7 +13,8 @@ use crate::report::Report;
 use crate::view::View;
 
 impl Scenario {
-    /// Stops sending, waits until all nodes are back and all messages have arrived, and checks the delivery log.
+    /// Stops sending, waits until all nodes are back and all messages have arrived, and checks the
+    /// delivery log.
     pub(super) async fn wind_up(mut self, view: &mut View) -> Result<Outcome, DemoError> {
         self.faults.cease();
         view.show(&self.picture());

@@ -1,4 +1,5 @@
-//! The two tasks of each bridge: one submits messages, the other one records received stanzas in the delivery log.
+//! The two tasks of each bridge: one submits messages, the other one records received stanzas in
+//! the delivery log.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,8 +12,9 @@ use crate::delivery_log::{DeliveryLog, Direction};
 use crate::message::{self, Arrival};
 
 impl Inner {
-    /// Submits the next message of a pair and waits for room if need be. Returns `false` if the bridge is stopped.
-    /// Cancel safe: the delivery log contains a message if and only if the bridge accepted it.
+    /// Submits the next message of a pair and waits for room if need be. Returns `false` if the
+    /// bridge is stopped. Cancel safe: the delivery log contains a message if and only if the
+    /// bridge accepted it.
     async fn submit(&self, direction: Direction) -> bool {
         let (from, to) = (&self.jids[direction.from], &self.jids[direction.to]);
         let bridge = &self.bridges[direction.from];
@@ -100,7 +102,8 @@ pub(super) async fn receive(inner: Arc<Inner>, at: usize, mut receiver: Receiver
         };
         batch.clear();
         for answer in answers {
-            // This never waits, since two bridges that ask each other without end would both stop receiving.
+            // This never waits, since two bridges that ask each other without end would both stop
+            // receiving.
             let _ = inner.bridges[at].try_send(answer);
         }
     }

@@ -1,8 +1,9 @@
-//! Checks whether the certificates of all nodes come from one authority. Otherwise peers that change nodes must trust
-//! several CAs.
+//! Checks whether the certificates of all nodes come from one authority. Otherwise peers that
+//! change nodes must trust several CAs.
 //!
-//! Only the end of each chain counts, since an authority may use several intermediates. Bridges and clients are compared separately:
-//! only clients get the certificate of a domain, which may be from a public CA.
+//! Only the end of each chain counts, since an authority may use several intermediates. Bridges and
+//! clients are compared separately: only clients get the certificate of a domain, which may be from
+//! a public CA.
 
 use super::certificates::{shown, walk};
 use crate::code::Code;

@@ -1,4 +1,5 @@
-//! Checks certificates in files and at ports: keys, names, dates, chains, and differences between nodes.
+//! Checks certificates in files and at ports: keys, names, dates, chains, and differences between
+//! nodes.
 //!
 //! Length: files and ports share the checks of a chain.
 
@@ -156,9 +157,9 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
     found
 }
 
-/// Every chain with its port and the result of the check against the trusted CAs. Guessed ports are left out, since
-/// they may belong to other software. So are certificates from ACME, whose CA is not the one that bridges trust, and whose
-/// renewal the status reports.
+/// Every chain with its port and the result of the check against the trusted CAs. Guessed ports are
+/// left out, since they may belong to other software. So are certificates from ACME, whose CA is
+/// not the one that bridges trust, and whose renewal the status reports.
 pub(super) fn shown(
     facts: &Facts,
 ) -> impl Iterator<Item = (&Port, &[Certificate], Option<&Result<(), Distrust>>)> {

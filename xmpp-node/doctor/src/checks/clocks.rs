@@ -21,8 +21,8 @@ struct Clock<'a> {
 }
 
 impl Clock<'_> {
-    /// Its difference in milliseconds from the right time, which is `right` ahead of this machine. None if the delay of
-    /// the response explains the difference.
+    /// Its difference in milliseconds from the right time, which is `right` ahead of this machine.
+    /// None if the delay of the response explains the difference.
     fn off(&self, right: i64) -> Option<i64> {
         let off = self.ahead - right;
         // The node read its clock at some time between request and response.
@@ -61,7 +61,8 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     found
 }
 
-/// Nodes that could not be asked, since one side considers the other's certificate expired or not yet valid.
+/// Nodes that could not be asked, since one side considers the other's certificate expired or not
+/// yet valid.
 fn strangers(facts: &Facts) -> Vec<Finding> {
     let refused = |node: &&Node| {
         let reason = node.said.as_ref().err();
@@ -96,7 +97,8 @@ fn strangers(facts: &Facts) -> Vec<Finding> {
     strangers.iter().map(of_node).collect()
 }
 
-/// Without other clocks, the certificates show a wrong clock: several of them are hardly all issued for the future.
+/// Without other clocks, the certificates show a wrong clock: several of them are hardly all issued
+/// for the future.
 pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
     if clocks(facts).len() > 1 {
         return;
@@ -197,8 +199,8 @@ fn clocks(facts: &Facts) -> Vec<Clock<'_>> {
     answered.map(clock).collect()
 }
 
-/// How far the right time is ahead of this machine's clock. It is the median of the nodes' clocks. With fewer than
-/// three nodes this machine's clock counts too.
+/// How far the right time is ahead of this machine's clock. It is the median of the nodes' clocks.
+/// With fewer than three nodes this machine's clock counts too.
 fn right(clocks: &[Clock<'_>]) -> i64 {
     let mut ahead: Vec<i64> = clocks.iter().map(|clock| clock.ahead).collect();
     match ahead.len() {

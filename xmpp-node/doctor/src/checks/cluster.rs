@@ -1,4 +1,5 @@
-//! Checks that compare the nodes: links between them, membership, and whether they form one cluster.
+//! Checks that compare the nodes: links between them, membership, and whether they form one
+//! cluster.
 
 mod differences;
 mod releases;
@@ -25,7 +26,8 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     found.extend(clusters(facts, &all));
     found.extend(size(&all));
     if is_quorum_lost(&all) {
-        // Each of these is mended by a change of the members, which a cluster without a quorum refuses.
+        // Each of these is mended by a change of the members, which a cluster without a quorum
+        // refuses.
         let changes = [
             Code::DuplicateMember,
             Code::LearnerIdle,
@@ -59,7 +61,8 @@ fn cluster(status: &NodeStatus) -> String {
     )
 }
 
-/// Finds unreachable members, and cut links between live ones. If the quorum is lost, another finding covers this.
+/// Finds unreachable members, and cut links between live ones. If the quorum is lost, another
+/// finding covers this.
 fn links(all: &[&NodeStatus]) -> Vec<Finding> {
     let whole = all.iter().filter(|status| status.has_quorum());
     let views: Vec<(&NodeStatus, &PeerStatus)> = whole
@@ -293,7 +296,8 @@ fn knows(member: &NodeStatus, status: &NodeStatus) -> bool {
     member.id == status.id || member.peers.iter().any(|peer| peer.id == status.id)
 }
 
-/// Groups the members by cluster. The id is not enough, since two clusters may have been initialised with the same one.
+/// Groups the members by cluster. The id is not enough, since two clusters may have been
+/// initialised with the same one.
 fn by_cluster<'a>(all: &[&'a NodeStatus]) -> Vec<Vec<&'a NodeStatus>> {
     let mut clusters: Vec<Vec<&NodeStatus>> = Vec::new();
     for status in all.iter().filter(|status| is_member(status)) {

@@ -1,5 +1,5 @@
-//! Checks whether the records of the domain lead to every member and to no other server. New members are easily
-//! forgotten, and another system may use the same domain.
+//! Checks whether the records of the domain lead to every member and to no other server. New
+//! members are easily forgotten, and another system may use the same domain.
 
 use std::net::IpAddr;
 

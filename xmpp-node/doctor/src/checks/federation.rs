@@ -1,4 +1,5 @@
-//! Checks the DNS records by which remote servers find the cluster, and reports the trial of a remote domain.
+//! Checks the DNS records by which remote servers find the cluster, and reports the trial of a
+//! remote domain.
 
 use std::net::IpAddr;
 

@@ -157,7 +157,8 @@ fn holders(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
     Some(finding.seen(evidence).mended_by(fix))
 }
 
-/// Finds SRV records that lead first to the members themselves. Behind NAT, the records have neither kind of address.
+/// Finds SRV records that lead first to the members themselves. Behind NAT, the records have
+/// neither kind of address.
 fn unpublished(facts: &Facts, floating: &[IpAddr]) -> Option<Finding> {
     let members: Vec<IpAddr> = targets(facts).iter().filter_map(|it| it.ip).collect();
     let resolved = facts.resolvers.iter().map(|it| (&it.services, &it.hosts));

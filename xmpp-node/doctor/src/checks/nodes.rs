@@ -1,6 +1,7 @@
 //! The findings in each node's status, and nodes that did not answer.
 //!
-//! Certificates are checked by the time of most clocks, since a node with a wrong clock considers valid ones expired.
+//! Certificates are checked by the time of most clocks, since a node with a wrong clock considers
+//! valid ones expired.
 
 use xmpp_node_api::status::NodeRole;
 
@@ -23,8 +24,8 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         let said = said
             .into_iter()
             .filter(|it| !elsewhere.contains(&&*it.code));
-        // A node without a cluster beside an existing one has another finding. Its own advice would begin a second
-        // cluster.
+        // A node without a cluster beside an existing one has another finding. Its own advice would
+        // begin a second cluster.
         let alone = known.role == NodeRole::Uninitialized
             && facts
                 .statuses()

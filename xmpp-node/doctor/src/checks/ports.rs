@@ -69,7 +69,8 @@ fn opened(facts: &Facts, port: &Port) -> Fix {
     }
     let is_member = |node: &Target<'_>| node.ip == Some(ip) || port.of.contains(&node.host);
     let members = targets(facts);
-    // The node answers at the address that the other members use, so the address in DNS is outdated.
+    // The node answers at the address that the other members use, so the address in DNS is
+    // outdated.
     let moved = |node: &&Target<'_>| {
         let here = node
             .ip

@@ -1,4 +1,5 @@
-//! Checks what nodes offer to web apps: WebSocket, log-in without a password, chat rooms, and relays for calls.
+//! Checks what nodes offer to web apps: WebSocket, log-in without a password, chat rooms, and
+//! relays for calls.
 
 use xmpp_node_api::status::{LimitUsage, NodeStatus, WebAppStatus};
 

@@ -115,7 +115,8 @@ pub(super) fn publish(records: String) -> Fix {
     )
 }
 
-/// The fix for names of Kubernetes Services, whose records cannot be edited: they exist for each ready pod.
+/// The fix for names of Kubernetes Services, whose records cannot be edited: they exist for each
+/// ready pod.
 fn by_kubernetes(owner: &str) -> Option<String> {
     let [_, _, service, namespace, "svc", ..] = owner.split('.').collect::<Vec<_>>()[..] else {
         return None;

@@ -13,7 +13,8 @@ use crate::facts::{Facts, TriedDirectory};
 /// Longer than a node waits for a directory.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A node that refuses is left out: the certificate of another node may only read its status, which has its last fault.
+/// A node that refuses is left out: the certificate of another node may only read its status, which
+/// has its last fault.
 pub(super) async fn try_all(scope: &Scope, facts: &Facts) -> Vec<TriedDirectory> {
     let nodes = facts
         .nodes

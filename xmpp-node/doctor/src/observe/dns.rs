@@ -1,5 +1,5 @@
-//! Asks DNS servers for the SRV records of a domain and their targets. If records are missing, it also tries likely
-//! misspellings.
+//! Asks DNS servers for the SRV records of a domain and their targets. If records are missing, it
+//! also tries likely misspellings.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
@@ -14,13 +14,14 @@ use crate::facts::{Found, Host, Lookup, Resolver, SERVER_LABELS, Service, Srv};
 
 /// The longest wait for one answer.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest wait of one attempt. A server that has to ask others may take longer; the next attempt then finds the answer there.
+/// The longest wait of one attempt. A server that has to ask others may take longer; the next
+/// attempt then finds the answer there.
 const ATTEMPT: Duration = Duration::from_millis(1_500);
 /// The most records and targets; a cluster has at most 32 members.
 const MAX_RECORDS: usize = 32;
 
-/// Asks one DNS server, or those of the system, for the records of the public services at `owners`, for their targets,
-/// and for the further `hosts`.
+/// Asks one DNS server, or those of the system, for the records of the public services at `owners`,
+/// for their targets, and for the further `hosts`.
 pub(super) async fn ask(
     server: Option<SocketAddr>,
     domain: &str,
@@ -81,7 +82,8 @@ pub(super) async fn ask(
     }
 }
 
-/// The SRV records for remote servers of these names, and the addresses of the names and of the targets.
+/// The SRV records for remote servers of these names, and the addresses of the names and of the
+/// targets.
 pub(super) async fn of_servers(
     server: Option<SocketAddr>,
     names: &[&str],
@@ -203,8 +205,8 @@ async fn host(resolver: &dns::Resolver, name: &str) -> Host {
     }
 }
 
-/// Removes addresses without a route from this machine, such as IPv6 addresses in an IPv4 network, unless there are no
-/// others. Clients do the same.
+/// Removes addresses without a route from this machine, such as IPv6 addresses in an IPv4 network,
+/// unless there are no others. Clients do the same.
 pub(super) fn with_a_way(addresses: &mut Vec<IpAddr>) {
     let has_a_way = |ip: &IpAddr| {
         let any: IpAddr = match ip {

@@ -1,4 +1,5 @@
-//! Looks up the records by which remote servers find the federating names, tests their ports, and runs the trial of a remote domain.
+//! Looks up the records by which remote servers find the federating names, tests their ports, and
+//! runs the trial of a remote domain.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

@@ -1,5 +1,5 @@
-//! Derives from the known facts what to test next: admin ports of members, ports of nodes and SRV records, servers of a
-//! bridge.
+//! Derives from the known facts what to test next: admin ports of members, ports of nodes and SRV
+//! records, servers of a bridge.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -27,7 +27,8 @@ pub(super) struct Place {
 /// The longest wait for the address of a host.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Admin ports of the members that the nodes name, and of the hosts in DNS, except for nodes that have answered.
+/// Admin ports of the members that the nodes name, and of the hosts in DNS, except for nodes that
+/// have answered.
 pub(super) fn admin_ports(facts: &Facts) -> Vec<HostPort> {
     let port = |status: &NodeStatus| Some(status.serves.as_ref()?.admin?.port());
     let port = facts.statuses().find_map(port).unwrap_or(USUAL_ADMIN_PORT);
@@ -96,8 +97,8 @@ pub(crate) fn addresses(facts: &Facts, name: &str) -> Vec<IpAddr> {
     found
 }
 
-/// All ports in the nodes' status and in SRV records. For each address in a record, also the other ports where the
-/// service might be.
+/// All ports in the nodes' status and in SRV records. For each address in a record, also the other
+/// ports where the service might be.
 pub(super) async fn ports(facts: &Facts) -> Vec<Place> {
     let mut places: BTreeMap<(SocketAddr, Service), Vec<String>> = BTreeMap::new();
     let mut guesses: Vec<(Service, u16)> = Service::PUBLIC
@@ -231,7 +232,8 @@ pub(crate) fn listening(status: &NodeStatus) -> Vec<(Service, SocketAddr)> {
     .collect()
 }
 
-/// Some addresses of a host from the system's resolver, without those that have no route from this machine.
+/// Some addresses of a host from the system's resolver, without those that have no route from this
+/// machine.
 async fn look_up(host: &str) -> Vec<IpAddr> {
     let found = timeout(LOOKUP_TIMEOUT, lookup_host((host, 0))).await;
     let found = found.ok().and_then(Result::ok).into_iter().flatten();

@@ -24,7 +24,8 @@ pub(crate) const ANSWERING: Duration = Duration::from_secs(5);
 /// The most bytes of an answer by HTTP.
 const MAX_ANSWER: u64 = 4096;
 
-/// Tests one port. `nodes` are the serial numbers of the nodes' internal certificates, from their statuses.
+/// Tests one port. `nodes` are the serial numbers of the nodes' internal certificates, from their
+/// statuses.
 pub(super) async fn reach(
     address: SocketAddr,
     service: Service,
@@ -95,7 +96,8 @@ async fn speak(
             let (_, chain) = secure(tcp, name()?, &[]).await.map_err(tls)?;
             let is_node = |name: &String| name.starts_with("xmpp-cluster:node/");
             match chain.first() {
-                // With `peer.trust` the certificate names no node, and may also be used at the component port.
+                // With `peer.trust` the certificate names no node, and may also be used at the
+                // component port.
                 Some(first) if nodes.contains(&&*first.serial) => Ok(chain),
                 Some(first) if first.names.iter().any(is_node) => Ok(chain),
                 _ => Err("the server's certificate does not belong to any node".to_owned()),
@@ -138,7 +140,8 @@ async fn greet<S: AsyncRead + AsyncWrite + Unpin>(
             "the stream namespace is {found} instead of {content_ns}"
         ));
     }
-    // A header with an id means success. For components an error may follow at once, and nothing else does.
+    // A header with an id means success. For components an error may follow at once, and nothing
+    // else does.
     if content_ns == ns::CLIENT || header.id.is_none() || header.from.as_deref() != Some(to) {
         match wire.element().await {
             Ok(_) | Err(WireError::Stream(StreamCondition::SystemShutdown)) => {}
@@ -152,7 +155,8 @@ async fn greet<S: AsyncRead + AsyncWrite + Unpin>(
     Ok(())
 }
 
-/// Negotiates TLS. `None` if the server offers it and then sends the client away, as a node does that is not ready.
+/// Negotiates TLS. `None` if the server offers it and then sends the client away, as a node does
+/// that is not ready.
 async fn starttls(tcp: TcpStream, domain: &str) -> Result<Option<TcpStream>, String> {
     let failed = |error: WireError| match error {
         WireError::Stream(StreamCondition::HostUnknown) => {

@@ -1,8 +1,9 @@
-//! Tries the steps of a bridge: finds servers, connects, secures the connection, opens a stream, does the handshake,
-//! and disconnects.
+//! Tries the steps of a bridge: finds servers, connects, secures the connection, opens a stream,
+//! does the handshake, and disconnects.
 //!
-//! It asks for XEP-0198 in its header, so the handshake only authenticates and does not disturb the present stream of
-//! the bridge. A server without this attribute in its own header would bind the stream, so it gets no handshake.
+//! It asks for XEP-0198 in its header, so the handshake only authenticates and does not disturb the
+//! present stream of the bridge. A server without this attribute in its own header would bind the
+//! stream, so it gets no handshake.
 
 use std::net::SocketAddr;
 

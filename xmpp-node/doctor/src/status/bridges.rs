@@ -1,6 +1,7 @@
 //! Findings about bridges that are refused, detached, silent or slow.
 //!
-//! A refusal is reported until the bridge registers at any node, and at most for [`RECENT_MS`] after the last attempt.
+//! A refusal is reported until the bridge registers at any node, and at most for [`RECENT_MS`]
+//! after the last attempt.
 
 use xmpp_node_api::status::{BridgeState, BridgeStatus, NodeStatus, RefusalReason, RefusalStatus};
 use xmpp_node_api::time::Timestamp;

@@ -1,9 +1,10 @@
 //! Findings about connections that a node has recently refused.
 //!
-//! Every public port meets scanners, and every site has tabs with old tokens. So a refusal is a warning only if nobody has
-//! logged in at the node since it began, or if its cause is a limit or the password of one of Jitsi's programs. TLS at the wrong
-//! port is never one: the doctor itself causes it when an SRV record names the wrong port, and would go on warning after
-//! the record is mended.
+//! Every public port meets scanners, and every site has tabs with old tokens. So a refusal is a
+//! warning only if nobody has logged in at the node since it began, or if its cause is a limit or
+//! the password of one of Jitsi's programs. TLS at the wrong port is never one: the doctor itself
+//! causes it when an SRV record names the wrong port, and would go on warning after the record is
+//! mended.
 
 use xmpp_node_api::status::{ClientRefusal, ClientRefusalCause, NodeStatus};
 

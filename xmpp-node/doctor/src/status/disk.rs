@@ -86,8 +86,8 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
     )
 }
 
-/// Suggests timeouts for such slow syncs, in the proportions of the defaults and within the valid ranges. The present
-/// grace is not lowered, since the round trips may need it.
+/// Suggests timeouts for such slow syncs, in the proportions of the defaults and within the valid
+/// ranges. The present grace is not lowered, since the round trips may need it.
 fn timing(sync_us: u64, grace_ms: u64) -> Fix {
     if sync_us > 500_000 {
         return Fix::default();

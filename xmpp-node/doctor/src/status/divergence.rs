@@ -1,5 +1,5 @@
-//! Findings about members that have stopped because their states differ. The members find that out themselves, so the
-//! status of any one of them is enough.
+//! Findings about members that have stopped because their states differ. The members find that out
+//! themselves, so the status of any one of them is enough.
 
 use xmpp_node_api::status::NodeStatus;
 
@@ -77,7 +77,8 @@ fn removal(name: &str) -> Fix {
         ))
 }
 
-/// The steps by which a member gives up its state, and joins again through the member at this address.
+/// The steps by which a member gives up its state, and joins again through the member at this
+/// address.
 pub(crate) fn replacement(name: &str, address: &str) -> Fix {
     rescue(name).then("then ").and(Fix::either(
         format!(

@@ -36,7 +36,8 @@ pub(super) fn keys(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     })
 }
 
-/// Only domains for the ports of clients count: a browser checks the name in its URL, and Jitsi's programs have their own settings.
+/// Only domains for the ports of clients count: a browser checks the name in its URL, and Jitsi's
+/// programs have their own settings.
 pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let has_port = status
         .serves

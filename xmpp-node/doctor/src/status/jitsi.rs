@@ -1,4 +1,5 @@
-//! Findings about Jitsi Meet: no conference works without jicofo, a videobridge that jicofo sees, and ports for both and for browsers.
+//! Findings about Jitsi Meet: no conference works without jicofo, a videobridge that jicofo sees,
+//! and ports for both and for browsers.
 
 use xmpp_node_api::admin::{JitsiStatus, Videobridge};
 use xmpp_node_api::status::NodeStatus;

@@ -70,7 +70,8 @@ fn advice(status: &NodeStatus) -> Fix {
                 ))
                 .and(" to list the affected members")
         }
-        // With a quorum, only the link to the leader matters, and a node without that link may not know who leads.
+        // With a quorum, only the link to the leader matters, and a node without that link may not
+        // know who leads.
         _ if away()
             .any(|peer| peer.leader || status.leader.is_none() || why == reason::NO_LINK) =>
         {
@@ -101,7 +102,8 @@ fn advice(status: &NodeStatus) -> Fix {
     }
 }
 
-/// The other voters that answer and are not ready. A lost quorum and a hanging disk have findings of their own.
+/// The other voters that answer and are not ready. A lost quorum and a hanging disk have findings
+/// of their own.
 fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let voters = status
         .peers

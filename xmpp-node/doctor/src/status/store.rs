@@ -1,4 +1,5 @@
-//! Findings about a store that is slow, full, damaged or incomplete, and about the journal that waits for the stores.
+//! Findings about a store that is slow, full, damaged or incomplete, and about the journal that
+//! waits for the stores.
 
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 

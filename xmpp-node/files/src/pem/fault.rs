@@ -11,8 +11,9 @@ pub struct Fault {
     pub problem: Problem,
 }
 
-/// Why a block or file cannot be used. `FILE` in a command stands for the file, and `NEW` for another one. `BLOCK` is a
-/// file with that block alone, since OpenSSL would drop the other blocks of a bundle.
+/// Why a block or file cannot be used. `FILE` in a command stands for the file, and `NEW` for
+/// another one. `BLOCK` is a file with that block alone, since OpenSSL would drop the other blocks
+/// of a bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Problem {
     /// The key needs a passphrase.

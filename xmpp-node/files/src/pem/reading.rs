@@ -1,7 +1,8 @@
 //! The two ways to read a file, so that each file that a release has taken keeps its meaning.
 //!
-//! Release 0.1.0 saw only blocks whose first line stands exactly at the start of a line, and skipped all else. Such a
-//! file may have blocks that cannot be used, or a former key that somebody has indented to disable it.
+//! Release 0.1.0 saw only blocks whose first line stands exactly at the start of a line, and
+//! skipped all else. Such a file may have blocks that cannot be used, or a former key that somebody
+//! has indented to disable it.
 
 use rustls_pki_types::pem::PemObject as _;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -11,7 +12,8 @@ use super::{Blocks, Fault, Problem, Wanted};
 /// Which blocks of a file count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reading {
-    /// All that can be found, as in [`Blocks`]. If one of them cannot be used, the file is read strictly.
+    /// All that can be found, as in [`Blocks`]. If one of them cannot be used, the file is read
+    /// strictly.
     Tolerant,
     /// Only those that begin at the start of a line, with a label of RFC 7468.
     Strict,
@@ -28,7 +30,8 @@ impl Reading {
         if self == Self::Tolerant && checked.is_ok() {
             return Ok(blocks.certificates);
         }
-        // The strict reader refuses a file that is cut off, so half a chain is never taken while it is being written.
+        // The strict reader refuses a file that is cut off, so half a chain is never taken while it
+        // is being written.
         let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(bytes).collect();
         let found = found.ok().filter(|found| !found.is_empty());
         found.ok_or_else(|| {
@@ -61,7 +64,8 @@ pub fn either<T, E>(attempt: impl Fn(Reading) -> Result<T, E>) -> Result<T, E> {
     attempt(Reading::Tolerant).or_else(|error| attempt(Reading::Strict).map_err(|_| error))
 }
 
-/// What deserves a warning in a file that is taken: blocks that are skipped, and blocks that only one reading finds.
+/// What deserves a warning in a file that is taken: blocks that are skipped, and blocks that only
+/// one reading finds.
 #[must_use]
 pub fn warnings(bytes: &[u8], wanted: Wanted) -> Vec<Fault> {
     let blocks = Blocks::read(bytes);

@@ -1,4 +1,5 @@
-//! The variables for `AUTH_TYPE=ldap`, which Jitsi's image writes into the configuration of saslauthd.
+//! The variables for `AUTH_TYPE=ldap`, which Jitsi's image writes into the configuration of
+//! saslauthd.
 
 use xmpp_node_api::admin::{Directory, Ldap, LdapTls, Secret};
 
@@ -47,7 +48,8 @@ pub(super) fn directory(env: &mut Reader<'_>, files: Files<'_>) -> Directory {
 }
 
 fn tls(env: &mut Reader<'_>, urls: &[String]) -> LdapTls {
-    // saslauthd decides by the URL and by STARTTLS too: this only gives it a certificate of its own.
+    // saslauthd decides by the URL and by STARTTLS too: this only gives it a certificate of its
+    // own.
     env.switch("LDAP_USE_TLS", false);
     if !env.switch("LDAP_START_TLS", false) && urls.iter().all(|it| it.starts_with("ldap:")) {
         env.doubt(

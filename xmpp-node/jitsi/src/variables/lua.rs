@@ -1,5 +1,5 @@
-//! The variables that add modules and lines of Lua to Prosody. Known ones become settings. All others are refused, since they
-//! may be somebody's access control.
+//! The variables that add modules and lines of Lua to Prosody. Known ones become settings. All
+//! others are refused, since they may be somebody's access control.
 
 use xmpp_node_api::admin::JitsiFeatures;
 

@@ -1,4 +1,5 @@
-//! Reads typed values from the variables, and remembers which were read and what was wrong with them.
+//! Reads typed values from the variables, and remembers which were read and what was wrong with
+//! them.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -96,7 +97,8 @@ impl<'a> Reader<'a> {
         Some(variable.value.as_str()).filter(|it| !it.is_empty())
     }
 
-    /// A secret that the images put between quotes into Prosody's configuration, where `\` begins an escape.
+    /// A secret that the images put between quotes into Prosody's configuration, where `\` begins
+    /// an escape.
     pub(super) fn lua_secret(&mut self, name: &str) -> Option<Secret> {
         let secret = lua::unescaped(self.text(name)?, '"');
         if secret.is_none() {

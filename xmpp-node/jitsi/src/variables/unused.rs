@@ -1,4 +1,5 @@
-//! The variables of the Prosody container that become no setting: why they have no effect, or are refused.
+//! The variables of the Prosody container that become no setting: why they have no effect, or are
+//! refused.
 
 use super::reader::Reader;
 

@@ -1,8 +1,9 @@
 //! Decodes the archived messages that ejabberd writes with `compress_xml`.
 //!
-//! A value is the byte [`VERSION`] and one element. An element is a code, its attributes up to [`END_OF_ATTRIBUTES`], and its content up
-//! to [`END_OF_CONTENT`]. Common elements and attributes have their own codes, and all others are spelled out as strings. A string begins
-//! with its length in groups of six bits, the lowest first; the seventh bit means that another group follows.
+//! A value is the byte [`VERSION`] and one element. An element is a code, its attributes up to
+//! [`END_OF_ATTRIBUTES`], and its content up to [`END_OF_CONTENT`]. Common elements and attributes
+//! have their own codes, and all others are spelled out as strings. A string begins with its length
+//! in groups of six bits, the lowest first; the seventh bit means that another group follows.
 
 use std::io::Read as _;
 

@@ -1,4 +1,5 @@
-//! Reads what `ejabberdctl dump` writes: a term that names the fields of each table, and then a term for each row.
+//! Reads what `ejabberdctl dump` writes: a term that names the fields of each table, and then a
+//! term for each row.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! A room as ejabberd stores it: a list of options, among which are its affiliations and its subject.
+//! A room as ejabberd stores it: a list of options, among which are its affiliations and its
+//! subject.
 
 use xmpp_node_api::admin::transfer::{RecordData, RoomData};
 use xmpp_node_api::admin::{AffiliationName, RoleName, RoomSettings, Secret};
@@ -100,7 +101,8 @@ pub(super) fn read(owner: &str, options: &Term, out: &mut Collector) -> Result<(
     }
 }
 
-/// A moderated room of ejabberd remembers the roles that moderators have given. Here a role follows from the affiliation at each join.
+/// A moderated room of ejabberd remembers the roles that moderators have given. Here a role follows
+/// from the affiliation at each join.
 fn report_roles(
     owner: &str,
     options: &Term,

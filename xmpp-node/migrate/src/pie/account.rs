@@ -8,7 +8,8 @@ use crate::{Error, keys};
 
 const PROSODY: &str = "http://prosody.im/protocol/extended-xep0227";
 const TIGASE: &str = "tigase:xep-0227:user:0";
-/// The statuses with which Tigase admits a user. Others are `disabled`, `banned`, `spam` and `pending`.
+/// The statuses with which Tigase admits a user. Others are `disabled`, `banned`, `spam` and
+/// `pending`.
 const TIGASE_ACTIVE: [&str; 4] = ["active", "paid", "undefined_active", "vip"];
 
 const PLACEHOLDER: &str = "users who are disabled, and whose password is dropped, because it equals the user name \
@@ -16,7 +17,8 @@ const PLACEHOLDER: &str = "users who are disabled, and whose password is dropped
 
 pub(super) fn read(owner: &str, user: &Element, out: &mut Collector) -> Result<(), Error> {
     let mut password = user.attribute("password").unwrap_or_default();
-    // Openfire writes this if it has only a hash or uses LDAP. Its exports have no mark by which they could be told from others.
+    // Openfire writes this if it has only a hash or uses LDAP. Its exports have no mark by which
+    // they could be told from others.
     let is_placeholder = !password.is_empty() && user.attribute("name") == Some(password);
     if is_placeholder {
         let name = out.renames.applied(owner);

@@ -1,6 +1,7 @@
 //! Adapts exported records to ejabberd's importer.
 //!
-//! It stops at a room, ignores PEP and archives, knows no disabled users, and expects SCRAM keys to be encoded in Base64 twice.
+//! It stops at a room, ignores PEP and archives, knows no disabled users, and expects SCRAM keys to
+//! be encoded in Base64 twice.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -13,7 +14,8 @@ const LOCKED: &str = "users who are disabled or have no password get credentials
      `ejabberdctl change_password`";
 const ONLY_SHA_256: &str = "users have only SCRAM-SHA-256 credentials, which ejabberd offers only with `auth_scram_hash: sha256`";
 
-/// Changes a record of a user, or of a room if `is_room`, and reports what ejabberd will lack. Returns whether the writer needs it.
+/// Changes a record of a user, or of a room if `is_room`, and reports what ejabberd will lack.
+/// Returns whether the writer needs it.
 pub(super) fn adapt(owner: &str, is_room: bool, data: &mut RecordData, notes: &mut Notes) -> bool {
     let mut skip = |kind: &str, count: usize| {
         let reason = format!("{kind}: not supported by ejabberd's importer");
@@ -55,7 +57,8 @@ fn account(owner: &str, user: &UserData, notes: &mut Notes) -> UserData {
             notes.add(ONLY_SHA_256, owner);
             account.scram_sha_256 = Some(encoded_again(keys));
         }
-        // Without keys, the user would get an empty password. Nobody can find a `ClientKey` whose hash is zero.
+        // Without keys, the user would get an empty password. Nobody can find a `ClientKey` whose
+        // hash is zero.
         _ => {
             notes.add(LOCKED, owner);
             let zero = BASE64_STANDARD.encode([0; 20]);

@@ -1,4 +1,5 @@
-//! The photo for an exported vCard. This server stores it only as the avatar (XEP-0398), which other importers do not read.
+//! The photo for an exported vCard. This server stores it only as the avatar (XEP-0398), which
+//! other importers do not read.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;

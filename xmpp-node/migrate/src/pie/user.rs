@@ -37,7 +37,8 @@ pub(super) fn part(
                 let is_prefixed =
                     start.is("storage", "storage:bookmarks") && reader.declares_prefix();
                 let mut text = reader.verbatim()?.payload();
-                // The server takes a list of bookmarks apart, so its children must not depend on its start tag.
+                // The server takes a list of bookmarks apart, so its children must not depend on
+                // its start tag.
                 if is_prefixed && let Ok(mut list) = Element::parse(&text) {
                     list.attributes.clear();
                     text = list.xml();

@@ -1,4 +1,5 @@
-//! Writes records as XEP-0227. Prosody reads only the first element of each kind, so all nodes of a user are gathered in memory.
+//! Writes records as XEP-0227. Prosody reads only the first element of each kind, so all nodes of a
+//! user are gathered in memory.
 //!
 //! Length: one small function for each kind of record.
 
@@ -19,7 +20,8 @@ use crate::xml::{CLIENT, DELAY, Element, MAM, Verbatim};
 
 const FORMS: &str = "jabber:x:data";
 
-/// One document. It takes the records of a user or a room in the order of an export, and those of a domain one after another.
+/// One document. It takes the records of a user or a room in the order of an export, and those of a
+/// domain one after another.
 pub struct Writer<W> {
     out: W,
     host: Option<String>,
@@ -62,7 +64,8 @@ impl<W: Write> Writer<W> {
         })
     }
 
-    /// Writes only what ejabberd can import, in the form that it expects. It reads standard credentials without an error, but wrongly.
+    /// Writes only what ejabberd can import, in the form that it expects. It reads standard
+    /// credentials without an error, but wrongly.
     #[must_use]
     pub fn for_ejabberd(self) -> Self {
         Self {
@@ -135,7 +138,8 @@ impl<W: Write> Writer<W> {
         }
     }
 
-    /// What was left out since the last call, because it is not well-formed or ejabberd cannot import it.
+    /// What was left out since the last call, because it is not well-formed or ejabberd cannot
+    /// import it.
     pub fn take_left_out(&mut self) -> Notes {
         std::mem::take(&mut self.left_out)
     }
@@ -175,8 +179,8 @@ impl<W: Write> Writer<W> {
         self.line(&element.with_attribute("name", name).start_tag())
     }
 
-    /// Adds the declarations that the texts of a record need in a document, and removes the texts that would make it malformed.
-    /// Returns whether anything is left.
+    /// Adds the declarations that the texts of a record need in a document, and removes the texts
+    /// that would make it malformed. Returns whether anything is left.
     fn check(&mut self, owner: &str, data: &mut RecordData) -> bool {
         let mut keeps = |kind: &str, name: &dyn Display, text: &mut String| {
             let checked = Verbatim::parse(text).map(|it| *text = it.text);

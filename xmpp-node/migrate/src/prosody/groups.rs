@@ -1,4 +1,5 @@
-//! Reads the file of Prosody's shared roster groups (`groups_file`): a line `[GROUP]`, and then a line `JID` or `JID=NAME` for each member.
+//! Reads the file of Prosody's shared roster groups (`groups_file`): a line `[GROUP]`, and then a
+//! line `JID` or `JID=NAME` for each member.
 
 use crate::Error;
 use crate::input::{Input, utf8};

@@ -1,4 +1,5 @@
-//! Reads what `mysqldump` and `mariadb-dump` write: `CREATE TABLE` with a line for each column, and `INSERT` with many rows.
+//! Reads what `mysqldump` and `mariadb-dump` write: `CREATE TABLE` with a line for each column, and
+//! `INSERT` with many rows.
 
 use std::io::BufRead as _;
 

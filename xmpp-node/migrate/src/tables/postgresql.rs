@@ -1,4 +1,5 @@
-//! Reads the plain format of `pg_dump`: each table is a line `COPY`, a line for each row, and a line `\.`
+//! Reads the plain format of `pg_dump`: each table is a line `COPY`, a line for each row, and a
+//! line `\.`
 
 use super::{Visit, unquoted, visit_row};
 use crate::Error;

@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// The tables of one user and one room of ejabberd, with what depends on others first: a name, columns, and a row.
+/// The tables of one user and one room of ejabberd, with what depends on others first: a name,
+/// columns, and a row.
 fn tables() -> Vec<(&'static str, &'static str, Vec<&'static str>)> {
     let message =
         "<message xmlns='jabber:client' from='ann@x.test/r'><body>it's\t\\ ä</body></message>";

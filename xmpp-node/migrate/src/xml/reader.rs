@@ -1,7 +1,8 @@
 //! Reads a document one element at a time. A DTD and entities of its own are refused.
 //!
-//! The structure of a document is read as trees, whose depth and memory are limited. What users have written is copied as text: it needs
-//! no such limits, and does not grow as it would if it were written again.
+//! The structure of a document is read as trees, whose depth and memory are limited. What users
+//! have written is copied as text: it needs no such limits, and does not grow as it would if it
+//! were written again.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -16,7 +17,8 @@ use super::{CLIENT, Content, Element, escape};
 use crate::Error;
 use crate::input::{DEPTH, Input, NOT_UTF8, TOO_DEEP, TRUNCATED};
 
-/// The maximum number of attributes of a tag, and of declarations in scope. No stream accepts nearly so many.
+/// The maximum number of attributes of a tag, and of declarations in scope. No stream accepts
+/// nearly so many.
 const ATTRIBUTES: usize = 4096;
 const UNDECLARED: &str = "the XML uses an undeclared namespace prefix";
 
@@ -228,7 +230,8 @@ impl<'a, R: BufRead> Reader<'a, R> {
         })
     }
 
-    /// Appends the last start tag, and notes the declarations that it needs from above the depth `root`. Returns whether all exist.
+    /// Appends the last start tag, and notes the declarations that it needs from above the depth
+    /// `root`. Returns whether all exist.
     fn copy_tag(
         &self,
         root: usize,

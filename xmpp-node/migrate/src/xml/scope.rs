@@ -1,9 +1,11 @@
-//! The namespace declarations in scope. The resolver of quick-xml limits their number and refuses some that streams accept.
+//! The namespace declarations in scope. The resolver of quick-xml limits their number and refuses
+//! some that streams accept.
 
 use std::collections::HashMap;
 
 pub(super) struct Scope {
-    /// For each prefix, the depth and the namespace of its declarations. The innermost is the last.
+    /// For each prefix, the depth and the namespace of its declarations. The innermost is the
+    /// last.
     bindings: HashMap<String, Vec<(usize, String)>>,
     /// The depth and the prefix of all declarations, in order.
     order: Vec<(usize, String)>,

@@ -1,4 +1,5 @@
-//! Turns the body of a request to one of Slack's incoming webhooks into the text of a message. Pure.
+//! Turns the body of a request to one of Slack's incoming webhooks into the text of a message.
+//! Pure.
 //!
 //! Senders differ in what they fill in, so unknown fields and values of another type are ignored.
 //! That includes `channel` and `username`: the URL alone decides who posts where.

@@ -5,7 +5,8 @@ use serde_json::{Value, json};
 use super::*;
 use crate::admin::parse;
 
-/// Values that together have every field and every variant of a schema. Each text is a unique marker, which goes to `markers` too.
+/// Values that together have every field and every variant of a schema. Each text is a unique
+/// marker, which goes to `markers` too.
 fn samples(schema: &Value, root: &Value, markers: &mut Vec<String>) -> Vec<Value> {
     let mut of = |schema: &Value| samples(schema, root, markers);
     if let Some(name) = schema["$ref"].as_str() {

@@ -1,8 +1,10 @@
 //! The values of a request as `field=value` pairs, without secrets.
 //!
-//! Each `Secret` is redacted by its type. Other texts can hide one too, so PEM is left out, and a URL loses its user and its query.
+//! Each `Secret` is redacted by its type. Other texts can hide one too, so PEM is left out, and a
+//! URL loses its user and its query.
 //!
-//! Bounds: [`VALUE_CHARACTERS`] for a field or a value, [`LINE_BYTES`] for a line, and [`LINES`] for a request.
+//! Bounds: [`VALUE_CHARACTERS`] for a field or a value, [`LINE_BYTES`] for a line, and [`LINES`]
+//! for a request.
 
 use serde_json::Value;
 use xmpp_node_api::admin::{Redacted, Request};
@@ -62,7 +64,8 @@ fn flatten(path: &str, value: &Value, pairs: &mut Vec<String>) {
     }
 }
 
-/// A text that cannot be mistaken for further pairs: in single quotes if necessary, with each quote inside doubled.
+/// A text that cannot be mistaken for further pairs: in single quotes if necessary, with each quote
+/// inside doubled.
 fn word(text: &str) -> String {
     let mut text = without_credentials(text).replace(char::is_control, " ");
     if let Some((end, _)) = text.char_indices().nth(VALUE_CHARACTERS) {

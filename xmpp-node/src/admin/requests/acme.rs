@@ -58,7 +58,8 @@ impl Node {
         })
     }
 
-    /// After a typo, the CA would publish the name that was meant. A name that is already excluded need not exist any more.
+    /// After a typo, the CA would publish the name that was meant. A name that is already excluded
+    /// need not exist any more.
     fn check_excluded(&self, names: &[String]) -> Result<(), AdminError> {
         let router = self.streams.applied.router();
         let (known, old) = (

@@ -1,4 +1,5 @@
-//! Requests about the services for chat. Any member fulfils them, by one command for each service; one that was interrupted can be repeated.
+//! Requests about the services for chat. Any member fulfils them, by one command for each service;
+//! one that was interrupted can be repeated.
 
 use xmpp_core::modules::store::disabled_chat::{self, Selection};
 use xmpp_core::modules::{archive, erasure, password, pep, push, sleep, store, web_client};

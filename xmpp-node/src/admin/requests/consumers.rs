@@ -1,4 +1,5 @@
-//! Requests that show who uses the shared resources, and list or destroy the rooms of one creator. Any member fulfils them.
+//! Requests that show who uses the shared resources, and list or destroy the rooms of one creator.
+//! Any member fulfils them.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +16,8 @@ use crate::replication::consensus::ConsensusError;
 const DEFAULT_LIMIT: u32 = 5;
 /// The name of all anonymous users in the API. Unlike [`GUESTS`], it needs no quotes in a shell.
 const SHOWN_GUESTS: &str = "guests";
-/// The rooms that are destroyed concurrently. Each has a command of its own, so that no command takes long.
+/// The rooms that are destroyed concurrently. Each has a command of its own, so that no command
+/// takes long.
 const ROOMS_AT_ONCE: usize = 16;
 
 impl Node {
@@ -54,7 +56,8 @@ impl Node {
             .collect()
     }
 
-    /// The addresses of the rooms of a creator, who may have been removed. It is an error if there are none.
+    /// The addresses of the rooms of a creator, who may have been removed. It is an error if there
+    /// are none.
     pub(super) fn created_rooms(&self, creator: &str) -> Result<Vec<String>, AdminError> {
         let name = match creator {
             SHOWN_GUESTS => GUESTS.to_owned(),

@@ -1,4 +1,5 @@
-//! The request that chooses the database of the store. It checks a server and names it in the log; [`crate::store`] does the moving.
+//! The request that chooses the database of the store. It checks a server and names it in the log;
+//! [`crate::store`] does the moving.
 
 use xmpp_core::modules::store::{Command, journal};
 use xmpp_core::router::{ConfigureError, Level};

@@ -1,4 +1,5 @@
-//! Requests that find and delete one message, one file, or offline messages. Any member fulfils them.
+//! Requests that find and delete one message, one file, or offline messages. Any member fulfils
+//! them.
 //!
 //! What does not exist is an error, so that a success always means that something was deleted.
 
@@ -40,8 +41,8 @@ impl Node {
         self.delete_found(find, missing).await
     }
 
-    /// Deletes the object that `find` returns with its owner. It looks again if another deletion has come between, which may have been
-    /// that of the same object.
+    /// Deletes the object that `find` returns with its owner. It looks again if another deletion
+    /// has come between, which may have been that of the same object.
     async fn delete_found<T, F>(
         &self,
         find: impl Fn() -> F,
@@ -67,7 +68,8 @@ impl Node {
         }
     }
 
-    /// Deletes the offline messages of an object that have moved to the store, and returns whether there were any.
+    /// Deletes the offline messages of an object that have moved to the store, and returns whether
+    /// there were any.
     async fn delete_stored_offline(
         &self,
         owner: &Jid,
@@ -103,7 +105,8 @@ impl Node {
         self.configure_at_level(&command.into(), Level::ABUSE).await
     }
 
-    /// The rows of a user's offline messages in the store, and the cursor with which they were read.
+    /// The rows of a user's offline messages in the store, and the cursor with which they were
+    /// read.
     pub(super) async fn stored_offline_messages(
         &self,
         user: &Jid,
@@ -128,7 +131,8 @@ impl Node {
         }
     }
 
-    /// The answer of a store that has all records which this node has applied. It is empty if the query names a missing row.
+    /// The answer of a store that has all records which this node has applied. It is empty if the
+    /// query names a missing row.
     async fn stored_rows(&self, query: Query) -> Result<Page, AdminError> {
         let cursor = store::journal(&self.streams.applied.router()).last();
         match self.streams.store.query(cursor, query).await {

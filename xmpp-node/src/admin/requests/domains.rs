@@ -26,7 +26,8 @@ impl Node {
             .get(&self.streams.applied.router(), name)
     }
 
-    /// Checks the keys and the certificate of a domain, with the parts that it is to `keep`. `None` if nothing would change.
+    /// Checks the keys and the certificate of a domain, with the parts that it is to `keep`. `None`
+    /// if nothing would change.
     pub(super) fn changed_domain(
         &self,
         mut new: Domain,

@@ -1,4 +1,5 @@
-//! Requests about erasures with a grace period. Any member fulfils them, by one command for each target; one that was interrupted can be repeated.
+//! Requests about erasures with a grace period. Any member fulfils them, by one command for each
+//! target; one that was interrupted can be repeated.
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use xmpp_core::jid::Jid;

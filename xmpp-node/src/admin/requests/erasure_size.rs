@@ -1,7 +1,8 @@
 //! The request `measure_erasure`. Any member fulfils it.
 //!
-//! The state knows users, rooms and the bytes of files. The store counts archived messages, one archive at a time so that clients keep
-//! a thread for their queries, and for at most [`COUNT_TIMEOUT`].
+//! The state knows users, rooms and the bytes of files. The store counts archived messages, one
+//! archive at a time so that clients keep a thread for their queries, and for at most
+//! [`COUNT_TIMEOUT`].
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -48,7 +49,8 @@ impl Node {
     }
 }
 
-/// All amounts but the archived messages, and the archives to count, each with the time of the last message that would be erased.
+/// All amounts but the archived messages, and the archives to count, each with the time of the last
+/// message that would be erased.
 fn survey(
     router: &Router,
     targets: &BTreeSet<Target>,

@@ -108,7 +108,8 @@ impl Node {
         Ok(())
     }
 
-    /// Whether an application has lost neither its token nor the scope while its request was waiting.
+    /// Whether an application has lost neither its token nor the scope while its request was
+    /// waiting.
     fn may_still_read(&self, caller: &Application) -> bool {
         let router = self.streams.applied.router();
 

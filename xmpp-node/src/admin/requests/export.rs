@@ -1,6 +1,7 @@
 //! The request `export`. Any member fulfils it.
 //!
-//! A page ends after [`PAGE_BYTES`] of texts. Its `next` is the number of records that were given, or the id of the last row of the archive.
+//! A page ends after [`PAGE_BYTES`] of texts. Its `next` is the number of records that were given,
+//! or the id of the last row of the archive.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -93,7 +94,8 @@ impl Node {
         Ok(page)
     }
 
-    /// The parts of an owner; `None` if there is no such owner. It reads again if data has moved from or to the store meanwhile.
+    /// The parts of an owner; `None` if there is no such owner. It reads again if data has moved
+    /// from or to the store meanwhile.
     async fn exported_parts(
         &self,
         owner: BareJid<'_>,
@@ -160,7 +162,8 @@ impl Node {
         })
     }
 
-    /// Converts a part, and adds the length of its texts to `bytes`. `None` if it has nothing, or nothing any more.
+    /// Converts a part, and adds the length of its texts to `bytes`. `None` if it has nothing, or
+    /// nothing any more.
     async fn record_data(
         &self,
         part: Part<Text>,

@@ -1,4 +1,5 @@
-//! Requests about federation: its state on all members, blocked domains, links, the trial of a link, and spam reports.
+//! Requests about federation: its state on all members, blocked domains, links, the trial of a
+//! link, and spam reports.
 
 mod settings;
 
@@ -21,7 +22,8 @@ use xmpp_node_api::time::Timestamp;
 use crate::node::Node;
 use crate::node::status::federation::{mode, printable};
 
-/// Kind of the request between nodes: empty, and answered with the JSON of an optional [`FederationStatus`].
+/// Kind of the request between nodes: empty, and answered with the JSON of an optional
+/// [`FederationStatus`].
 pub(super) const STATUS: u8 = 49;
 /// How long a member may take to answer it.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,12 +1,13 @@
-//! Forwards changes of membership and of the level, which only the leader can make, to the leader. So no client needs to
-//! find the leader itself.
+//! Forwards changes of membership and of the level, which only the leader can make, to the leader.
+//! So no client needs to find the leader itself.
 //!
 //! A request is forwarded once. If the node that gets it does not lead, or if the leader cannot be
 //! reached, the answer is [`ErrorCode::NotLeader`]. The admin port of the first node has checked
 //! the caller's role. The leader's peer port requires the role of a node, and accepts no other
 //! admin requests than these.
 //!
-//! Bounds: [`MAX_BYTES`] for a request, and [`FORWARD_TIMEOUT`] for its answer. The link bounds their number.
+//! Bounds: [`MAX_BYTES`] for a request, and [`FORWARD_TIMEOUT`] for its answer. The link bounds
+//! their number.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -24,8 +25,8 @@ use crate::ports::bosh::{self, Bosh};
 use crate::replication::consensus::health::HEALTH;
 use crate::replication::peer::{Hello, Service, StreamEnds};
 
-/// Kind of the request between nodes: JSON of a [`Request`], answered with JSON of its result. Consensus uses other
-/// kinds.
+/// Kind of the request between nodes: JSON of a [`Request`], answered with JSON of its result.
+/// Consensus uses other kinds.
 const ADMIN: u8 = 32;
 /// The same as at the admin port.
 const MAX_BYTES: usize = 64 * 1024;
@@ -99,7 +100,8 @@ impl Node {
     }
 }
 
-/// Answers a node's peers: these requests, those about its health, BOSH, federation and invitations itself, and all others by consensus.
+/// Answers a node's peers: these requests, those about its health, BOSH, federation and invitations
+/// itself, and all others by consensus.
 pub(crate) struct Answers {
     pub(crate) node: Arc<Node>,
     pub(crate) bosh: Arc<Bosh>,

@@ -71,7 +71,8 @@ impl Node {
         Ok(domain.map_err(|it| of_field("domain", it))?.to_string())
     }
 
-    /// Whether the directory would undo a change of its users' groups. A hook decides at each login.
+    /// Whether the directory would undo a change of its users' groups. A hook decides at each
+    /// login.
     fn directory_sets_groups(&self, domain: &str) -> bool {
         let served = self
             .streams

@@ -1,7 +1,8 @@
 //! The request `import`. Any member fulfils it.
 //!
-//! A thread checks and converts the records ([`Converter`]). Their commands then pass through the log, where the stanzas of this node queue
-//! behind them. So at most [`WINDOW`] bytes are under way, and nothing is proposed while the journal is half full.
+//! A thread checks and converts the records ([`Converter`]). Their commands then pass through the
+//! log, where the stanzas of this node queue behind them. So at most [`WINDOW`] bytes are under
+//! way, and nothing is proposed while the journal is half full.
 
 mod merge;
 
@@ -217,7 +218,8 @@ impl Node {
         Ok(())
     }
 
-    /// Waits until the journal is half empty. The other half is for the messages of those who chat meanwhile.
+    /// Waits until the journal is half empty. The other half is for the messages of those who chat
+    /// meanwhile.
     async fn await_journal(&self) -> Result<(), AdminError> {
         let end = Instant::now() + JOURNAL_TIMEOUT;
         loop {
@@ -346,7 +348,8 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
 }
 
 /// Why a part may find no space.
-// Do not reword: reasons are JSON keys of the import report, and `xmpp` matches the prefixes `only ` and `not all `.
+// Do not reword: reasons are JSON keys of the import report, and `xmpp` matches the prefixes `only
+// ` and `not all `.
 const fn bounds(part: &Part) -> &'static str {
     match part {
         Part::Room(_) | Part::RoomWith(..) => {

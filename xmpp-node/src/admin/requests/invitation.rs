@@ -1,4 +1,5 @@
-//! The request `invite`, and the answer to a host that shows an invitation; see [`crate::security::tls::invitation`].
+//! The request `invite`, and the answer to a host that shows an invitation; see
+//! [`crate::security::tls::invitation`].
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -20,7 +21,8 @@ use crate::security::tls::authorities::Authorities;
 use crate::security::tls::invitation::enrolment::{Enrolled, Request};
 use crate::security::tls::invitation::{Invitation, InvitationError};
 
-/// Kind of the request between nodes that revokes invitations. It has no body, and is answered with their number.
+/// Kind of the request between nodes that revokes invitations. It has no body, and is answered with
+/// their number.
 pub(super) const REVOKE: u8 = 48;
 /// How long a member may take for that, beside its round trip.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -108,7 +110,8 @@ impl Node {
             }
         })?;
         let name = request.name.clone();
-        // The name of a member that is gone is free: a node that joins with it replaces that member.
+        // The name of a member that is gone is free: a node that joins with it replaces that
+        // member.
         let is_taken = |peer: &PeerStatus| peer.name == name && peer.reachable;
         if name == self.settings.name || self.status_without_digest().peers.iter().any(is_taken) {
             let text = format!("a running member already has the name {name}");

@@ -1,7 +1,8 @@
 //! Requests about Jitsi Meet. Any member fulfils them.
 //!
-//! An installation consists of ordinary domains, room services and users, and of the [`Site`] that names them. Setting it up takes a
-//! command for each that differs. All are checked first, and a request that was interrupted can be repeated.
+//! An installation consists of ordinary domains, room services and users, and of the [`Site`] that
+//! names them. Setting it up takes a command for each that differs. All are checked first, and a
+//! request that was interrupted can be repeated.
 
 mod directory;
 mod features;
@@ -208,7 +209,8 @@ impl Node {
         Ok(old.cloned())
     }
 
-    /// Removes what an installation has and its successor has not. A domain with other users stays, for their passwords or their directory.
+    /// Removes what an installation has and its successor has not. A domain with other users stays,
+    /// for their passwords or their directory.
     async fn remove_unused(&self, old: &Site, new: Option<&Site>) -> Result<(), AdminError> {
         let (names, kept) = (Names::of(old), new.map(Names::of));
         let is_kept = |name: &String| {

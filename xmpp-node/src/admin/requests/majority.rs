@@ -1,7 +1,9 @@
-//! Decisions that rely on other members: whether one may restart, lose its vote, or become the leader.
+//! Decisions that rely on other members: whether one may restart, lose its vote, or become the
+//! leader.
 //!
-//! Each rests on fresh evidence. The members that it relies on sync their logs and say whether they are ready
-//! ([`crate::replication::consensus::health`]), and a pure function judges the status with their answers.
+//! Each rests on fresh evidence. The members that it relies on sync their logs and say whether they
+//! are ready ([`crate::replication::consensus::health`]), and a pure function judges the status
+//! with their answers.
 
 use std::collections::BTreeSet;
 
@@ -33,8 +35,8 @@ impl Node {
         }
     }
 
-    /// Refuses to take votes away if these voters would have no majority that can commit. Raft could neither finish such
-    /// a change nor take it back. Their stores must be complete too.
+    /// Refuses to take votes away if these voters would have no majority that can commit. Raft
+    /// could neither finish such a change nor take it back. Their stores must be complete too.
     pub(super) async fn require_majority(&self, voters: &BTreeSet<u64>) -> Result<(), AdminError> {
         let members = self.consensus.members().into_iter().map(|(id, _)| id);
         let valid = !voters.is_empty() && voters.is_subset(&members.collect());
@@ -54,7 +56,8 @@ impl Node {
         })
     }
 
-    /// Refuses a next leader that cannot serve. If none is named, this refreshes what consensus chooses by.
+    /// Refuses a next leader that cannot serve. If none is named, this refreshes what consensus
+    /// chooses by.
     pub(super) async fn require_successor(&self, to: Option<u64>) -> Result<(), AdminError> {
         let mut others = self.consensus.voters();
         others.remove(&self.consensus.local.id);
@@ -104,7 +107,8 @@ impl Node {
     }
 }
 
-/// Those of these members that count as missing, each as a sentence that says why, and with its health if it told it.
+/// Those of these members that count as missing, each as a sentence that says why, and with its
+/// health if it told it.
 fn missing(status: &NodeStatus, ids: &BTreeSet<u64>) -> Vec<(String, Option<Health>)> {
     let own = status.health();
     let own = (status.id, &status.name, own.fault(), Some(own));
@@ -164,8 +168,8 @@ fn majority(status: &NodeStatus, voters: &BTreeSet<u64>) -> Result<(), String> {
     ))
 }
 
-/// Whether `to`, one of the `followers`, may take over. If none of them is ready, the leader may be the cause, and a
-/// transfer the cure.
+/// Whether `to`, one of the `followers`, may take over. If none of them is ready, the leader may be
+/// the cause, and a transfer the cure.
 fn successor(status: &NodeStatus, followers: &BTreeSet<u64>, to: u64) -> Result<(), String> {
     let none_is_ready = missing(status, followers).len() == followers.len();
     match missing(status, &BTreeSet::from([to])).pop() {
@@ -182,8 +186,9 @@ mod tests {
 
     use super::*;
 
-    /// The status of the leader `xmpp1`, with a letter for each of three members: `.` well, `h` its disk hangs, `s` a sync
-    /// is under way, `n` not ready, `d` drains, `u` unreachable, `b` behind, `o` of an older release.
+    /// The status of the leader `xmpp1`, with a letter for each of three members: `.` well, `h` its
+    /// disk hangs, `s` a sync is under way, `n` not ready, `d` drains, `u` unreachable, `b`
+    /// behind, `o` of an older release.
     fn status(members: &str) -> NodeStatus {
         let mut status = sample(1);
         let health = |state: char| {

@@ -1,4 +1,5 @@
-//! Walks through all users or all rooms in steps. Between two steps the router is unlocked, and the node serves its streams.
+//! Walks through all users or all rooms in steps. Between two steps the router is unlocked, and the
+//! node serves its streams.
 
 use xmpp_core::jid::BareJid;
 use xmpp_core::modules::applications::Application;
@@ -57,7 +58,8 @@ pub(super) fn sees(caller: Option<&Application>, router: &Router, domain: &str) 
 }
 
 impl Node {
-    /// A page of what `take` makes of the entries, and the address after which the next page begins, if there is one.
+    /// A page of what `take` makes of the entries, and the address after which the next page
+    /// begins, if there is one.
     pub(super) async fn page<V: 'static, T>(
         &self,
         filter: &Filter,

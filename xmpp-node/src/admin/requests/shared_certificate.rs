@@ -11,7 +11,8 @@ use crate::runtime::managed;
 use crate::security::tls::authorities::shared;
 
 impl Node {
-    /// Shares the node's present certificate, so that the apps which have accepted it need no new trust.
+    /// Shares the node's present certificate, so that the apps which have accepted it need no new
+    /// trust.
     pub(super) async fn share_certificate(&self) -> Result<(), AdminError> {
         let sealing = self.streams.sealing.load_full();
         let sealing = sealing.ok_or_else(not_initialized)?;

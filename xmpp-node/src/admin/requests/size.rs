@@ -46,7 +46,8 @@ impl Node {
         self.cluster_limits()
     }
 
-    /// Refuses a size that does not fit the member with the least memory, among those that have reported theirs.
+    /// Refuses a size that does not fit the member with the least memory, among those that have
+    /// reported theirs.
     fn require_memory(&self, size: Size) -> Result<(), AdminError> {
         let others = self.consensus.members().into_iter();
         let others = others.filter(|(_, member)| member.name != self.settings.name);

@@ -1,6 +1,8 @@
-//! Decisions that rely on the members' stores: whether one may restart or leave, and whether records are given up.
+//! Decisions that rely on the members' stores: whether one may restart or leave, and whether
+//! records are given up.
 //!
-//! Raft is healthy with empty stores, so replacing the members one after the other would lose all rows unless these rules wait for the filling.
+//! Raft is healthy with empty stores, so replacing the members one after the other would lose all
+//! rows unless these rules wait for the filling.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +16,8 @@ use crate::node::Node;
 use crate::store::backend::Backend;
 
 impl Node {
-    /// Lets this node's store go on without the records that no reachable member has. The others then fill theirs from it.
+    /// Lets this node's store go on without the records that no reachable member has. The others
+    /// then fill theirs from it.
     pub(super) async fn accept_store_gap(&self) -> Result<(), AdminError> {
         let (store, old) = (&self.streams.store, self.store_backend());
         // A move away from a server that is lost for good would wait for ever.
@@ -61,8 +64,8 @@ impl Node {
     }
 }
 
-/// Whether a voter may stop for a moment. `others` are the other voters. One whose own store is not complete takes nothing with it,
-/// and a restart may be what mends it.
+/// Whether a voter may stop for a moment. `others` are the other voters. One whose own store is not
+/// complete takes nothing with it, and a restart may be what mends it.
 pub(super) fn restart(status: &NodeStatus, id: u64, others: &BTreeSet<u64>) -> Result<(), String> {
     let lacking = lacking(status, others);
     let majority = others.len().div_ceil(2) + 1;
@@ -75,8 +78,8 @@ pub(super) fn restart(status: &NodeStatus, id: u64, others: &BTreeSet<u64>) -> R
 
 /// Whether these `voters` may go on without the members that are `leaving`.
 ///
-/// A complete store may leave only if a majority of the rest is complete. One that does not answer may be complete, and is deleted when
-/// it returns: so another must be.
+/// A complete store may leave only if a majority of the rest is complete. One that does not answer
+/// may be complete, and is deleted when it returns: so another must be.
 pub(super) fn leave(
     status: &NodeStatus,
     leaving: &BTreeSet<u64>,
@@ -111,7 +114,8 @@ fn store_of(status: &NodeStatus, id: u64) -> Option<&StoreStatus> {
     peer.health.as_ref()?.store.as_ref()
 }
 
-/// A sentence for each of these members whose store is not complete. There are none unless each member has a store of its own.
+/// A sentence for each of these members whose store is not complete. There are none unless each
+/// member has a store of its own.
 fn lacking(status: &NodeStatus, ids: &BTreeSet<u64>) -> Vec<String> {
     if status
         .store
@@ -145,7 +149,8 @@ mod tests {
 
     use super::*;
 
-    /// The status of `xmpp1`, with a letter for the store of each of three members: `.` complete, `f` filling, `e` empty, `u` unreachable.
+    /// The status of `xmpp1`, with a letter for the store of each of three members: `.` complete,
+    /// `f` filling, `e` empty, `u` unreachable.
     fn status(members: &str) -> NodeStatus {
         let mut stores = members.chars().map(|letter| {
             let state = if letter == '.' {

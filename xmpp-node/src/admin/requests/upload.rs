@@ -1,4 +1,5 @@
-//! The part of the requests about chat that concerns files. The settings are sealed as a whole, and shown without the key of the bucket.
+//! The part of the requests about chat that concerns files. The settings are sealed as a whole, and
+//! shown without the key of the bucket.
 
 use std::time::Duration;
 
@@ -20,7 +21,8 @@ use crate::security::sealing;
 const PROBE: Duration = Duration::from_secs(20);
 
 impl Node {
-    /// The command that makes these the settings, unless they are that already. A bucket that is not in use is tried first. An empty key stands for the last one.
+    /// The command that makes these the settings, unless they are that already. A bucket that is
+    /// not in use is tried first. An empty key stands for the last one.
     pub(super) async fn upload_command(
         &self,
         wanted: Option<&Upload>,

@@ -33,7 +33,8 @@ impl Node {
     pub(super) fn last_upload_settings(&self, router: &Router) -> Option<Upload> {
         let state = uploads(router);
         let settings = state.last_settings()?;
-        // Below level 6, disabling drops the sealed settings. Those of a bucket stay while it has files.
+        // Below level 6, disabling drops the sealed settings. Those of a bucket stay while it has
+        // files.
         let given = match (
             settings.sealed.is_empty(),
             settings.has_bucket,

@@ -1,7 +1,7 @@
 //! Requests about users. Any member fulfils them.
 //!
-//! The password is prepared here, and hashed on a thread of its own. Only the salts and keys of SCRAM enter the log,
-//! sealed.
+//! The password is prepared here, and hashed on a thread of its own. Only the salts and keys of
+//! SCRAM enter the log, sealed.
 
 mod changes;
 mod devices;

@@ -1,4 +1,5 @@
-//! Converts between the events and the webhook of an application in requests, and those in the state.
+//! Converts between the events and the webhook of an application in requests, and those in the
+//! state.
 
 use reqwest::Url;
 use xmpp_core::modules::events::{Format, MAX_FEEDS, Settings, Webhook, feeds};
@@ -179,7 +180,8 @@ impl Update<'_> {
         Ok(previous.cloned().into_iter().chain(new).collect())
     }
 
-    /// A known secret keeps its ciphertext, so that a repeated request does not restart the webhook.
+    /// A known secret keeps its ciphertext, so that a repeated request does not restart the
+    /// webhook.
     fn seal(&self, secret: &Secret) -> Result<Vec<u8>, AdminError> {
         let mut known = self.old.secrets.iter().chain(&self.old.authorization);
         match known

@@ -1,8 +1,9 @@
 //! One comparison of the users with an LDAP server.
 //!
-//! A listing only proposes changes. Each is confirmed by a search for that one name, so an old listing disables nobody. If many users
-//! are missing at once, the server may be a replica that is still being filled: then only those whose entries are closed are disabled,
-//! and nothing else changes for [`MISSING_GRACE_PERIOD`].
+//! A listing only proposes changes. Each is confirmed by a search for that one name, so an old
+//! listing disables nobody. If many users are missing at once, the server may be a replica that is
+//! still being filled: then only those whose entries are closed are disabled, and nothing else
+//! changes for [`MISSING_GRACE_PERIOD`].
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Mutex;
@@ -167,7 +168,8 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    /// A failed comparison is repeated early and at other servers, but the searches for all missing users are not.
+    /// A failed comparison is repeated early and at other servers, but the searches for all missing
+    /// users are not.
     fn is_search_due(&self, doubt: &Mutex<Doubt>) -> bool {
         let period = self.directory.kind.sync_period().unwrap_or_default();
         let mut doubt = lock(doubt);
@@ -184,7 +186,8 @@ impl Comparison<'_> {
         Ok(is_closed && self.users.disable(name, Departure::Left).await.is_ok())
     }
 
-    /// Marks a local account whose name the listing lacks. It is disabled first if its entry is closed, so that a failure repeats both.
+    /// Marks a local account whose name the listing lacks. It is disabled first if its entry is
+    /// closed, so that a failure repeats both.
     async fn mark(&self, name: &str) -> Result<Result<(), UpdateError>, DirectoryFault> {
         let now = Timestamp::now().unix_ms() / 1000;
         let entries = self.session.entries(name).await?;

@@ -1,8 +1,11 @@
-//! The conflicts between accounts and the directory that this node has seen at logins and synchronizations.
+//! The conflicts between accounts and the directory that this node has seen at logins and
+//! synchronizations.
 //!
-//! Each is evaluated again when the status is read, so it disappears from all nodes as soon as an administrator resolves it.
+//! Each is evaluated again when the status is read, so it disappears from all nodes as soon as an
+//! administrator resolves it.
 //!
-//! Bounds: [`MAX_CONFLICTS`] for each domain. Further ones are only logged, at most one in [`OVERFLOW_INTERVAL`].
+//! Bounds: [`MAX_CONFLICTS`] for each domain. Further ones are only logged, at most one in
+//! [`OVERFLOW_INTERVAL`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -63,7 +66,8 @@ impl Applicant {
 
 /// The refused persons of one domain.
 pub(super) struct Conflicts {
-    /// How long a conflict is reported after it was last seen. The node does not learn of a fix in the directory.
+    /// How long a conflict is reported after it was last seen. The node does not learn of a fix in
+    /// the directory.
     lifetime: Duration,
     /// By their localparts.
     seen: Mutex<BTreeMap<String, (Applicant, Instant)>>,

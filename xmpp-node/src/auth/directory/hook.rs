@@ -1,4 +1,5 @@
-//! A web service that checks passwords. It gets one POST for each log-in, and its redirections are not followed.
+//! A web service that checks passwords. It gets one POST for each log-in, and its redirections are
+//! not followed.
 
 use reqwest::StatusCode;
 use reqwest::header::CONTENT_TYPE;

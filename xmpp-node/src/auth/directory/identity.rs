@@ -1,7 +1,7 @@
 //! Decides whether an account belongs to a person of the directory.
 //!
-//! An account stores the *subject* of its owner: a word for the kind of id, a space, and the id. The subjects of a directory without ids
-//! are only that word.
+//! An account stores the *subject* of its owner: a word for the kind of id, a space, and the id.
+//! The subjects of a directory without ids are only that word.
 //!
 //! Where no ids can be compared, a name is trusted only if nothing indicates that its owner has
 //! left. Conflicts are not replicated: each node reports those that it has seen.
@@ -13,7 +13,8 @@ use xmpp_node_api::admin;
 use super::Person;
 use super::ldap::is_chosen_id;
 
-/// The subject of an account that an administrator has released to the next person who logs in with its name.
+/// The subject of an account that an administrator has released to the next person who logs in with
+/// its name.
 pub(super) const CONFIRMED: &str = "confirmed";
 
 /// How a person relates to the account that has the person's name.
@@ -154,7 +155,8 @@ mod tests {
         }
     }
 
-    /// The results for an enabled account, one disabled by the directory, and one disabled by an administrator.
+    /// The results for an enabled account, one disabled by the directory, and one disabled by an
+    /// administrator.
     fn compared(stored: Option<&str>, mark: &Mark, subjects: &[&str]) -> [Match; 3] {
         let states = [
             None,

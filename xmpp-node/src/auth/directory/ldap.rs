@@ -1,9 +1,11 @@
 //! LDAP and Active Directory (RFC 4511, RFC 4513): the servers, and the connections to them.
 //!
-//! Each log-in has a connection of its own, so nothing goes stale and no bind of one user can serve another.
+//! Each log-in has a connection of its own, so nothing goes stale and no bind of one user can serve
+//! another.
 //!
-//! Bounds: a log-in begins with the address that has last answered. It gives each request [`TIMEOUT`], and each address [`LOGIN`]. It tries
-//! no further address after [`LOGIN`], after [`REFUSALS`] servers have refused, or after it has sent the user's password.
+//! Bounds: a log-in begins with the address that has last answered. It gives each request
+//! [`TIMEOUT`], and each address [`LOGIN`]. It tries no further address after [`LOGIN`], after
+//! [`REFUSALS`] servers have refused, or after it has sent the user's password.
 
 mod binds;
 mod faults;
@@ -259,7 +261,8 @@ impl Ldap {
             .map_err(|error| faults::of(url, "ldap.bind_dn", &error))
     }
 
-    /// Connects, binds as the account that searches, and does the work. The connection ends with this future.
+    /// Connects, binds as the account that searches, and does the work. The connection ends with
+    /// this future.
     async fn at<'a, T, F>(
         &'a self,
         url: &'a str,

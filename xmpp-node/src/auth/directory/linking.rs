@@ -73,7 +73,8 @@ impl Directory {
         })
     }
 
-    /// Gives an account to the person who has its name. Only LDAP can be asked who that is; otherwise the next login decides.
+    /// Gives an account to the person who has its name. Only LDAP can be asked who that is;
+    /// otherwise the next login decides.
     pub(crate) async fn link(&self, users: &Users<'_>, local: &str) -> Result<(), AdminError> {
         let refused = |text: String| AdminError::new(ErrorCode::Conflict, format!("name: {text}"));
         let unavailable = |fault: DirectoryFault| {
@@ -128,7 +129,8 @@ impl Directory {
         (open.count > 0).then_some(open)
     }
 
-    /// Protects a user whom an administrator has just added. With LDAP, the next synchronization links or marks the account.
+    /// Protects a user whom an administrator has just added. With LDAP, the next synchronization
+    /// links or marks the account.
     pub(crate) async fn keep_local(
         &self,
         users: &Users<'_>,

@@ -1,7 +1,8 @@
 //! Login with the token of an OpenID Connect issuer.
 //!
-//! The issuer is asked only for keys, so it cannot tell who has left. Each node fetches them in the background: see [`issuer`]. The
-//! administrator learns why a token was refused, but only claims with a valid signature are quoted, and never the token.
+//! The issuer is asked only for keys, so it cannot tell who has left. Each node fetches them in the
+//! background: see [`issuer`]. The administrator learns why a token was refused, but only claims
+//! with a valid signature are quoted, and never the token.
 
 mod claims;
 mod issuer;
@@ -34,7 +35,8 @@ const MAX_RETRY: Duration = Duration::from_secs(30);
 pub(super) struct Oidc {
     settings: admin::Oidc,
     issuer: Issuer,
-    /// Whether the last accepted token lacked the identifying claim, so that its user was identified by a former one.
+    /// Whether the last accepted token lacked the identifying claim, so that its user was
+    /// identified by a former one.
     lacks_id: AtomicBool,
 }
 
@@ -100,7 +102,8 @@ impl Directory {
         }
     }
 
-    /// Keeps the keys across a change of the domain's settings, during which the issuer may be down.
+    /// Keeps the keys across a change of the domain's settings, during which the issuer may be
+    /// down.
     pub(crate) fn inherit_keys(&self, former: &Self) {
         if let (Kind::Oidc(new), Kind::Oidc(old)) = (&self.kind, &former.kind)
             && new.settings.issuer == old.settings.issuer
@@ -124,7 +127,8 @@ impl Oidc {
         self.issuer.discovery()
     }
 
-    /// Why the last request to the issuer has failed. A login with cached keys says nothing about that.
+    /// Why the last request to the issuer has failed. A login with cached keys says nothing about
+    /// that.
     pub(super) fn fault(&self) -> Option<DirectoryFault> {
         self.issuer.fault()
     }
@@ -185,7 +189,8 @@ impl Oidc {
     }
 }
 
-/// Anybody can register a personal Google account with a company's address, and keeps it after leaving the company.
+/// Anybody can register a personal Google account with a company's address, and keeps it after
+/// leaving the company.
 fn personal_accounts(settings: &admin::Oidc) -> Option<DirectoryFault> {
     (settings.issuer == GOOGLE && !settings.required_claims.contains_key("hd")).then(|| {
         fault(
@@ -196,7 +201,8 @@ fn personal_accounts(settings: &admin::Oidc) -> Option<DirectoryFault> {
     })
 }
 
-/// Entra does not verify the claim `email`, and sends no `email_verified`. Its optional claim `xms_edov` takes that place.
+/// Entra does not verify the claim `email`, and sends no `email_verified`. Its optional claim
+/// `xms_edov` takes that place.
 fn unverified_addresses(settings: &admin::Oidc) -> Option<DirectoryFault> {
     let is_entra = ["https://login.microsoftonline.", "https://sts.windows.net/"]
         .iter()

@@ -1,4 +1,5 @@
-//! The periodic work for directories: the leader compares LDAP with the users, and each node tries a directory again that has failed.
+//! The periodic work for directories: the leader compares LDAP with the users, and each node tries
+//! a directory again that has failed.
 
 use std::sync::Mutex;
 use std::time::Duration;

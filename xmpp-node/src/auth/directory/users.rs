@@ -1,4 +1,5 @@
-//! Brings a user of the replicated state in line with what the directory says. Only what differs is proposed.
+//! Brings a user of the replicated state in line with what the directory says. Only what differs is
+//! proposed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,7 +27,8 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The users that are looked at while the router is locked.
 const STEP: usize = 256;
 
-/// The maximum number of users in all domains together: `clients.users` if the file sets it, or else what the cluster's size allows.
+/// The maximum number of users in all domains together: `clients.users` if the file sets it, or
+/// else what the cluster's size allows.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MaxUsers(pub(crate) Option<u32>);
 
@@ -106,7 +108,8 @@ impl Users<'_> {
         all
     }
 
-    /// The localpart of an account that has one of the person's ids, unless the account with the person's name has one.
+    /// The localpart of an account that has one of the person's ids, unless the account with the
+    /// person's name has one.
     pub(super) async fn other_account_of(&self, person: &Person) -> Option<String> {
         let own = self.subject(&person.local);
         if person.ids().next().is_none() || own.is_some_and(|it| person.has(&it)) {
@@ -258,7 +261,8 @@ impl Users<'_> {
         }
     }
 
-    /// Adds a user, or replaces the subject `expected`. Enables the user if the directory has disabled it.
+    /// Adds a user, or replaces the subject `expected`. Enables the user if the directory has
+    /// disabled it.
     pub(super) async fn link(
         &self,
         local: &str,
@@ -276,7 +280,8 @@ impl Users<'_> {
             .await
     }
 
-    /// Disables a user that has left the directory, and takes it out of its groups. One that never belonged to it stays as it is.
+    /// Disables a user that has left the directory, and takes it out of its groups. One that never
+    /// belonged to it stays as it is.
     pub(super) async fn disable(
         &self,
         local: &str,

@@ -1,4 +1,5 @@
-//! Chooses the certificate for a local name: that of the domain's settings, or else the one from ACME.
+//! Chooses the certificate for a local name: that of the domain's settings, or else the one from
+//! ACME.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -15,7 +16,8 @@ use crate::runtime::lock;
 use crate::security::sealing::SealingKey;
 use crate::security::tls::Shown;
 
-/// The certificates from ACME that were opened, by name, each with the sealed key from which it came.
+/// The certificates from ACME that were opened, by name, each with the sealed key from which it
+/// came.
 #[derive(Debug, Default)]
 pub(super) struct Opened(Mutex<HashMap<String, Entry>>);
 
@@ -46,8 +48,9 @@ impl Domains {
         presented.limited_ca(|it| router.is_local(it)).cloned()
     }
 
-    /// The certificate for a domain, a room service or the public host name; `None` if the name has none of its own. One from ACME
-    /// replaces that of a domain's settings only after that has expired.
+    /// The certificate for a domain, a room service or the public host name; `None` if the name has
+    /// none of its own. One from ACME replaces that of a domain's settings only after that has
+    /// expired.
     pub(crate) fn certificate(&self, router: &Router, name: &str) -> Option<Arc<Shown>> {
         let now = Timestamp::now();
         match self.get(router, name).and_then(|it| it.certificate.clone()) {

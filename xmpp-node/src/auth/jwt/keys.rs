@@ -1,7 +1,7 @@
 //! The keys that tokens are signed with, and the algorithms of each kind (RFC 7518, 3).
 //!
-//! An algorithm is accepted only for a key of its own kind. Otherwise somebody could take a public key, which is no secret,
-//! for the secret of an HMAC.
+//! An algorithm is accepted only for a key of its own kind. Otherwise somebody could take a public
+//! key, which is no secret, for the secret of an HMAC.
 
 use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
@@ -153,8 +153,8 @@ fn rsa(algorithm: &str) -> Option<&'static RsaParameters> {
     })
 }
 
-/// Reads a file with public keys in PEM, a certificate, or else a secret. Further certificates are taken for the issuers of the
-/// first one, which sign no tokens.
+/// Reads a file with public keys in PEM, a certificate, or else a secret. Further certificates are
+/// taken for the issuers of the first one, which sign no tokens.
 pub(super) fn single(content: &[u8]) -> Result<Keys, String> {
     let blocks = Blocks::read(content);
     let mut found = Vec::new();
@@ -185,7 +185,8 @@ pub(super) fn single(content: &[u8]) -> Result<Keys, String> {
     })
 }
 
-/// Reads a secret. Everybody may know a public key, so if one were taken for a secret, everybody could sign tokens.
+/// Reads a secret. Everybody may know a public key, so if one were taken for a secret, everybody
+/// could sign tokens.
 fn secret(content: &[u8]) -> Result<Material, String> {
     let decoded = text::decode(content).unwrap_or_default();
     if pem::has_key(&decoded) {
@@ -211,7 +212,8 @@ fn is_der(bytes: &[u8]) -> bool {
     SubjectPublicKeyInfo::from_der(bytes).is_ok() || X509Certificate::from_der(bytes).is_ok()
 }
 
-/// Whether text has a public key: in PEM that cannot be read, in Base64 without the lines around it, in JSON, or as SSH has it.
+/// Whether text has a public key: in PEM that cannot be read, in Base64 without the lines around
+/// it, in JSON, or as SSH has it.
 fn is_public(text: &str) -> bool {
     let mut seen = Zeroizing::new(text.replace("\\r", "").replace("\\n", ""));
     seen.retain(|c| !c.is_whitespace() && !matches!(c, '"' | '\''));
@@ -294,7 +296,8 @@ pub(super) fn set(content: &[u8]) -> Result<Keys, String> {
     Ok(Keys { usable, skipped })
 }
 
-/// Whether an entry of a set is a key, and does not say that it is for another purpose than signatures (RFC 7517, 4.2, 4.3).
+/// Whether an entry of a set is a key, and does not say that it is for another purpose than
+/// signatures (RFC 7517, 4.2, 4.3).
 fn signs(jwk: &Value) -> bool {
     let operations = jwk["key_ops"].as_array().filter(|all| !all.is_empty());
     jwk.is_object()

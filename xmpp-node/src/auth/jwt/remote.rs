@@ -1,6 +1,8 @@
-//! Keys of tokens that come from a URL: a set of keys (JWKS), or a key server with one file for each `kid`, as Jitsi knows it.
+//! Keys of tokens that come from a URL: a set of keys (JWKS), or a key server with one file for
+//! each `kid`, as Jitsi knows it.
 //!
-//! Keys are fetched when a token needs them. While their server does not answer, those that were fetched before stay in force.
+//! Keys are fetched when a token needs them. While their server does not answer, those that were
+//! fetched before stay in force.
 //!
 //! | Bound | Value |
 //! |---|---|

@@ -21,7 +21,8 @@ fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
-/// Attempts with a wrong secret, as early as they are allowed, until `end`; returns how many were compared.
+/// Attempts with a wrong secret, as early as they are allowed, until `end`; returns how many were
+/// compared.
 fn guess(
     throttle: &mut Throttle,
     source: Source,

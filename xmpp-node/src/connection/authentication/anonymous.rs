@@ -9,7 +9,8 @@ use crate::connection::{Connection, StreamContext};
 use crate::runtime::admission::Source;
 
 impl Connection {
-    /// Checks the client's token. A worker checks the signature, and the client's time to authenticate stands still meanwhile.
+    /// Checks the client's token. A worker checks the signature, and the client's time to
+    /// authenticate stands still meanwhile.
     pub(in crate::connection) fn check_token(&mut self) {
         let (tokens, token, requester) = (
             self.host.tokens.clone(),
@@ -31,8 +32,8 @@ impl Connection {
     }
 }
 
-/// Stands for an address in the replicated state. It is the same at all nodes, which have one sealing key, and does not
-/// reveal the address to others.
+/// Stands for an address in the replicated state. It is the same at all nodes, which have one
+/// sealing key, and does not reveal the address to others.
 pub(in crate::connection) fn origin(context: &StreamContext, source: Source) -> u64 {
     let key = context.sealing.load();
     let secret = key.as_ref().map_or(&[][..], |key| key.expose());

@@ -1,8 +1,8 @@
 //! The credentials with which a client's user is authenticated.
 //!
-//! A user that does not exist has credentials, too. They are always the same for a name, on every node, so neither the
-//! answers nor their time show whether a user exists. Failures count like those of bridges, see [`crate::auth::throttle`], by
-//! the user's bare address.
+//! A user that does not exist has credentials, too. They are always the same for a name, on every
+//! node, so neither the answers nor their time show whether a user exists. Failures count like
+//! those of bridges, see [`crate::auth::throttle`], by the user's bare address.
 
 use std::sync::PoisonError;
 use std::time::Duration;
@@ -109,7 +109,8 @@ pub(super) fn find(context: &StreamContext, source: Source, user: &str) -> Resul
     })
 }
 
-/// A secret that all nodes have. Clients see what is made of it, so it is not the sealing key itself.
+/// A secret that all nodes have. Clients see what is made of it, so it is not the sealing key
+/// itself.
 pub(super) fn derived(context: &StreamContext, purpose: &str) -> hmac::Tag {
     let key = context.sealing.load();
     let secret = key.as_ref().map_or(&[][..], |key| key.expose());
@@ -122,8 +123,8 @@ pub(super) fn derived(context: &StreamContext, purpose: &str) -> hmac::Tag {
 /// Counts an attempt.
 ///
 /// # Errors
-/// How long to wait: other attempts have failed since this one began, so its outcome must not be told. Otherwise an
-/// attacker could try as many passwords at once as there are connections.
+/// How long to wait: other attempts have failed since this one began, so its outcome must not be
+/// told. Otherwise an attacker could try as many passwords at once as there are connections.
 pub(super) fn count_attempt(
     context: &StreamContext,
     source: Source,
@@ -142,7 +143,8 @@ pub(super) fn count_attempt(
             throttle.proved(source, &address, now);
             Outcome::Proved
         } else {
-            // A token cannot be guessed. One without a name must not delay the other clients at its address.
+            // A token cannot be guessed. One without a name must not delay the other clients at its
+            // address.
             if !address.starts_with('@') {
                 throttle.failed(source, &address, now);
             }

@@ -1,7 +1,8 @@
-//! The steps of a login by SASL2 that need the replicated state: the device of the client, and its tokens (FAST, XEP-0484).
+//! The steps of a login by SASL2 that need the replicated state: the device of the client, and its
+//! tokens (FAST, XEP-0484).
 //!
-//! The record of a login and the request for its session are proposed together, so a client that resumes waits for one commit. A token
-//! is sent only when the state has it.
+//! The record of a login and the request for its session are proposed together, so a client that
+//! resumes waits for one commit. A token is sent only when the state has it.
 
 use std::sync::Arc;
 
@@ -46,7 +47,8 @@ impl Connection {
     fn device_step(&mut self, name: &str, user: Jid, step: Step) -> Result<(), SealingError> {
         match step {
             Step::FindTokens(device, mechanism) => {
-                // A client discards a token that is refused, so an old state must not decide, however long the wait.
+                // A client discards a token that is refused, so an old state must not decide,
+                // however long the wait.
                 let contact = Arc::clone(&self.context.contact);
                 let question = Question::Tokens(name.to_owned(), device, mechanism);
                 self.pending = Pending::new(async move {

@@ -1,7 +1,9 @@
-//! Checks the handshake of a component (XEP-0114, 3): whether it knows a secret of the bridge that it names.
+//! Checks the handshake of a component (XEP-0114, 3): whether it knows a secret of the bridge that
+//! it names.
 //!
-//! The check takes as long for a bridge with two secrets, for one with one, and for a name that no bridge has. It
-//! always opens and compares as many secrets as a bridge may have, with dummies in place of missing ones.
+//! The check takes as long for a bridge with two secrets, for one with one, and for a name that no
+//! bridge has. It always opens and compares as many secrets as a bridge may have, with dummies in
+//! place of missing ones.
 
 use std::sync::PoisonError;
 use std::time::Duration;
@@ -35,7 +37,8 @@ pub(super) enum Proof {
     Wrong,
     /// It knows a secret, but has no certificate that is valid for the bridge.
     Uncertified,
-    /// Too many attempts before failed, so nothing was compared. The next attempt may come after this time.
+    /// Too many attempts before failed, so nothing was compared. The next attempt may come after
+    /// this time.
     TooEarly(Duration),
 }
 
@@ -61,11 +64,11 @@ impl Handshake<'_> {
         !context.certified_bridges || self.certificate.is_some_and(valid)
     }
 
-    /// Checks the handshake. `None`: this node knows no such secret, but its state may be older than the secret. The
-    /// caller then checks again when the state is `caught_up`.
+    /// Checks the handshake. `None`: this node knows no such secret, but its state may be older
+    /// than the secret. The caller then checks again when the state is `caught_up`.
     ///
-    /// The first check already counts as a failure: else many attempts could be made at once, while all of them wait.
-    /// The second check takes the failure back if the secret is right.
+    /// The first check already counts as a failure: else many attempts could be made at once, while
+    /// all of them wait. The second check takes the failure back if the secret is right.
     pub(super) fn check(&self, context: &StreamContext, caught_up: bool) -> Option<Proof> {
         check(context, self, caught_up)
     }
@@ -160,6 +163,7 @@ fn matches(
     let text = opened
         .as_ref()
         .map_or(&DUMMY[..], |opened| opened.expose_secret());
-    // The comparison is made first, whether it can count or not, so that it always takes the same time.
+    // The comparison is made first, whether it can count or not, so that it always takes the same
+    // time.
     handshake::verify(stream, text, presented) & known
 }

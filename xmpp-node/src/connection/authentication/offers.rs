@@ -1,7 +1,8 @@
 //! Which hash functions of SCRAM a client is offered where imported users have keys for only one.
 //!
-//! Clients take the strongest mechanism and try no other, so a domain offers only what all its users have. They also refuse a weaker one
-//! than they used before, so a client that says who it is gets the offer of that user.
+//! Clients take the strongest mechanism and try no other, so a domain offers only what all its
+//! users have. They also refuse a weaker one than they used before, so a client that says who it is
+//! gets the offer of that user.
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::accounts;

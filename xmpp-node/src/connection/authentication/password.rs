@@ -1,5 +1,6 @@
-//! Checks a password that a client sent as it is (PLAIN), or a bearer token: against the user's own credentials, which costs a PBKDF2 and
-//! so is a job for [`crate::runtime::workers`], and at the directory of the domain.
+//! Checks a password that a client sent as it is (PLAIN), or a bearer token: against the user's own
+//! credentials, which costs a PBKDF2 and so is a job for [`crate::runtime::workers`], and at the
+//! directory of the domain.
 
 use std::sync::Arc;
 
@@ -58,7 +59,8 @@ impl Connection {
                 (own, _) => own.unwrap_or(Login::Refused(String::new())),
             };
             if login == Login::Unavailable && is_guess {
-                // Otherwise an outage would allow any number of guesses at the password of a local user.
+                // Otherwise an outage would allow any number of guesses at the password of a local
+                // user.
                 let _ = count_attempt(&context, source, &user, "PLAIN", Attempt::Failed);
             }
             Done::Compared { login, left }

@@ -1,4 +1,5 @@
-//! Answers the requests of a client that registers or resets its password with an invitation, before it logs in.
+//! Answers the requests of a client that registers or resets its password with an invitation,
+//! before it logs in.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +11,8 @@ use xmpp_core::stream::client::registration::{Refusal, Reply, Step};
 use super::{Done, Pending};
 use crate::connection::Connection;
 
-/// The time to log in after the first valid token. Some apps keep the stream open while a person fills in the form.
+/// The time to log in after the first valid token. Some apps keep the stream open while a person
+/// fills in the form.
 const FORM_TIMEOUT: Duration = Duration::from_secs(600);
 
 impl Connection {

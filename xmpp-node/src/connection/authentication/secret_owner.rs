@@ -1,12 +1,13 @@
-//! Finds the bridge to which a wrong secret belongs. Administrators often set several bridges up at a time, and mix
-//! secrets up.
+//! Finds the bridge to which a wrong secret belongs. Administrators often set several bridges up at
+//! a time, and mix secrets up.
 //!
-//! The search begins after the peer was refused, and runs on a thread of its own, so neither the answer nor its time
-//! tells the peer anything. If the secret were compared with those of all bridges before the answer, the time would
-//! tell. Only people who may read the status see the name.
+//! The search begins after the peer was refused, and runs on a thread of its own, so neither the
+//! answer nor its time tells the peer anything. If the secret were compared with those of all
+//! bridges before the answer, the time would tell. Only people who may read the status see the
+//! name.
 //!
-//! Bounds: one search at a time, and at least [`REST`] from one to the next. A search opens the secrets of each bridge
-//! once.
+//! Bounds: one search at a time, and at least [`REST`] from one to the next. A search opens the
+//! secrets of each bridge once.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,12 +19,12 @@ use xmpp_core::handshake;
 use crate::connection::StreamContext;
 use crate::runtime::admission::Source;
 
-/// Time from the start of one search to the next. An attacker who fails all the time, from any number of addresses,
-/// makes a node with 4096 bridges work for about a tenth of this time.
+/// Time from the start of one search to the next. An attacker who fails all the time, from any
+/// number of addresses, makes a node with 4096 bridges work for about a tenth of this time.
 const REST: Duration = Duration::from_millis(100);
 
-/// Starts to search for the bridge whose secret was presented for `domain`, unless another search was started just
-/// before.
+/// Starts to search for the bridge whose secret was presented for `domain`, unless another search
+/// was started just before.
 pub(super) fn search(
     context: &Arc<StreamContext>,
     source: Source,

@@ -31,8 +31,8 @@ impl Connection {
         Some(connection)
     }
 
-    /// A stream that goes on where that of another node has ended, and has proposed to resume its session. `None` if there is no such
-    /// session.
+    /// A stream that goes on where that of another node has ended, and has proposed to resume its
+    /// session. `None` if there is no such session.
     pub(super) fn taking_over(
         context: Arc<StreamContext>,
         id: SessionId,

@@ -1,6 +1,8 @@
-//! Completes the deferred replies in the queue of a polling session, before a response with them is recorded or repeated.
+//! Completes the deferred replies in the queue of a polling session, before a response with them is
+//! recorded or repeated.
 //!
-//! Bounds: the replies in the unconfirmed responses, and about [`FILL_BYTES`] more for the next one.
+//! Bounds: the replies in the unconfirmed responses, and about [`FILL_BYTES`] more for the next
+//! one.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

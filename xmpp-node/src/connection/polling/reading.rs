@@ -12,7 +12,8 @@ use crate::connection::UNREAD_BYTES;
 use crate::connection::session::ServedSession;
 
 impl PolledStream {
-    /// Reads as much of the next request as the stream may take now. Returns whether that request is read to its end.
+    /// Reads as much of the next request as the stream may take now. Returns whether that request
+    /// is read to its end.
     pub(super) fn read(&mut self) -> bool {
         let is_exhausted = self.begin() && self.frames();
         let connection = &mut *self.connection;
@@ -36,7 +37,8 @@ impl PolledStream {
         true
     }
 
-    /// Puts the next request into the framer, unless one is there. Returns whether one is there now.
+    /// Puts the next request into the framer, unless one is there. Returns whether one is there
+    /// now.
     fn begin(&mut self) -> bool {
         if self.reading.is_some() {
             return true;
@@ -66,7 +68,8 @@ impl PolledStream {
         true
     }
 
-    /// Passes frames to the stream machine while it takes them. Returns whether there are no more, and no stanza waits for its turn.
+    /// Passes frames to the stream machine while it takes them. Returns whether there are no more,
+    /// and no stanza waits for its turn.
     fn frames(&mut self) -> bool {
         while self.connection.reads() {
             let connection = &mut *self.connection;
@@ -152,7 +155,8 @@ impl PolledStream {
         });
     }
 
-    /// No further request will confirm the last response. Its messages would be stored for the user, who has read them.
+    /// No further request will confirm the last response. Its messages would be stored for the
+    /// user, who has read them.
     fn confirm_last_response(&mut self) {
         let end = self
             .connection

@@ -1,7 +1,8 @@
 //! Responds to requests, in order, with the stanzas of the session's queue.
 //!
-//! A client must process responses in the order of its requests (XEP-0124, 14.2), but strophe.js takes them as they come. So while a
-//! response with stanzas may have been lost with a node, the next one is empty. The request after that confirms the first.
+//! A client must process responses in the order of its requests (XEP-0124, 14.2), but strophe.js
+//! takes them as they come. So while a response with stanzas may have been lost with a node, the
+//! next one is empty. The request after that confirms the first.
 
 use std::time::Duration;
 
@@ -113,7 +114,8 @@ impl PolledStream {
         }
     }
 
-    /// The response to a request with this payload; `None` if the session has left this node, or has just ended.
+    /// The response to a request with this payload; `None` if the session has left this node, or
+    /// has just ended.
     fn response(&mut self, rid: u64, payload: &str) -> Option<String> {
         if let Some((_, body)) = self.written.iter().find(|(of, _)| *of == rid) {
             return Some(body.clone());

@@ -1,7 +1,7 @@
 //! TLS for a connection from a remote server: STARTTLS (RFC 6120, 5) or direct TLS (XEP-0368).
 //!
-//! The domain in the stream header, or else the name that the peer indicates (SNI), chooses our certificate. The peer's certificate is
-//! requested here, and verified later.
+//! The domain in the stream header, or else the name that the peer indicates (SNI), chooses our
+//! certificate. The peer's certificate is requested here, and verified later.
 
 use std::io;
 use std::sync::Arc;
@@ -101,7 +101,8 @@ async fn starttls(
                 | Action::Submit { .. } => {}
             }
         }
-        // Input after <starttls/> came in plain text, and must not be taken as protected (RFC 6120, 5.4.3.3).
+        // Input after <starttls/> came in plain text, and must not be taken as protected (RFC 6120,
+        // 5.4.3.3).
         if local.is_some() && !framer.buffer().trim_ascii().is_empty() {
             return Ok(None);
         }

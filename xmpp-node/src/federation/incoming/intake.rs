@@ -1,9 +1,12 @@
-//! Prepares the stanzas of an incoming stream for the log, proposes them, and decides when reading pauses.
+//! Prepares the stanzas of an incoming stream for the log, proposes them, and decides when reading
+//! pauses.
 //!
-//! Like the stanzas of clients, they lose what only this server may write, and nicks and addresses for rooms are normalised. They never
-//! get relay passwords, the uptime or an invitation ticket, and cannot change a password.
+//! Like the stanzas of clients, they lose what only this server may write, and nicks and addresses
+//! for rooms are normalised. They never get relay passwords, the uptime or an invitation ticket,
+//! and cannot change a password.
 //!
-//! Reading pauses while the window is full, the stream waits for its turn, or its sender is too fast. Nothing is refused.
+//! Reading pauses while the window is full, the stream waits for its turn, or its sender is too
+//! fast. Nothing is refused.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +25,8 @@ use crate::federation::Federation;
 use crate::replication::meter::Account;
 use crate::replication::proposals::CHUNK_BYTES;
 
-/// A room adds to a stanza and passes it on. If it then exceeded the limit of other servers, they would end our links.
+/// A room adds to a stanza and passes it on. If it then exceeded the limit of other servers, they
+/// would end our links.
 const ROOM_STANZA_BYTES: usize = USUAL_STANZA_BYTES - (32 << 10);
 
 pub(super) struct Intake {
@@ -157,7 +161,8 @@ impl Intake {
         self.dropped += self.frame_bytes.saturating_sub(stanza.sent_len());
     }
 
-    /// Proposes the stanzas in the packer if it is their turn, and finds out how long reading must pause.
+    /// Proposes the stanzas in the packer if it is their turn, and finds out how long reading must
+    /// pause.
     pub(super) fn submit(&mut self) {
         let mut waits = self.overhead.waits_until(Instant::now());
         if !self.packer.is_empty() && !self.turn.is_later() {
@@ -231,7 +236,8 @@ impl Intake {
         }
     }
 
-    /// Proposes all that was read, waits for its acceptance for at most `patience`, and returns the number of accepted stanzas.
+    /// Proposes all that was read, waits for its acceptance for at most `patience`, and returns the
+    /// number of accepted stanzas.
     pub(super) async fn finish(&mut self, patience: Duration) -> u64 {
         let context = Arc::clone(&self.federation.context);
         let mut applied = context.applied.index();

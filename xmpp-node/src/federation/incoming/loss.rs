@@ -1,4 +1,5 @@
-//! Reports a stream that was cut, or whose server stops. That server may lose stanzas or occupants, and may never connect again.
+//! Reports a stream that was cut, or whose server stops. That server may lose stanzas or occupants,
+//! and may never connect again.
 
 use xmpp_core::error::StreamCondition;
 use xmpp_core::framer::Frame;

@@ -1,5 +1,5 @@
-//! The other end of an incoming stream: which domains its certificate proves, which pairs the policy allows, and the records of its
-//! refusals.
+//! The other end of an incoming stream: which domains its certificate proves, which pairs the
+//! policy allows, and the records of its refusals.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -53,13 +53,14 @@ impl Peer {
         }
     }
 
-    /// Verifies the chain, and waits until this node knows what the cluster has just done. A push server may connect within
-    /// milliseconds of our request, whose route admits it.
+    /// Verifies the chain, and waits until this node knows what the cluster has just done. A push
+    /// server may connect within milliseconds of our request, whose route admits it.
     pub(super) async fn prepare(&mut self) {
         let Some(leaf) = self.chain.first() else {
             return;
         };
-        // The remaining validity is rounded down, and a certificate is valid during its last second.
+        // The remaining validity is rounded down, and a certificate is valid during its last
+        // second.
         self.expires = Instant::now().checked_add(validity(leaf) + Duration::from_secs(2));
         self.verify().await;
         if self.verified.as_ref().is_ok_and(Verified::is_trusted) {
@@ -68,8 +69,9 @@ impl Peer {
         }
     }
 
-    /// The error that ends the stream after a change of the settings, if none of its pairs is allowed any more, or if its certificate
-    /// no longer proves one of them. `apply` discards the stanzas of a pair that is closed while others remain, but knows no certificates.
+    /// The error that ends the stream after a change of the settings, if none of its pairs is
+    /// allowed any more, or if its certificate no longer proves one of them. `apply` discards
+    /// the stanzas of a pair that is closed while others remain, but knows no certificates.
     pub(super) async fn recheck(&mut self, pairs: &[Pair]) -> Option<StreamError> {
         if !federation::is_enabled(&self.federation.context.applied.router()) {
             let error = StreamError::new(StreamCondition::HostGone);

@@ -1,11 +1,13 @@
 //! The remote domains that have streams to this node: how many, and how fast they may send.
 //!
-//! A *sender* is a registered domain with all its subdomains, since those cost nothing. It has `federation.streams_per_domain` streams,
-//! and the rates of `[federation]`. All senders together have [`TOTAL`] times these rates. That limit delays only senders that
-//! exceed a [`GUARANTEED`] part of their own rates, so a quiet server never waits because others flood.
+//! A *sender* is a registered domain with all its subdomains, since those cost nothing. It has
+//! `federation.streams_per_domain` streams, and the rates of `[federation]`. All senders together
+//! have [`TOTAL`] times these rates. That limit delays only senders that exceed a [`GUARANTEED`]
+//! part of their own rates, so a quiet server never waits because others flood.
 //!
-//! Streams never fill all connections of the node; see [`Capacity`]. A stream beyond that capacity evicts the oldest stream of the
-//! sender that has the most, and among equal senders of the one that was silent longest. So a new server always gets in.
+//! Streams never fill all connections of the node; see [`Capacity`]. A stream beyond that capacity
+//! evicts the oldest stream of the sender that has the most, and among equal senders of the one
+//! that was silent longest. So a new server always gets in.
 //!
 //! Bounds: one entry for each sender that has a stream, or that must still wait.
 
@@ -46,7 +48,8 @@ struct Table {
     closing: VecDeque<Arc<Slot>>,
 }
 
-/// How a node divides its connections from remote servers. The rest, a sixteenth, is for those that wait to authenticate.
+/// How a node divides its connections from remote servers. The rest, a sixteenth, is for those that
+/// wait to authenticate.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Capacity {
     open: usize,

@@ -1,8 +1,9 @@
 //! Chooses the moment at which a stopping node closes the stream of a remote server.
 //!
-//! No server sends a stanza again that crosses the closing tag, except for another cluster. Prosody bounces what is unacknowledged, and
-//! ejabberd drops what it routes while it handles the tag. So the node closes an idle stream at once, and a busy one right after a
-//! stanza, when the next one is farthest away.
+//! No server sends a stanza again that crosses the closing tag, except for another cluster. Prosody
+//! bounces what is unacknowledged, and ejabberd drops what it routes while it handles the tag. So
+//! the node closes an idle stream at once, and a busy one right after a stanza, when the next one
+//! is farthest away.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -14,13 +15,15 @@ use super::Stream;
 
 /// A stream that has had no stanza for this long is idle.
 const IDLE: Duration = Duration::from_secs(1);
-/// Until then, the node is busy with its other streams and with its leadership, and sees stanzas late.
+/// Until then, the node is busy with its other streams and with its leadership, and sees stanzas
+/// late.
 const SETTLING: Duration = Duration::from_millis(250);
 /// The time after a stanza that is used. A stanza that follows earlier belongs to the same burst.
 const PAUSE: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_millis(4);
 /// The longest wait for a pause.
 const PATIENCE: Duration = Duration::from_millis(1500);
-/// A server that keeps sending is read for this long. All peers of a floating address wait meanwhile.
+/// A server that keeps sending is read for this long. All peers of a floating address wait
+/// meanwhile.
 pub(super) const LONGEST: Duration = Duration::from_secs(5);
 
 impl Stream {

@@ -1,7 +1,9 @@
 //! Decides which IP addresses the dialer may connect to. Pure.
 //!
-//! Anybody who controls a domain chooses its addresses, so those that are not public are refused unless the administrator has allowed
-//! their network. The ranges follow IANA's registries of special-purpose addresses (RFC 6890). Those for documentation lead nowhere, so they count as public.
+//! Anybody who controls a domain chooses its addresses, so those that are not public are refused
+//! unless the administrator has allowed their network. The ranges follow IANA's registries of
+//! special-purpose addresses (RFC 6890). Those for documentation lead nowhere, so they count as
+//! public.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -20,7 +22,8 @@ pub(crate) fn is_allowed(address: IpAddr, allowed: &[IpNet]) -> bool {
         }
 }
 
-/// The IPv4 address to which an IPv6 address leads: mapped (RFC 4291), NAT64 (RFC 6052) or 6to4 (RFC 3056).
+/// The IPv4 address to which an IPv6 address leads: mapped (RFC 4291), NAT64 (RFC 6052) or 6to4
+/// (RFC 3056).
 pub(crate) fn embedded(address: Ipv6Addr) -> Option<Ipv4Addr> {
     match address.segments() {
         [0, 0, 0, 0, 0, 0xffff, high, low]

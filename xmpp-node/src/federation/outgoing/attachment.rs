@@ -10,7 +10,8 @@ use super::Links;
 use crate::connection::Welcome;
 use crate::replication::applied_state::Signal;
 
-/// A claim, which may not be decided yet. Dropping it gives the route up, so no route stays attached without a task.
+/// A claim, which may not be decided yet. Dropping it gives the route up, so no route stays
+/// attached without a task.
 pub(super) struct Attachment<'a> {
     pub(super) links: &'a Links,
     pub(super) signal: Arc<Signal>,
@@ -21,7 +22,8 @@ pub(super) struct Attachment<'a> {
 }
 
 impl<'a> Attachment<'a> {
-    /// Claims the route if it still has this epoch. `None` if another node was first, or if this node stops.
+    /// Claims the route if it still has this epoch. `None` if another node was first, or if this
+    /// node stops.
     pub(super) async fn claim(links: &'a Links, route: SessionId, epoch: u32) -> Option<Self> {
         let step = RouteStep::Claim { epoch };
         let mut attachment = Self {
@@ -49,7 +51,8 @@ impl<'a> Attachment<'a> {
         }
     }
 
-    /// Reports that the link is authenticated, and waits for the decision. `None` if this node stops.
+    /// Reports that the link is authenticated, and waits for the decision. `None` if this node
+    /// stops.
     pub(super) async fn establish(&self) -> Option<()> {
         let stream = self.stream;
         self.applied(self.propose(RouteStep::Established { stream }))
@@ -71,7 +74,8 @@ impl<'a> Attachment<'a> {
         self.propose(RouteStep::TooLarge { stream, position });
     }
 
-    /// Proposes an error that the peer has returned on the link, as if it had come on a stream of that server.
+    /// Proposes an error that the peer has returned on the link, as if it had come on a stream of
+    /// that server.
     pub(super) fn pass_on(&self, error: &Stanza) {
         let (Some(from), Some(to)) = (&error.from, &error.to) else {
             return;
@@ -88,13 +92,15 @@ impl<'a> Attachment<'a> {
         self.links.applied.metrics().remote_dropped(cause);
     }
 
-    /// Sorts the stanzas after `written` so that their senders take turns. Returns the number of the request.
+    /// Sorts the stanzas after `written` so that their senders take turns. Returns the number of
+    /// the request.
     pub(super) fn turns(&self, written: u64) -> u64 {
         let stream = self.stream;
         self.propose(RouteStep::Turns { stream, written })
     }
 
-    /// Gives the route up after a failure. `written` is the last position that may have reached the peer.
+    /// Gives the route up after a failure. `written` is the last position that may have reached the
+    /// peer.
     pub(super) fn fail(mut self, cause: LinkFault, detail: String, written: u64) {
         self.is_released = true;
         self.propose(RouteStep::Failed {

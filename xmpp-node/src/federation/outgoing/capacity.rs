@@ -1,6 +1,8 @@
-//! Bounds the attempts to connect and the links of one node by its open files, and chooses those that give way to waiting routes.
+//! Bounds the attempts to connect and the links of one node by its open files, and chooses those
+//! that give way to waiting routes.
 //!
-//! Routes wait in turns of their *senders*, who have queued their first stanzas. So one who writes to many domains delays only itself.
+//! Routes wait in turns of their *senders*, who have queued their first stanzas. So one who writes
+//! to many domains delays only itself.
 //!
 //! | Limit reached | What gives way |
 //! |---|---|
@@ -41,7 +43,8 @@ impl Capacity {
 pub(super) struct Attempts(VecDeque<(Instant, Weak<Notify>)>);
 
 impl Attempts {
-    /// The slot for another attempt, which lasts until it is dropped, and is notified if the attempt must give way.
+    /// The slot for another attempt, which lasts until it is dropped, and is notified if the
+    /// attempt must give way.
     pub(super) fn begin(&mut self, maximum: usize, now: Instant) -> Option<Arc<Notify>> {
         self.0.retain(|(_, slot)| slot.strong_count() > 0);
         if self.0.len() >= maximum {
@@ -54,7 +57,8 @@ impl Attempts {
     }
 }
 
-/// Sorts waiting routes by their turns, and returns these too. A turn is the number of links and earlier routes of the same sender.
+/// Sorts waiting routes by their turns, and returns these too. A turn is the number of links and
+/// earlier routes of the same sender.
 pub(super) fn in_turns<T>(
     routes: impl Iterator<Item = (u64, T)>,
     mut links_by_sender: HashMap<u64, usize>,

@@ -1,9 +1,11 @@
 //! Decides when this node claims a route.
 //!
-//! Every node sees which routes need a link. It waits for the route's back-off and for its own rank, and the first claim that is applied
-//! wins. So a dead node delays a route by one rank, and a node whose attempt has failed is not the next to try.
+//! Every node sees which routes need a link. It waits for the route's back-off and for its own
+//! rank, and the first claim that is applied wins. So a dead node delays a route by one rank, and a
+//! node whose attempt has failed is not the next to try.
 //!
-//! If more routes wait than its [`capacity`] allows, their senders take turns, and domains that were reached before come first.
+//! If more routes wait than its [`capacity`] allows, their senders take turns, and domains that
+//! were reached before come first.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
@@ -142,7 +144,8 @@ fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, turn: us
     }
 }
 
-/// The routes that need a link. A back-off counts from the moment at which this node first sees it, so clocks need not agree.
+/// The routes that need a link. A back-off counts from the moment at which this node first sees it,
+/// so clocks need not agree.
 fn scan(links: &Links, known: &HashMap<SessionId, Wanted>) -> HashMap<SessionId, Wanted> {
     let (router, now) = (links.applied.router(), Instant::now());
     let node = links.applied.run().node;

@@ -1,8 +1,9 @@
-//! Tries the candidates of a domain until one has an authenticated stream. Only this module connects, and only to addresses that
-//! [`discovery`](super::discovery) has checked.
+//! Tries the candidates of a domain until one has an authenticated stream. Only this module
+//! connects, and only to addresses that [`discovery`](super::discovery) has checked.
 //!
-//! The next candidate is tried as soon as one fails, or if none has opened a stream within a second; earlier ones continue meanwhile.
-//! So a target that hangs, even after it has accepted the connection, costs one second. Only the first to open a stream authenticates.
+//! The next candidate is tried as soon as one fails, or if none has opened a stream within a
+//! second; earlier ones continue meanwhile. So a target that hangs, even after it has accepted the
+//! connection, costs one second. Only the first to open a stream authenticates.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
@@ -73,7 +74,8 @@ impl Dialer<'_> {
         Err(self.summary(&failures))
     }
 
-    /// The first authenticated stream of a candidate without a failure, with this spelling of the remote domain.
+    /// The first authenticated stream of a candidate without a failure, with this spelling of the
+    /// remote domain.
     async fn try_all(&self, remote: &str, failures: &mut Failures) -> Option<Dialled> {
         while let Some((index, mut stream)) = self.race(remote, failures).await {
             self.opened.notify_one();
@@ -136,7 +138,8 @@ impl Dialer<'_> {
         failures.insert(index, failure);
     }
 
-    /// The failure is permanent only if it is so for every host: a misconfigured backup must not bounce what waits for the primary.
+    /// The failure is permanent only if it is so for every host: a misconfigured backup must not
+    /// bounce what waits for the primary.
     fn summary(&self, failures: &Failures) -> Failure {
         let candidates = &self.discovered.candidates;
         let furthest = failures

@@ -1,4 +1,5 @@
-//! Finds the addresses of a remote domain (RFC 6120, 3.2; XEP-0368; RFC 2782), and removes those that are not allowed.
+//! Finds the addresses of a remote domain (RFC 6120, 3.2; XEP-0368; RFC 2782), and removes those
+//! that are not allowed.
 //!
 //! | The domain has | Targets |
 //! |---|---|
@@ -7,7 +8,8 @@
 //! | only the SRV target `.` | none |
 //! | no SRV records, or no answer for them | the domain itself, at port 5269 |
 //!
-//! Bounds: 8 targets, 4 addresses of each family for a target, and 5 s for each of the two rounds of lookups.
+//! Bounds: 8 targets, 4 addresses of each family for a target, and 5 s for each of the two rounds
+//! of lookups.
 
 use std::fmt;
 use std::io;

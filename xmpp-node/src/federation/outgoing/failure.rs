@@ -45,7 +45,8 @@ impl Failure {
         }
     }
 
-    /// The refusal, if an error of the socket is a TLS alert against our certificate. With TLS 1.3, it arrives after the handshake.
+    /// The refusal, if an error of the socket is a TLS alert against our certificate. With TLS 1.3,
+    /// it arrives after the handshake.
     pub(super) fn of_alert(error: &io::Error) -> Option<Self> {
         let rustls::Error::AlertReceived(alert) =
             error.get_ref()?.downcast_ref::<rustls::Error>()?

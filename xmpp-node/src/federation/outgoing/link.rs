@@ -1,13 +1,16 @@
-//! An established link: writes the replicated queue of a route to its stream, and confirms what the peer has received.
+//! An established link: writes the replicated queue of a route to its stream, and confirms what the
+//! peer has received.
 //!
-//! A link never writes a stanza twice. It writes only while this node has contact with the leader, because another node may otherwise
-//! have taken the route.
+//! A link never writes a stanza twice. It writes only while this node has contact with the leader,
+//! because another node may otherwise have taken the route.
 //!
-//! A peer without XEP-0198 answers pings on a link of its own, which may be down while this one works. So if the answers stay away,
-//! the stream is closed in order. The peer's closing tag then proves that it has read everything (RFC 6120, 4.4), and nothing is sent again.
+//! A peer without XEP-0198 answers pings on a link of its own, which may be down while this one
+//! works. So if the answers stay away, the stream is closed in order. The peer's closing tag then
+//! proves that it has read everything (RFC 6120, 4.4), and nothing is sent again.
 //!
-//! Bounds: 64 KiB and one stanza in the write buffer. The peer may send twice as many bytes as it receives and 1 KiB for each stanza, in
-//! bursts of up to 2 MiB. It may return as many errors as it has received stanzas.
+//! Bounds: 64 KiB and one stanza in the write buffer. The peer may send twice as many bytes as it
+//! receives and 1 KiB for each stanza, in bursts of up to 2 MiB. It may return as many errors as it
+//! has received stanzas.
 
 mod filling;
 mod turns;
@@ -81,7 +84,8 @@ struct Link<'a> {
     broken: Option<(io::Error, Duration)>,
 }
 
-/// Serves a link until it ends, and closes it when `outdated` returns or it is `evicted`. Also returns the last position that was written.
+/// Serves a link until it ends, and closes it when `outdated` returns or it is `evicted`. Also
+/// returns the last position that was written.
 pub(super) async fn serve(
     attachment: &Attachment<'_>,
     stream: Stream,

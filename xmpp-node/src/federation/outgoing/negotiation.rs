@@ -1,6 +1,7 @@
 //! Establishes a stream at one address: TCP, TLS, the check of the certificate, and authentication.
 //!
-//! The certificate must be valid for the remote domain, not for the SRV target (RFC 6120, 13.7.2.1). Workers perform the TLS handshake.
+//! The certificate must be valid for the remote domain, not for the SRV target (RFC 6120,
+//! 13.7.2.1). Workers perform the TLS handshake.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -69,7 +70,8 @@ impl Stream {
             if !candidate.direct_tls {
                 stream.start(false).await?;
                 stream.next(TrialStep::Tls).await?;
-                // The peer's next bytes belong to TLS, and plain text must not be taken for protected data (RFC 6120, 5.4.3.3).
+                // The peer's next bytes belong to TLS, and plain text must not be taken for
+                // protected data (RFC 6120, 5.4.3.3).
                 if !stream.framer.buffer().iter().all(u8::is_ascii_whitespace) {
                     return Err(Failure::new(LinkFault::Tls, "data follows <proceed/>"));
                 }

@@ -1,4 +1,5 @@
-//! DNS and TCP for outgoing links, behind a trait that tests and the simulation implement in memory.
+//! DNS and TCP for outgoing links, behind a trait that tests and the simulation implement in
+//! memory.
 
 use std::fmt::Debug;
 use std::io;
@@ -23,8 +24,8 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Socket for S {}
 
 /// All that outgoing links need from the network.
 ///
-/// Names are in ASCII, and a trailing dot excludes search domains. A name without such records has an empty answer. An error
-/// means that DNS has failed, so that a later lookup may succeed.
+/// Names are in ASCII, and a trailing dot excludes search domains. A name without such records has
+/// an empty answer. An error means that DNS has failed, so that a later lookup may succeed.
 #[async_trait]
 pub(crate) trait Network: Debug + Send + Sync {
     /// The SRV records of a name.
@@ -102,7 +103,8 @@ impl Network for SystemNetwork {
         let socket = TcpStream::connect(address).await?;
         socket.set_nodelay(true)?;
         let options = SockRef::from(&socket);
-        // The kernel must not deliver the rest of an abandoned link later: the next link sends those stanzas again.
+        // The kernel must not deliver the rest of an abandoned link later: the next link sends
+        // those stanzas again.
         options.set_linger(Some(Duration::ZERO))?;
         #[cfg(target_os = "linux")]
         options.set_tcp_user_timeout(Some(TCP_TIMEOUT))?;

@@ -37,7 +37,8 @@ async fn federated(features: &str) -> Cluster {
     cluster
 }
 
-/// Checks that nothing was lost or bounced, and that the first copies are in order. Returns the number of duplicates.
+/// Checks that nothing was lost or bounced, and that the first copies are in order. Returns the
+/// number of duplicates.
 fn duplicates(cluster: &Cluster, sent: usize) -> usize {
     let (received, mut next) = (cluster.received(), 0);
     for id in &received {

@@ -1,4 +1,5 @@
-//! Tests a remote domain in both directions, on a link that carries nothing but one ping. It takes at most 45 s.
+//! Tests a remote domain in both directions, on a link that carries nothing but one ping. It takes
+//! at most 45 s.
 
 use std::time::Duration;
 
@@ -16,7 +17,8 @@ use super::failure::Failure;
 use super::negotiation::{Pair, Stream};
 
 impl Links {
-    /// The result of each step after the policy, up to the first that fails. The caller must have checked the policy.
+    /// The result of each step after the policy, up to the first that fails. The caller must have
+    /// checked the policy.
     pub(crate) async fn trial(&self, local: &str, remote: &str) -> Vec<TrialResult> {
         let mut details = Vec::new();
         let failure = self
@@ -39,7 +41,8 @@ impl Links {
     /// Appends what each of [`STEPS`] has shown, as far as that is known.
     async fn try_steps(&self, pair: Pair<'_>, details: &mut Vec<String>) -> Result<(), Failure> {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
-        // A domain that federates only for push accepts streams only from domains to which it has a route. Dialback needs one too.
+        // A domain that federates only for push accepts streams only from domains to which it has a
+        // route. Dialback needs one too.
         let route = SessionId::of_route(pair.local, pair.remote);
         let step = RouteStep::Trial {
             local: pair.local.to_owned(),

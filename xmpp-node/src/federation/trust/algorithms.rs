@@ -1,4 +1,5 @@
-//! The signatures that remote servers and their CAs may use: those of *ring*, and also ECDSA with P-521 keys or with SHA-512.
+//! The signatures that remote servers and their CAs may use: those of *ring*, and also ECDSA with
+//! P-521 keys or with SHA-512.
 
 use std::sync::LazyLock;
 

@@ -1,4 +1,5 @@
-//! The verifiers for both ends of a TLS handshake between servers. They check only that the peer has the key of its certificate.
+//! The verifiers for both ends of a TLS handshake between servers. They check only that the peer
+//! has the key of its certificate.
 
 use std::sync::Arc;
 
@@ -10,7 +11,8 @@ use xmpp_node_client::tls::ThirdPartyVerifier;
 
 use super::algorithms::ALGORITHMS;
 
-/// The verifier for a peer to which we connect. The caller must [verify](super::Trust::verify) the certificate.
+/// The verifier for a peer to which we connect. The caller must [verify](super::Trust::verify) the
+/// certificate.
 pub(crate) fn deferred_for_servers() -> Arc<ThirdPartyVerifier> {
     Arc::new(ThirdPartyVerifier::new(None, Vec::new(), false).with_algorithms(*ALGORITHMS))
 }
@@ -29,7 +31,8 @@ impl ClientCertVerifier for Deferred {
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        // An empty list makes the peer send any certificate, without telling it the names of our CAs.
+        // An empty list makes the peer send any certificate, without telling it the names of our
+        // CAs.
         &[]
     }
 

@@ -13,7 +13,8 @@ use super::*;
 
 type Issued = CertifiedIssuer<'static, KeyPair>;
 
-/// A certificate with a common name, and with names such as `b.test`, `srv:_xmpp-server.b.test` and `jid:b.test`.
+/// A certificate with a common name, and with names such as `b.test`, `srv:_xmpp-server.b.test` and
+/// `jid:b.test`.
 fn named(common: &str, names: &[&str]) -> CertificateParams {
     let other =
         |last, name: &str| SanType::OtherName((vec![1, 3, 6, 1, 5, 5, 7, 8, last], name.into()));

@@ -60,7 +60,8 @@ impl Ca {
         }
     }
 
-    /// The account of the cluster's key. The CA creates it at the first call, and finds it afterwards (RFC 8555, 7.3.1).
+    /// The account of the cluster's key. The CA creates it at the first call, and finds it
+    /// afterwards (RFC 8555, 7.3.1).
     pub(super) async fn account(
         &self,
         sealing: &SealingKey,

@@ -1,6 +1,8 @@
-//! Tests that a challenge for a name would reach this cluster, before the CA is asked and counts a failure.
+//! Tests that a challenge for a name would reach this cluster, before the CA is asked and counts a
+//! failure.
 //!
-//! The request follows redirects as Let's Encrypt does: at most ten, only to the ports 80 and 443, and without verifying certificates.
+//! The request follows redirects as Let's Encrypt does: at most ten, only to the ports 80 and 443,
+//! and without verifying certificates.
 
 use std::time::Duration;
 

@@ -40,7 +40,8 @@ pub(super) fn step(record: &Record, situation: Situation<'_>) -> Option<Step> {
         now,
     } = situation;
     let valid = record.certificate.as_ref().filter(|it| now < it.not_after);
-    // The back-off of a name must outlast its removal, or switching it off and on would spend the rate limit.
+    // The back-off of a name must outlast its removal, or switching it off and on would spend the
+    // rate limit.
     if !is_wanted && valid.is_none() && record.retry_at <= now {
         return (record.version > 0).then_some(Step::Remove);
     }
@@ -57,7 +58,8 @@ pub(super) fn step(record: &Record, situation: Situation<'_>) -> Option<Step> {
     asks.then_some(Step::Ask)
 }
 
-/// Storing the settings again ends each back-off, since the administrator may have removed its cause.
+/// Storing the settings again ends each back-off, since the administrator may have removed its
+/// cause.
 fn adjusted(record: &Record, situation: Situation<'_>) -> Record {
     let mut new = record.clone();
     new.is_wanted = situation.is_wanted;
@@ -98,7 +100,8 @@ const fn lifetime(certificate: &Certificate) -> u64 {
 
 /// Counts an attempt before it begins, so that it has its back-off even if the leader dies.
 ///
-/// Let's Encrypt allows five failed validations for a name in an hour. The pauses of 2, 8, 32 and 128 minutes make at most four.
+/// Let's Encrypt allows five failed validations for a name in an hour. The pauses of 2, 8, 32 and
+/// 128 minutes make at most four.
 pub(super) fn begin(record: &mut Record, now: u64) {
     let (first, longest) = (Duration::from_mins(2), Duration::from_hours(6));
     let pause = backoff::delay(first, longest, record.attempts.saturating_mul(2));
@@ -107,7 +110,8 @@ pub(super) fn begin(record: &mut Record, now: u64) {
     record.retry_at = now + pause.as_secs() * SECOND;
 }
 
-/// Notes a failure. One before [`begin`] has cost the CA nothing, so it is retried within ten minutes.
+/// Notes a failure. One before [`begin`] has cost the CA nothing, so it is retried within ten
+/// minutes.
 pub(super) fn fail(record: &mut Record, is_unreachable: bool, cause: &str, now: u64) {
     let since = record.failure.as_ref().map_or(now, |it| it.since);
     let pause = (now.saturating_sub(since) / 2).clamp(2 * SECOND, 10 * MINUTE);
@@ -131,9 +135,11 @@ pub(super) fn succeed(record: &mut Record, certificate: Certificate, now: u64) {
     record.certificate = Some(certificate);
 }
 
-/// Notes the CA's window for the renewal, and its pause before the next request (RFC 9773, 4.2 and 4.3).
+/// Notes the CA's window for the renewal, and its pause before the next request (RFC 9773, 4.2 and
+/// 4.3).
 ///
-/// The random nonce of the sealed key selects the time in the window, so the time changes only if the window does.
+/// The random nonce of the sealed key selects the time in the window, so the time changes only if
+/// the window does.
 pub(super) fn suggest(certificate: &mut Certificate, window: (u64, u64), pause: u64, now: u64) {
     let (start, end) = window;
     let share = certificate.key.first().map_or(0, |it| u64::from(*it));

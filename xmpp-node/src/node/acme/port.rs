@@ -1,4 +1,5 @@
-//! The port for HTTP-01 challenges (RFC 8555, 8.3), which is open only while ACME is enabled. It serves nothing else.
+//! The port for HTTP-01 challenges (RFC 8555, 8.3), which is open only while ACME is enabled. It
+//! serves nothing else.
 //!
 //! Bounds: [`CONNECTIONS`] for each address, and those of [`xmpp_web::server`].
 

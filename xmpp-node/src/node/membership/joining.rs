@@ -42,7 +42,8 @@ impl Node {
             .await;
     }
 
-    /// Goes on joining whenever a request to join has failed after the node was admitted, for example at a change of leader.
+    /// Goes on joining whenever a request to join has failed after the node was admitted, for
+    /// example at a change of leader.
     pub(super) async fn finish_joining(&self) -> Infallible {
         loop {
             ticks::next(STAYING_PERIOD).await;
@@ -69,9 +70,10 @@ impl Node {
         self.keep_joining(None);
     }
 
-    /// Tries until the node is a voter. An attempt may fail after it has become a learner, and it may be initialised
-    /// meanwhile. A node without seeds gives up if its name stays in use: it may be a clone, which would otherwise take
-    /// the place of its original at that one's next restart.
+    /// Tries until the node is a voter. An attempt may fail after it has become a learner, and it
+    /// may be initialised meanwhile. A node without seeds gives up if its name stays in use: it
+    /// may be a clone, which would otherwise take the place of its original at that one's next
+    /// restart.
     async fn join_one_of(&self, addresses: Vec<String>) {
         let mut refusals = 0;
         while !addresses.is_empty() && !self.consensus.votes() {
@@ -111,8 +113,8 @@ impl Node {
         }
     }
 
-    /// Joins the cluster that the node at `address` belongs to, if it knows these bridges by their secrets; returns
-    /// once this node votes.
+    /// Joins the cluster that the node at `address` belongs to, if it knows these bridges by their
+    /// secrets; returns once this node votes.
     ///
     /// # Errors
     /// As [`crate::replication::consensus::Consensus::join`].
@@ -139,7 +141,8 @@ impl Node {
                 Ok(())
             })
             .await;
-        // A large snapshot brings the members long after the answer, and the log may bring them without one.
+        // A large snapshot brings the members long after the answer, and the log may bring them
+        // without one.
         is_admitted |= was_unknown && !self.consensus.members().is_empty();
         if joined.is_ok() {
             self.keep_joining(None);

@@ -1,5 +1,6 @@
-//! The certificate that the port for browsers shows to somebody who asks for a name that is no XMPP domain, such as the host in the
-//! URL for files: that of the first domain if it is valid for the name, and otherwise the node's.
+//! The certificate that the port for browsers shows to somebody who asks for a name that is no XMPP
+//! domain, such as the host in the URL for files: that of the first domain if it is valid for the
+//! name, and otherwise the node's.
 
 use std::sync::Arc;
 

@@ -20,8 +20,8 @@ use crate::store::backup::Position;
 use crate::store::s3::presign::hex;
 
 impl Node {
-    /// Makes a backup with everything that was accepted before this call. The result writes it, and blocks on its output. `after` asks
-    /// for an incremental backup.
+    /// Makes a backup with everything that was accepted before this call. The result writes it, and
+    /// blocks on its output. `after` asks for an incremental backup.
     pub(crate) async fn backup(&self, after: Option<String>) -> Result<WriteBackup, AdminError> {
         let unavailable = |text: &str| AdminError::new(ErrorCode::Unavailable, text);
         let one = Arc::clone(&self.backups).try_lock_owned();

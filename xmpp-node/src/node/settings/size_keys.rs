@@ -1,4 +1,5 @@
-//! The keys of the configuration file that override a limit that follows from the size of the cluster.
+//! The keys of the configuration file that override a limit that follows from the size of the
+//! cluster.
 
 /// The values of these keys if the file has them. Without them, the cluster's size decides.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -12,7 +13,8 @@ pub struct SizeKeys {
 }
 
 impl SizeKeys {
-    /// Whether this replicated limit follows the size of the cluster, because the file does not set it.
+    /// Whether this replicated limit follows the size of the cluster, because the file does not set
+    /// it.
     pub(crate) fn leaves_to_size(&self, key: &str) -> bool {
         key == "limits.state_bytes" && self.state_bytes.is_none()
     }

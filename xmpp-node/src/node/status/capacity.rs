@@ -1,7 +1,8 @@
 //! The capacities in the status: how full each resource is, and how long it lasts ([`history`]).
 //!
-//! A status never waits for a disk. One task reads the store's disk every [`PERIOD`], takes the daily sample, and saves the history. It
-//! also adopts the newest reports on backups and their volume that another member has, since the backup command reaches only one.
+//! A status never waits for a disk. One task reads the store's disk every [`PERIOD`], takes the
+//! daily sample, and saves the history. It also adopts the newest reports on backups and their
+//! volume that another member has, since the backup command reaches only one.
 
 mod backups;
 mod history;

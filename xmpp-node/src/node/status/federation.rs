@@ -101,7 +101,8 @@ impl Node {
         Some(status)
     }
 
-    /// Checks new certificates against the system CAs, for remote servers and for clients. Reading those would block a status.
+    /// Checks new certificates against the system CAs, for remote servers and for clients. Reading
+    /// those would block a status.
     pub(crate) async fn check_issuers(&self) {
         let names = names(&self.streams.applied.router());
         let chain = |it: FederatedName| {
@@ -126,7 +127,8 @@ impl Node {
         *self.private_issuers.known() = verdicts.collect();
     }
 
-    /// The first `limit` matching links, failing ones first and then by their queues, and the number of all that match.
+    /// The first `limit` matching links, failing ones first and then by their queues, and the
+    /// number of all that match.
     pub(crate) fn federation_links(
         &self,
         limit: usize,

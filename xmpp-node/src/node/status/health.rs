@@ -1,4 +1,5 @@
-//! The parts of the status that say whether members can be relied on: this node's health, its times, and round trips.
+//! The parts of the status that say whether members can be relied on: this node's health, its
+//! times, and round trips.
 
 use xmpp_node_api::status::{Health, Readiness, TimingStatus};
 

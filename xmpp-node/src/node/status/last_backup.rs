@@ -5,7 +5,8 @@ use xmpp_node_api::time::Timestamp;
 use crate::node::Node;
 
 impl Node {
-    /// A file in the node's directory: the id of a cluster, a blank, and the time of its last backup in milliseconds since 1970.
+    /// A file in the node's directory: the id of a cluster, a blank, and the time of its last
+    /// backup in milliseconds since 1970.
     pub(crate) const LAST_BACKUP: &str = "last-backup";
 
     /// Reads when this node last created a backup of its cluster.

@@ -95,7 +95,8 @@ impl Task {
                 ceiling = MAX_EVENTS.min(ceiling + 1 + ceiling / 8);
                 (failures, limit) = (0, ceiling);
             } else if failures > 0 {
-                // The page may be too large or take too long, or one of its events may be the cause.
+                // The page may be too large or take too long, or one of its events may be the
+                // cause.
                 ceiling = limit.div_ceil(2);
                 limit = ceiling;
             }

@@ -17,7 +17,8 @@ use crate::node::Node;
 const MAX_OCCUPANTS: usize = 10_000;
 
 /// Whether the receiver does not want an event. The module never repeats a request after a 4xx,
-/// so back ends may lack some paths. Failures that pass or need new credentials are repeated anyway.
+/// so back ends may lack some paths. Failures that pass or need new credentials are repeated
+/// anyway.
 pub(super) fn is_declined(status: StatusCode) -> bool {
     status.is_client_error() && !matches!(status.as_u16(), 401 | 403 | 408 | 429)
 }

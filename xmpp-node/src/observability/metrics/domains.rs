@@ -1,4 +1,5 @@
-//! The metrics of domains. Each exists only for the domains that have a directory, or their own certificate.
+//! The metrics of domains. Each exists only for the domains that have a directory, or their own
+//! certificate.
 
 use std::fmt;
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,5 @@
-//! The metrics of federation. A cluster without it has none of them. Remote domains are not labels, since their number has no limit.
+//! The metrics of federation. A cluster without it has none of them. Remote domains are not labels,
+//! since their number has no limit.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};

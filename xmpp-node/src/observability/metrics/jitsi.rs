@@ -1,4 +1,5 @@
-//! The metrics of Jitsi Meet. A cluster without it has none of them, so that its alerts stay silent there.
+//! The metrics of Jitsi Meet. A cluster without it has none of them, so that its alerts stay silent
+//! there.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};

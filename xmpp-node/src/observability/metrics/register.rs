@@ -1,5 +1,5 @@
-//! The name and the help text of every metric. The library appends `_total` to counters, and the unit to metrics that
-//! have one.
+//! The name and the help text of every metric. The library appends `_total` to counters, and the
+//! unit to metrics that have one.
 
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -167,7 +167,8 @@ impl Metrics {
     }
 }
 
-/// Limits that are not in `[limits]`: those of clients, and those of a bridge without limits of its own.
+/// Limits that are not in `[limits]`: those of clients, and those of a bridge without limits of its
+/// own.
 fn others(limits: &Limits, clients: &Clients) -> [(&'static str, u64); 11] {
     [
         ("room_fan_out", FAN_OUT as u64),

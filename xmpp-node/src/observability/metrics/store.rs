@@ -1,4 +1,5 @@
-//! The metrics of the store. A cluster without one has none of them, so that its alerts stay silent there.
+//! The metrics of the store. A cluster without one has none of them, so that its alerts stay silent
+//! there.
 
 use std::collections::BTreeMap;
 use std::fmt;

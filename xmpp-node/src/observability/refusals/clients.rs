@@ -1,7 +1,8 @@
 //! Why clients were kept out, for the log, the status and the doctor.
 //!
-//! There is one record for each cause. The log gets a line for the first refusal of a record, and then at most one in each
-//! [`QUIET_MS`], which counts those that were left out. So a flood for one cause never hides another cause.
+//! There is one record for each cause. The log gets a line for the first refusal of a record, and
+//! then at most one in each [`QUIET_MS`], which counts those that were left out. So a flood for one
+//! cause never hides another cause.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +28,8 @@ struct Record {
 }
 
 impl ClientRefusals {
-    /// Counts a refusal. If the log shall have a line, returns how many were left out since the last one.
+    /// Counts a refusal. If the log shall have a line, returns how many were left out since the
+    /// last one.
     pub(super) fn note(
         &mut self,
         cause: ClientRefusalCause,

@@ -1,10 +1,12 @@
 //! Carries requests to the owner of their session, and their outcomes back.
 //!
-//! A request may be held for minutes, and a link has room for only a few hundred requests, which Raft needs too. So a request and its
-//! outcome each travel as a request of the link that is answered at once, and a ticket connects the two.
+//! A request may be held for minutes, and a link has room for only a few hundred requests, which
+//! Raft needs too. So a request and its outcome each travel as a request of the link that is
+//! answered at once, and a ticket connects the two.
 //!
-//! Bounds: [`BUDGET`] bytes are on their way to a node, and each message counts as [`LEAST`] or more. That is a quarter of the link's
-//! queue, and half of the requests that the other node answers at a time. Further messages wait.
+//! Bounds: [`BUDGET`] bytes are on their way to a node, and each message counts as [`LEAST`] or
+//! more. That is a quarter of the link's queue, and half of the requests that the other node
+//! answers at a time. Further messages wait.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -33,7 +35,8 @@ pub(super) struct Forwarding {
     budgets: Mutex<HashMap<u64, Weak<Semaphore>>>,
 }
 
-/// Names a forwarded request. It has the run, so that no outcome for an earlier process reaches another client.
+/// Names a forwarded request. It has the run, so that no outcome for an earlier process reaches
+/// another client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct Ticket {
     node: u64,
@@ -69,7 +72,8 @@ impl Forwarding {
         self.peers.connected(node) && self.peers.dials(node)
     }
 
-    /// The outcome of a request at the node `owner`. It is [`Outcome::Moved`] also if either may have been lost on its way.
+    /// The outcome of a request at the node `owner`. It is [`Outcome::Moved`] also if either may
+    /// have been lost on its way.
     pub(super) async fn forward(&self, owner: u64, id: SessionId, request: &Request) -> Outcome {
         let ticket = Ticket {
             node: self.run.node,
@@ -95,7 +99,8 @@ impl Forwarding {
         }
     }
 
-    /// Sends an outcome back. A stanza that the server has made can be longer than any that it accepts.
+    /// Sends an outcome back. A stanza that the server has made can be longer than any that it
+    /// accepts.
     async fn send_outcome(&self, ticket: Ticket, mut outcome: Outcome) -> Result<(), Outcome> {
         while let Outcome::Body(body) = &mut outcome
             && body.len() > PART_BYTES

@@ -1,7 +1,8 @@
 //! The HTTP of BOSH: reads a request within its limits, and makes the response.
 //!
-//! A connection begins among those that have not authenticated. It leaves them with a request that creates a session, or names one with
-//! a resource. It stays open after a response only in the latter case.
+//! A connection begins among those that have not authenticated. It leaves them with a request that
+//! creates a session, or names one with a resource. It stays open after a response only in the
+//! latter case.
 //!
 //! | Bound | Value |
 //! |---|---|
@@ -28,12 +29,14 @@ pub(crate) struct Client<'a> {
     pub(crate) source: Source,
     /// The token that the request brings for the log-in.
     pub(crate) token: Option<String>,
-    /// Is notified when the connection no longer counts as unauthenticated, and at each later request.
+    /// Is notified when the connection no longer counts as unauthenticated, and at each later
+    /// request.
     pub(crate) admitted: &'a Notify,
 }
 
 impl Bosh {
-    /// Answers a `POST`. Its `Content-Type` means nothing (XEP-0124, 5), and a beacon has `text/plain`.
+    /// Answers a `POST`. Its `Content-Type` means nothing (XEP-0124, 5), and a beacon has
+    /// `text/plain`.
     pub(crate) async fn answer(
         self: &Arc<Self>,
         body: Incoming,
@@ -116,7 +119,8 @@ impl Bosh {
     }
 }
 
-/// Reads until the body ends or has more than `most` bytes, and returns whether it has ended. `None`: the connection has failed.
+/// Reads until the body ends or has more than `most` bytes, and returns whether it has ended.
+/// `None`: the connection has failed.
 async fn read(body: &mut Incoming, bytes: &mut Vec<u8>, most: usize) -> Option<bool> {
     let reading = async {
         while bytes.len() <= most {
@@ -135,7 +139,8 @@ fn xml(body: String) -> Response<String> {
     let headers = [
         (header::CONTENT_TYPE, "text/xml; charset=utf-8"),
         (header::CACHE_CONTROL, "no-store"),
-        // A form can make a browser show a response, and anybody can write XHTML with scripts into a stanza.
+        // A form can make a browser show a response, and anybody can write XHTML with scripts into
+        // a stanza.
         (
             header::CONTENT_SECURITY_POLICY,
             "default-src 'none'; sandbox",
@@ -162,6 +167,6 @@ pub(crate) fn preflight() -> Response<String> {
     response
 }
 
-/// How much larger than the largest stanza a body may be. A client puts all that waits into one request. With the largest setting, a
-/// request still fits into a frame between nodes.
+/// How much larger than the largest stanza a body may be. A client puts all that waits into one
+/// request. With the largest setting, a request still fits into a frame between nodes.
 const SLACK: usize = 256 << 10;

@@ -1,5 +1,5 @@
-//! Answers the requests at a port for browsers. Every answer but the upgrade and those of BOSH ends its connection, which would
-//! otherwise keep a permit among those that have not logged in.
+//! Answers the requests at a port for browsers. Every answer but the upgrade and those of BOSH ends
+//! its connection, which would otherwise keep a permit among those that have not logged in.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
@@ -262,7 +262,8 @@ fn as_sent(origin: &str) -> &str {
     origin.strip_suffix(port).unwrap_or(origin)
 }
 
-/// The token in the query of a URL, where its characters need no escapes, or else in the header `Authorization` (RFC 6750, 2.1).
+/// The token in the query of a URL, where its characters need no escapes, or else in the header
+/// `Authorization` (RFC 6750, 2.1).
 fn token(query: Option<&str>, headers: &HeaderMap) -> Option<String> {
     let mut values = query.unwrap_or_default().split('&');
     let in_query =

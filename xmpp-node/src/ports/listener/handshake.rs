@@ -1,4 +1,5 @@
-//! What happens between the admission of a connection and its stream: the check of its protocol, and TLS.
+//! What happens between the admission of a connection and its stream: the check of its protocol,
+//! and TLS.
 
 use std::io;
 use std::net::IpAddr;
@@ -41,8 +42,8 @@ enum Secured {
     Tls(Box<TlsStream<TcpStream>>, Option<Arc<Shown>>),
 }
 
-/// Does the TLS handshake. The stream after it is a task of its own, so that it does not keep the memory that a
-/// handshake needs.
+/// Does the TLS handshake. The stream after it is a task of its own, so that it does not keep the
+/// memory that a handshake needs.
 pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut socket: TcpStream) {
     let Accepted {
         peer,
@@ -156,7 +157,8 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
     // If the certificate was replaced meanwhile, it is not known which one the client has seen.
     let seen = of_domain.is_some() || Arc::ptr_eq(&before, &shown.in_force());
     let exporter = exported(tls);
-    // With TLS 1.2 neither is offered: some clients then know only `tls-unique`, and could not log in at all.
+    // With TLS 1.2 neither is offered: some clients then know only `tls-unique`, and could not log
+    // in at all.
     let offered = seen && exporter.is_some();
     let identification = Identification {
         certificate,
@@ -184,13 +186,15 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
     });
 }
 
-/// Waits until the peer has sent something and has a permit. `None`: it has gone meanwhile, or should try another node.
+/// Waits until the peer has sent something and has a permit. `None`: it has gone meanwhile, or
+/// should try another node.
 pub(super) async fn wait_for_place(
     socket: &TcpStream,
     unauthenticated: &Unauthenticated,
     context: &StreamContext,
 ) -> Option<()> {
-    // The peer speaks first at all ports. While it is silent, its time runs, also if it has no permit.
+    // The peer speaks first at all ports. While it is silent, its time runs, also if it has no
+    // permit.
     socket.readable().await.ok()?;
     let mut welcome = context.welcome.subscribe();
     tokio::select! {
@@ -211,8 +215,8 @@ async fn closed(socket: &TcpStream) {
     let _ = socket.ready(interest).await;
 }
 
-/// Negotiates TLS. The domain of the stream before `<starttls/>`, or else the name that a client indicates (SNI), chooses the
-/// certificate. `None`: the peer has ended before TLS.
+/// Negotiates TLS. The domain of the stream before `<starttls/>`, or else the name that a client
+/// indicates (SNI), chooses the certificate. `None`: the peer has ended before TLS.
 async fn negotiate(
     mut socket: TcpStream,
     acceptor: &TlsAcceptor,
@@ -269,8 +273,8 @@ fn certificate(tls: &ServerConnection) -> Option<CertificateDer<'static>> {
     chain.first().map(|first| first.clone().into_owned())
 }
 
-/// The keying material for the channel binding `tls-exporter` (RFC 9266). It exists only with TLS 1.3, where it is
-/// unique without further conditions.
+/// The keying material for the channel binding `tls-exporter` (RFC 9266). It exists only with TLS
+/// 1.3, where it is unique without further conditions.
 fn exported(tls: &ServerConnection) -> Option<Vec<u8>> {
     (tls.protocol_version() == Some(ProtocolVersion::TLSv1_3)).then_some(())?;
     let exported = tls.export_keying_material([0; 32], b"EXPORTER-Channel-Binding", Some(b""));
@@ -278,7 +282,8 @@ fn exported(tls: &ServerConnection) -> Option<Vec<u8>> {
 }
 
 impl Listening {
-    /// Whether the peer speaks the protocol of the port; the log says if not. `None`: the connection is over.
+    /// Whether the peer speaks the protocol of the port; the log says if not. `None`: the
+    /// connection is over.
     pub(super) async fn check_protocol(
         &self,
         socket: &mut TcpStream,
@@ -293,7 +298,8 @@ impl Listening {
         if !protocols::is_http(&first) {
             return Some(false);
         }
-        // A socket that is closed with unread input resets the connection, and the answer would be lost.
+        // A socket that is closed with unread input resets the connection, and the answer would be
+        // lost.
         let _ = socket.read(&mut vec![0; 16 << 10]).await;
         let _ = socket.write_all(protocols::USE_HTTPS).await;
         None

@@ -1,12 +1,14 @@
-//! Tells by its first bytes whether a peer speaks another protocol than its port does. That is the usual mistake in setting
-//! a proxy up, and the error of TLS or XML that follows says nothing of it.
+//! Tells by its first bytes whether a peer speaks another protocol than its port does. That is the
+//! usual mistake in setting a proxy up, and the error of TLS or XML that follows says nothing of
+//! it.
 
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::Port;
 use crate::ports::proxies;
 
-/// What a port for TLS answers to plain HTTP. People see it in a browser, or in the log of their proxy.
+/// What a port for TLS answers to plain HTTP. People see it in a browser, or in the log of their
+/// proxy.
 pub(super) const USE_HTTPS: &[u8] = b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 23\r\n\r\nthis port speaks HTTPS\n";
 
 /// Whether these first bytes are those of a request of HTTP.

@@ -1,4 +1,5 @@
-//! What happens between the admission of a remote server's connection and its stream: the check of its protocol, and TLS.
+//! What happens between the admission of a remote server's connection and its stream: the check of
+//! its protocol, and TLS.
 
 use std::io;
 use std::sync::Arc;

@@ -1,9 +1,11 @@
-//! The S3 bucket for files. Clients upload and download with presigned URLs; the leader lists and deletes.
+//! The S3 bucket for files. Clients upload and download with presigned URLs; the leader lists and
+//! deletes.
 //!
-//! The only credentials are the access key in the settings. Temporary credentials would not do: a presigned URL expires with them, and
-//! shows their session token to the client.
+//! The only credentials are the access key in the settings. Temporary credentials would not do: a
+//! presigned URL expires with them, and shows their session token to the client.
 //!
-//! Bounds: [`TIMEOUT`] for each request, [`ANSWER_BYTES`] for each response to the probe, and [`LISTED`] objects in one list.
+//! Bounds: [`TIMEOUT`] for each request, [`ANSWER_BYTES`] for each response to the probe, and
+//! [`LISTED`] objects in one list.
 
 pub(crate) mod style;
 
@@ -121,7 +123,8 @@ impl Bucket {
         self.client.settings().endpoint.as_str()
     }
 
-    /// The URL for the PUT of a file. The bucket refuses another length, and another type than a declared one.
+    /// The URL for the PUT of a file. The bucket refuses another length, and another type than a
+    /// declared one.
     pub(super) fn put_url(&self, key: &str, head: &Head) -> Url {
         let length = head.size.to_string();
         let mut headers = vec![("content-length", &*length)];
@@ -135,7 +138,8 @@ impl Bucket {
         })
     }
 
-    /// The URL for the GET of a file. Its signature covers the headers of the answer, so nobody can get the file as a page.
+    /// The URL for the GET of a file. Its signature covers the headers of the answer, so nobody can
+    /// get the file as a page.
     pub(super) fn get_url(&self, key: &str, head: &Head) -> Url {
         let (content_type, disposition) = headers::presentation(head);
         self.sign(&Unsigned {
@@ -179,7 +183,8 @@ impl Bucket {
         request.sign(self.client.settings(), &self.key, Timestamp::now())
     }
 
-    /// Does with a small page all that is done with files, and sees that no browser would run it. `key` is not in use.
+    /// Does with a small page all that is done with files, and sees that no browser would run it.
+    /// `key` is not in use.
     pub(crate) async fn probe(&self, key: &str) -> Result<(), String> {
         const PAGE: &str = "<p>This object tests the bucket, and can be deleted.</p>";
         let head = Head {

@@ -1,7 +1,9 @@
-//! The headers of files: ranges and conditions (RFC 9110), CORS, and what keeps a browser from running a file.
+//! The headers of files: ranges and conditions (RFC 9110), CORS, and what keeps a browser from
+//! running a file.
 //!
-//! A file may share its origin with a web app. So only media that cannot have scripts keep their types. All other files are
-//! attachments of [`ANY_TYPE`], which no page can load as a script or a style either.
+//! A file may share its origin with a web app. So only media that cannot have scripts keep their
+//! types. All other files are attachments of [`ANY_TYPE`], which no page can load as a script or a
+//! style either.
 
 use std::ops::Range;
 
@@ -16,7 +18,8 @@ pub(super) const ANY_TYPE: &str = "application/octet-stream";
 pub(super) const CACHING: &str = "private, max-age=86400, immutable";
 /// The content of a URL never changes.
 const ETAG: &str = "\"1\"";
-/// The page that a browser makes around a picture or a video needs these sources and its origin. No script runs in it.
+/// The page that a browser makes around a picture or a video needs these sources and its origin. No
+/// script runs in it.
 const POLICY: &str = "default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'; frame-ancestors 'none'; \
                       sandbox allow-same-origin";
 const SAFE_MEDIA: [(&str, &[&str]); 3] = [
@@ -58,7 +61,8 @@ pub(super) enum Wanted {
 }
 
 impl Wanted {
-    /// A server may ignore a range (RFC 9110, 14.2), which this does if there are several, or if it cannot be read.
+    /// A server may ignore a range (RFC 9110, 14.2), which this does if there are several, or if it
+    /// cannot be read.
     pub(super) fn of(headers: &HeaderMap, size: u64, is_get: bool) -> Self {
         let text = |name| {
             headers

@@ -1,5 +1,6 @@
-//! What the leader does for the bucket: it signs the URLs of slots, and deletes objects. Both wait in the replicated state until a command
-//! ends them, so the next leader goes on with them, and a former one does no harm.
+//! What the leader does for the bucket: it signs the URLs of slots, and deletes objects. Both wait
+//! in the replicated state until a command ends them, so the next leader goes on with them, and a
+//! former one does no harm.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +27,8 @@ const SIGNATURES: usize = 32;
 const DELETIONS: usize = 4;
 
 impl Files {
-    /// Does the leader's work whenever this node leads, and keeps the metrics up to date. It rests while the log does not grow.
+    /// Does the leader's work whenever this node leads, and keeps the metrics up to date. It rests
+    /// while the log does not grow.
     pub(crate) async fn run(self: Arc<Self>) {
         tokio::join!(
             self.sign_slots(),

@@ -1,9 +1,12 @@
-//! The PUT of a file for the store. Its parts go through the log one by one, so the 201 means that a majority has all of them.
+//! The PUT of a file for the store. Its parts go through the log one by one, so the 201 means that
+//! a majority has all of them.
 //!
-//! Files yield to stanzas: a node has one part under way, whatever the number of its uploads, and all nodes together propose about one
-//! part in each [`INTERVAL`]. Parts also wait while they would take more than their share of the journal.
+//! Files yield to stanzas: a node has one part under way, whatever the number of its uploads, and
+//! all nodes together propose about one part in each [`INTERVAL`]. Parts also wait while they would
+//! take more than their share of the journal.
 //!
-//! Bounds: [`CONCURRENCY`] uploads with one part in memory each; [`STALL`] for the client to send a part, and [`TIMEOUT`] for the cluster to take it.
+//! Bounds: [`CONCURRENCY`] uploads with one part in memory each; [`STALL`] for the client to send a
+//! part, and [`TIMEOUT`] for the cluster to take it.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -186,7 +189,8 @@ fn check(request: &Parts, body: &Incoming, head: &Head) -> Result<(), UploadErro
     }
 }
 
-/// Reads so many bytes, of which `rest` may have the first. A body in chunks has no length, so its end must be seen.
+/// Reads so many bytes, of which `rest` may have the first. A body in chunks has no length, so its
+/// end must be seen.
 async fn read(
     body: &mut Incoming,
     rest: &mut Bytes,
@@ -216,7 +220,8 @@ async fn next(body: &mut Incoming) -> Result<Option<Bytes>, UploadError> {
     Ok(frame.map(|it| it.into_data().unwrap_or_default()))
 }
 
-/// Reads on for a while. A socket that is closed with unread bytes is reset, and its client may then not see the answer.
+/// Reads on for a while. A socket that is closed with unread bytes is reset, and its client may
+/// then not see the answer.
 pub(super) async fn linger(body: &mut Incoming) {
     let (time, mut left) = LINGER;
     let reading = async {

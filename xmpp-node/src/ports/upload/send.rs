@@ -1,7 +1,7 @@
 //! The GET and the HEAD of a file.
 //!
-//! Bounds: [`CONCURRENCY`] downloads with [`PAGE_PARTS`] parts in memory each, and two more on their way to the socket. A client that takes
-//! no part for [`STALL`] loses its download.
+//! Bounds: [`CONCURRENCY`] downloads with [`PAGE_PARTS`] parts in memory each, and two more on
+//! their way to the socket. A client that takes no part for [`STALL`] loses its download.
 
 use std::io;
 use std::ops::Range;

@@ -1,5 +1,5 @@
-//! Bounds the transfers of a node, and those of one address. A request beyond that waits for [`QUEUE_TIMEOUT`], since a page with many
-//! pictures asks for all at once.
+//! Bounds the transfers of a node, and those of one address. A request beyond that waits for
+//! [`QUEUE_TIMEOUT`], since a page with many pictures asks for all at once.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -51,7 +51,8 @@ struct Frames {
 }
 
 impl Frames {
-    /// Reads more bytes, and returns the length of the longest message in them, as far as it was announced.
+    /// Reads more bytes, and returns the length of the longest message in them, as far as it was
+    /// announced.
     fn read(&mut self, mut bytes: &[u8]) -> u64 {
         let mut longest = 0;
         while let Some((first, rest)) = bytes.split_first() {
@@ -66,7 +67,8 @@ impl Frames {
             let Some(length) = length(&self.head) else {
                 continue;
             };
-            // Control frames stand between the parts of a message. Any other one but a continuation begins one.
+            // Control frames stand between the parts of a message. Any other one but a continuation
+            // begins one.
             match self.head[0] & 0x0f {
                 8.. => longest = longest.max(length),
                 opcode => {

@@ -1,11 +1,12 @@
 //! Tracks which other nodes wait for the commit of an entry that this node has applied.
 //!
-//! An entry *concerns* a node if it has commands of that node, or something for one of its streams. The leader tells
-//! such a node at once that the entry is committed, and the others a little later (`consensus::pacing`). Whatever is not
-//! known to be for particular streams concerns all nodes.
+//! An entry *concerns* a node if it has commands of that node, or something for one of its streams.
+//! The leader tells such a node at once that the entry is committed, and the others a little later
+//! (`consensus::pacing`). Whatever is not known to be for particular streams concerns all nodes.
 //!
-//! The exception is a small entry with nothing but stanzas and acknowledgements of clients. A client that only sends waits for
-//! nothing but its `<a/>`, so the entry does not concern its node, unless [`UNTOLD`] commands of that node have gathered.
+//! The exception is a small entry with nothing but stanzas and acknowledgements of clients. A
+//! client that only sends waits for nothing but its `<a/>`, so the entry does not concern its node,
+//! unless [`UNTOLD`] commands of that node have gathered.
 //!
 //! Bounds: one entry for each member that this node sends entries to.
 
@@ -23,7 +24,8 @@ const UNTOLD: u64 = CHUNKS_AT_ONCE as u64 - 2;
 /// A larger entry may fill the window of a stream.
 const SMALL_BYTES: usize = 4096;
 
-/// The clients from which all commands of an entry come, each with the end of its queue before that entry.
+/// The clients from which all commands of an entry come, each with the end of its queue before that
+/// entry.
 pub(super) type Senders = Vec<(SessionId, u64)>;
 
 /// See the module documentation.
@@ -62,7 +64,8 @@ impl CommitInterest {
         }
     }
 
-    /// Looks at an entry before it is applied. It has no senders unless it is small, and only of clients.
+    /// Looks at an entry before it is applied. It has no senders unless it is small, and only of
+    /// clients.
     pub(super) fn senders(&self, batch: &[u8], router: &Router) -> Option<Senders> {
         if self.has_small_windows || batch.len() > SMALL_BYTES || lock(&self.watched).is_empty() {
             return None;

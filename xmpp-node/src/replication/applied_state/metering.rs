@@ -1,7 +1,8 @@
 //! Charges the time of each command to its sender.
 //!
-//! The monotonic clock is cheap, but also runs while the thread is preempted. The thread's CPU clock needs a system call, so it is read
-//! only after a [`LONG`] command or each [`CHECK`], and bounds what the other clock has measured.
+//! The monotonic clock is cheap, but also runs while the thread is preempted. The thread's CPU
+//! clock needs a system call, so it is read only after a [`LONG`] command or each [`CHECK`], and
+//! bounds what the other clock has measured.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +28,8 @@ pub(super) struct Metering<'a> {
 
 struct Running {
     session: SessionId,
-    /// A session may begin or end with the command, so its account is looked for both before and after it.
+    /// A session may begin or end with the command, so its account is looked for both before and
+    /// after it.
     account: Option<Arc<Account>>,
     other_node: Option<u64>,
     began: Instant,
@@ -57,7 +59,8 @@ impl Observer for Metering<'_> {
             return true;
         };
         let stanzas = match command {
-            // These follow from what others send, and nobody must be able to get a recipient throttled.
+            // These follow from what others send, and nobody must be able to get a recipient
+            // throttled.
             Command::Acknowledge { .. }
             | Command::Condense { .. }
             | Command::Poll { .. }

@@ -8,8 +8,8 @@ use xmpp_core::router::Refusal;
 
 use super::lock;
 
-/// Wakes a stream when its session has changed. The stream reads most changes from the router. A probe and a refusal
-/// are events, which the router does not keep, so they are here.
+/// Wakes a stream when its session has changed. The stream reads most changes from the router. A
+/// probe and a refusal are events, which the router does not keep, so they are here.
 #[derive(Debug, Default)]
 pub struct Signal {
     notify: Notify,
@@ -24,8 +24,8 @@ impl Signal {
         self.notify.notified().await;
     }
 
-    /// Whether the peer must show that it is alive, since another stream wants its name. It is so only once for each
-    /// probe.
+    /// Whether the peer must show that it is alive, since another stream wants its name. It is so
+    /// only once for each probe.
     pub fn take_probe(&self) -> bool {
         self.probe.swap(false, Ordering::AcqRel)
     }
@@ -42,7 +42,8 @@ impl Signal {
         self.notify.notify_one();
     }
 
-    /// Whether the stream was woken since the last call. Most of its steps are for its socket, and need no look at the router.
+    /// Whether the stream was woken since the last call. Most of its steps are for its socket, and
+    /// need no look at the router.
     pub(crate) fn take_change(&self) -> bool {
         self.change.swap(false, Ordering::AcqRel)
     }

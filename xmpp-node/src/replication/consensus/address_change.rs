@@ -1,8 +1,8 @@
 //! Follows members that come back at another address.
 //!
-//! A member reports its address with each membership check ([`super::membership_check`]), and they dial the new one at
-//! once. The leader writes it into the membership, for nodes that join later. So one member can move by itself: it
-//! still finds the others.
+//! A member reports its address with each membership check ([`super::membership_check`]), and they
+//! dial the new one at once. The leader writes it into the membership, for nodes that join later.
+//! So one member can move by itself: it still finds the others.
 //!
 //! If all members move, none finds another at its old address. Names in DNS are looked up at each
 //! attempt, so members whose addresses are names meet again, and so do members whose seeds lead to
@@ -90,8 +90,8 @@ impl Consensus {
         said.map_or_else(|| member.peer.clone(), |said| said.address)
     }
 
-    /// Where members may be that are not reached where this node dials them: their reports and the membership
-    /// may be out of date.
+    /// Where members may be that are not reached where this node dials them: their reports and the
+    /// membership may be out of date.
     #[must_use]
     pub fn other_addresses(&self) -> Vec<String> {
         let members = self.members().into_iter();
@@ -101,10 +101,12 @@ impl Consensus {
         away.map(|(_, member)| member.peer).collect()
     }
 
-    /// Looks for a member at an address, and exchanges with it where all members are. Returns its name.
+    /// Looks for a member at an address, and exchanges with it where all members are. Returns its
+    /// name.
     ///
     /// # Errors
-    /// [`ConsensusError::Unreachable`], [`ConsensusError::Untrusted`], [`ConsensusError::UnknownMember`].
+    /// [`ConsensusError::Unreachable`], [`ConsensusError::Untrusted`],
+    /// [`ConsensusError::UnknownMember`].
     pub async fn reach(&self, address: &str) -> Result<String, ConsensusError> {
         let dialled = self.peers.dial_once(address).await;
         let (hello, link) = dialled.map_err(|error| ConsensusError::dialling(address, &error))?;

@@ -1,12 +1,14 @@
-//! Decides when the leader lingers: it waits for more chunks instead of proposing a small entry. This module has no clock.
+//! Decides when the leader lingers: it waits for more chunks instead of proposing a small entry.
+//! This module has no clock.
 //!
-//! With a fast disk, an entry is applied before many chunks have queued behind it, and the nodes spend most of their time on
-//! entries of one or two stanzas. So while traffic is *dense*, a chunk waits for others, for about [`WAIT`]. Lighter traffic
-//! and short bursts never wait, nor does a chunk that has already waited that long for the entry before it.
+//! With a fast disk, an entry is applied before many chunks have queued behind it, and the nodes
+//! spend most of their time on entries of one or two stanzas. So while traffic is *dense*, a chunk
+//! waits for others, for about [`WAIT`]. Lighter traffic and short bursts never wait, nor does a
+//! chunk that has already waited that long for the entry before it.
 //!
-//! Lingering gains nothing once all senders wait for answers. So it ends as soon as the batch is as large as all that was in
-//! flight when the last entry was applied. A single sender that awaits each answer does not wait, and several such senders
-//! come to share one entry.
+//! Lingering gains nothing once all senders wait for answers. So it ends as soon as the batch is as
+//! large as all that was in flight when the last entry was applied. A single sender that awaits
+//! each answer does not wait, and several such senders come to share one entry.
 //!
 //! The wait is short because latency takes priority: 1.5 ms would save 20 % of the CPU time, but
 //! add 0.5 ms to the median latency.
@@ -18,7 +20,8 @@ use tokio::time::Instant;
 
 use crate::runtime::token_bucket::TokenBucket;
 
-/// The next chunk after this time ends a wait. Without one, a timer of the runtime does, a millisecond or two later.
+/// The next chunk after this time ends a wait. Without one, a timer of the runtime does, a
+/// millisecond or two later.
 const WAIT: Duration = Duration::from_micros(450);
 /// Traffic is dense if chunks follow each other more closely.
 const SPACING: Duration = Duration::from_micros(900);
@@ -64,7 +67,8 @@ impl Linger {
         }
     }
 
-    /// Until when the chunks that have gathered should wait, if at all. The first of them came at `since`.
+    /// Until when the chunks that have gathered should wait, if at all. The first of them came at
+    /// `since`.
     pub(super) fn pause(&self, gathered: Amount, since: Instant, now: Instant) -> Option<Instant> {
         let Amount { chunks, bytes } = self.expected;
         let complete = gathered.chunks >= chunks || gathered.bytes >= bytes - bytes / 8;
@@ -81,7 +85,8 @@ impl Linger {
         self.bucket.limit_deficit(MAX_AHEAD, now);
     }
 
-    /// Records that an entry was applied. In flight were that entry, later ones, and the waiting chunks.
+    /// Records that an entry was applied. In flight were that entry, later ones, and the waiting
+    /// chunks.
     pub(super) fn applied(&mut self, under_way: Amount) {
         self.expected = under_way;
     }
@@ -94,8 +99,9 @@ mod tests {
     /// The time from the proposal of an entry until it is applied, in microseconds.
     const COMMIT: u64 = 300;
 
-    /// Plays chunks of these sizes that come at these microseconds, with one entry in flight. With `again`, each sender
-    /// sends anew so long after its chunk was applied. Returns the chunks for each entry, and the longest pause.
+    /// Plays chunks of these sizes that come at these microseconds, with one entry in flight. With
+    /// `again`, each sender sends anew so long after its chunk was applied. Returns the chunks
+    /// for each entry, and the longest pause.
     fn play(mut coming: Vec<(u64, usize)>, again: Option<fn(usize) -> u64>) -> (usize, u64) {
         let start = Instant::now();
         let mut linger = Linger::new(start);

@@ -1,19 +1,21 @@
-//! The leader gathers the chunks of commands that all nodes send into batches, and proposes each batch as one log
-//! entry.
+//! The leader gathers the chunks of commands that all nodes send into batches, and proposes each
+//! batch as one log entry.
 //!
 //! Each entry needs syncs of the disks, however little it holds. So while one is in flight, further
 //! chunks gather until they are worth another entry ([`WORTH_BYTES`]), or until the first one is
 //! applied. Under little traffic nothing waits; under much traffic entries become large by
-//! themselves. In between, [`super::batch_linger`] makes short pauses. Where a quorum is far away, the disks are idle while an
-//! entry is on its way, so a further one follows every [`PIPELINE_PERIOD`].
+//! themselves. In between, [`super::batch_linger`] makes short pauses. Where a quorum is far away,
+//! the disks are idle while an entry is on its way, so a further one follows every
+//! [`PIPELINE_PERIOD`].
 //!
-//! openraft refuses writes for a moment when the leader is new or its lease has expired. The leader then proposes the
-//! refused entries again, in order. It may do so, since `apply` skips commands that it has seen and commands that come
-//! too early. A node that no longer leads forgets its chunks: the nodes that sent them keep them, and send them to the
-//! next leader.
+//! openraft refuses writes for a moment when the leader is new or its lease has expired. The leader
+//! then proposes the refused entries again, in order. It may do so, since `apply` skips commands
+//! that it has seen and commands that come too early. A node that no longer leads forgets its
+//! chunks: the nodes that sent them keep them, and send them to the next leader.
 //!
-//! Bounds: [`ENTRIES_IN_FLIGHT`] entries of about [`ENTRY_BYTES`], and those that fill a round trip. [`QUEUE_BYTES`] and
-//! one more chunk may wait. Further chunks are dropped, and the nodes that sent them send them again.
+//! Bounds: [`ENTRIES_IN_FLIGHT`] entries of about [`ENTRY_BYTES`], and those that fill a round
+//! trip. [`QUEUE_BYTES`] and one more chunk may wait. Further chunks are dropped, and the nodes
+//! that sent them send them again.
 
 use std::collections::VecDeque;
 use std::ops::Add;
@@ -37,7 +39,8 @@ use super::times::PIPELINE_PERIOD;
 use super::types::{Batch, Raft};
 use crate::observability::trace::{self, Step};
 
-/// Bytes that an entry is filled up to. Several large stanzas must fit, or each would pay for the syncs.
+/// Bytes that an entry is filled up to. Several large stanzas must fit, or each would pay for the
+/// syncs.
 pub(super) const ENTRY_BYTES: usize = 192 * 1024;
 /// Entries proposed and not applied.
 pub(super) const ENTRIES_IN_FLIGHT: usize = 4;
@@ -47,7 +50,8 @@ pub(super) const WORTH_BYTES: usize = 16 * 1024;
 const QUEUE_BYTES: usize = 8 << 20;
 /// Pause between two attempts to propose an entry that was refused.
 const RETRY: Duration = Duration::from_micros(500);
-/// After so many attempts the leader forgets the chunks, and the nodes that sent them send them again.
+/// After so many attempts the leader forgets the chunks, and the nodes that sent them send them
+/// again.
 const ATTEMPTS: u32 = 400;
 
 /// The leader's queue of chunks. See the module documentation.
@@ -65,8 +69,8 @@ struct Chunk {
 }
 
 impl Proposer {
-    /// Queues a chunk, given in pieces of which the first is its header. If there is no room, the node that sent it
-    /// sends it again.
+    /// Queues a chunk, given in pieces of which the first is its header. If there is no room, the
+    /// node that sent it sends it again.
     pub(super) fn push(&self, pieces: Vec<Bytes>) {
         let mut queue = self.lock();
         if queue.iter().map(|chunk| chunk.bytes).sum::<usize>() >= QUEUE_BYTES {
@@ -143,7 +147,8 @@ impl Proposer {
                 attempts = 0;
                 continue;
             }
-            // Entries behind a refused one may have been accepted; `apply` skips them, as they come too early.
+            // Entries behind a refused one may have been accepted; `apply` skips them, as they come
+            // too early.
             while in_flight.next().await.is_some() {}
             attempts += 1;
             if attempts >= ATTEMPTS || !raft.is_leader() {

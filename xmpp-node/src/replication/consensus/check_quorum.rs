@@ -7,8 +7,9 @@
 //! | is not reached by a quorum, so that commands do not get to it | twice `silence` | hands over |
 //! | has a sync that does not end | `grace` | hands over: the disks of the others commit, but its memory grows |
 //!
-//! It hands over only if the other voters that it reaches are a quorum by themselves, and ever less often while that does
-//! not help. A hand-over that fails stops the heartbeats, so the leader then steps down.
+//! It hands over only if the other voters that it reaches are a quorum by themselves, and ever less
+//! often while that does not help. A hand-over that fails stops the heartbeats, so the leader then
+//! steps down.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +26,8 @@ use super::{Consensus, Times};
 
 /// How often the leader looks.
 const PERIOD: Duration = Duration::from_millis(100);
-/// The pause after a hand-over doubles from the first to the longest time, and begins anew when none was needed for that long.
+/// The pause after a hand-over doubles from the first to the longest time, and begins anew when
+/// none was needed for that long.
 const MIN_PAUSE: Duration = Duration::from_secs(2);
 const MAX_PAUSE: Duration = Duration::from_secs(120);
 /// The id of no node, for which a leader votes in order to step down.
@@ -144,8 +146,8 @@ impl Consensus {
         }
     }
 
-    /// openraft has no call for it. But a leader steps down when it grants a vote in a later term, and a vote for a node
-    /// that never stands is always safe.
+    /// openraft has no call for it. But a leader steps down when it grants a vote in a later term,
+    /// and a vote for a node that never stands is always safe.
     async fn step_down(&self, reason: &str) {
         let term = self.term();
         warn!(term, reason, "this node is stepping down as leader");

@@ -1,7 +1,8 @@
 //! The time of day by which a leader stamps entries.
 //!
-//! These stamps erase what has expired, and ids never go back behind them. So one wrong clock must not set them: members tell each other
-//! their time with their health, and a leader whose clock is far from the median of all takes that.
+//! These stamps erase what has expired, and ids never go back behind them. So one wrong clock must
+//! not set them: members tell each other their time with their health, and a leader whose clock is
+//! far from the median of all takes that.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,5 +1,6 @@
-//! Log compaction: takes a snapshot when the log has grown by `limits.snapshot_log_bytes`, or by more if the state is
-//! large. So the log stays bounded, on disk and in memory. The members take [turns](turn).
+//! Log compaction: takes a snapshot when the log has grown by `limits.snapshot_log_bytes`, or by
+//! more if the state is large. So the log stays bounded, on disk and in memory. The members take
+//! [turns](turn).
 
 mod turn;
 
@@ -19,14 +20,15 @@ use turn::{Need, Phase, Turn};
 const PERIOD: Duration = Duration::from_millis(100);
 /// How long another member may take to say whether it goes first.
 const TIMEOUT: Duration = Duration::from_millis(200);
-/// A node that starts applies its log again, and a short entry for a large room takes long. So each stanza that the server
-/// itself has queued counts like so many bytes of log.
+/// A node that starts applies its log again, and a short entry for a large room takes long. So each
+/// stanza that the server itself has queued counts like so many bytes of log.
 const REPLY_BYTES: u64 = 16;
-/// Writing a user or a session into a snapshot takes about a third of the time that so many bytes of stanzas take.
+/// Writing a user or a session into a snapshot takes about a third of the time that so many bytes
+/// of stanzas take.
 const RECORD_BYTES: u64 = 512;
 
-/// Large stanzas that are under way are in each snapshot, and must be a small part of what is written: the log may grow to so
-/// many times the bytes in queues.
+/// Large stanzas that are under way are in each snapshot, and must be a small part of what is
+/// written: the log may grow to so many times the bytes in queues.
 const PER_QUEUED_BYTE: u64 = 16;
 
 /// What other tasks and members share with [`run`].
@@ -52,7 +54,8 @@ impl Compaction {
 fn enough(configured: u64, snapshot: u64, records: u64, queued: u64) -> u64 {
     // The log is in memory, and one recipient that does not read can fill a queue.
     let for_queues = (queued * PER_QUEUED_BYTE).min(SHARES / 2 * configured);
-    // Otherwise a busy node with many records would do little else. A slow member may need as much log anyway.
+    // Otherwise a busy node with many records would do little else. A slow member may need as much
+    // log anyway.
     let worth = (records * RECORD_BYTES + for_queues).clamp(configured, SHARES * configured);
     // At any size, snapshots write at most twice the bytes of the log that they replace.
     worth.max(snapshot / 2)

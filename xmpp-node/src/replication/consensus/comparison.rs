@@ -1,10 +1,13 @@
 //! Members compare their states with each other, twice a second and before they take part.
 //!
-//! Raft keeps states equal unless a member forgets ([`super::membership_check`]), a disk or memory changes data unnoticed, or `apply`
-//! has a defect. Each node therefore asks all others for two things that it has too:
-//! - the digest after one entry ([`samples`]), which shows any difference between members that are up to date;
-//! - the term of the last entry that both have applied ([`terms`]), which shows another log however far they are apart. So a
-//!   member that returns with such a log stops before entries or a snapshot of the others change its state.
+//! Raft keeps states equal unless a member forgets ([`super::membership_check`]), a disk or memory
+//! changes data unnoticed, or `apply` has a defect. Each node therefore asks all others for two
+//! things that it has too:
+//! - the digest after one entry ([`samples`]), which shows any difference between members that are
+//!   up to date;
+//! - the term of the last entry that both have applied ([`terms`]), which shows another log however
+//!   far they are apart. So a member that returns with such a log stops before entries or a
+//!   snapshot of the others change its state.
 //!
 //! | The [`verdict`] | The node |
 //! |---|---|
@@ -12,8 +15,9 @@
 //! | a voter differs, and no majority has either state yet | stops after [`UNDECIDED`], for as long as that is so |
 //! | otherwise | goes on |
 //!
-//! Only two values for the same entry are ever compared. A member that is away, is behind, computes another version of the
-//! digest, or is of a release that does not know the question, counts neither for a node nor against it.
+//! Only two values for the same entry are ever compared. A member that is away, is behind, computes
+//! another version of the digest, or is of a release that does not know the question, counts
+//! neither for a node nor against it.
 
 mod samples;
 mod terms;
@@ -55,7 +59,8 @@ struct Known {
     asked_at: Option<u64>,
     /// The applied index at the last comparison that found nothing against this node.
     intact: u64,
-    /// The point at which the verdict is undecided, and since when. It is asked again until that changes.
+    /// The point at which the verdict is undecided, and since when. It is asked again until that
+    /// changes.
     undecided: Option<(Point, Instant)>,
     /// No member answered, so the next entries may be those of another log.
     isolated: bool,
@@ -98,7 +103,8 @@ impl Comparison {
         known.record.is_some() || known.undecided.is_some()
     }
 
-    /// Whether the log may drop entries. It must keep those from before a difference, for [`rescue`].
+    /// Whether the log may drop entries. It must keep those from before a difference, for
+    /// [`rescue`].
     pub(super) fn may_compact(&self) -> bool {
         let applied = self.samples.index();
         let known = self.lock();
@@ -116,7 +122,8 @@ impl Comparison {
     fn question(&self) -> Question {
         let applied = self.samples.index();
         let mut known = self.lock();
-        // Under traffic, the others have had the time since the last comparison to reach a point before it.
+        // Under traffic, the others have had the time since the last comparison to reach a point
+        // before it.
         let before = known.asked_at.replace(applied).filter(|at| *at < applied);
         let undecided = known.undecided.map(|(point, _)| point);
         let point = undecided.or_else(|| self.samples.point_upto(before?));
@@ -143,14 +150,15 @@ impl Consensus {
         known.record.as_ref().map(|it| it.divergence.clone())
     }
 
-    /// Whether the state of another member differs from this node's, or that member says that it has stopped for a difference.
+    /// Whether the state of another member differs from this node's, or that member says that it
+    /// has stopped for a difference.
     #[must_use]
     pub fn differs(&self, id: u64) -> bool {
         self.comparison.lock().missing.contains(&id)
     }
 
-    /// Compares this node's state with those of all other members, and stops the node or lets it go on. Returns the members
-    /// that differ from it or have stopped for good.
+    /// Compares this node's state with those of all other members, and stops the node or lets it go
+    /// on. Returns the members that differ from it or have stopped for good.
     pub(super) async fn compare(&self) -> BTreeSet<u64> {
         let question = self.comparison.question();
         let replies = self.ask_states(&question).await;
@@ -169,7 +177,8 @@ impl Consensus {
         replies.iter().filter(apart).map(|reply| reply.id).collect()
     }
 
-    /// Whether a snapshot of this leader may replace the state. Afterwards nothing would show that the two had differed.
+    /// Whether a snapshot of this leader may replace the state. Afterwards nothing would show that
+    /// the two had differed.
     pub(super) async fn admits_snapshot(&self, leader: u64) -> bool {
         let offer = Some((leader, self.comparison.samples.index()));
         if self.comparison.lock().snapshot != offer {
@@ -271,7 +280,8 @@ impl Consensus {
             }
         }
         let mut ended = Ok(());
-        // The member that differed is merely gone, so the log that wins may still be another than this node's.
+        // The member that differed is merely gone, so the log that wins may still be another than
+        // this node's.
         if verdict != Verdict::Confirmed {
             let (dir, node) = (self.comparison.dir.clone(), self.local.id);
             ended = run_blocking(move || rescue::keep(&dir, node).map(drop)).await;
@@ -305,6 +315,7 @@ pub(super) fn answer(consensus: &Consensus, body: &[u8]) -> Option<Bytes> {
     }))
 }
 
-/// A node goes on for so long while the verdict is undecided. The member that differs needs one or two comparisons to find
-/// that out itself, and a slow answer of the third must not close the streams of a healthy node.
+/// A node goes on for so long while the verdict is undecided. The member that differs needs one or
+/// two comparisons to find that out itself, and a slow answer of the third must not close the
+/// streams of a healthy node.
 const UNDECIDED: Duration = Duration::from_secs(3);

@@ -1,8 +1,9 @@
 //! Notices a disk that hangs, also while the cluster has nothing to write.
 //!
-//! Every write is measured while it runs ([`super::underway`]). At rest there is none, so the log is synced every
-//! [`PERIOD`], and whenever a decision depends on the disk. The free space is read at the same time, on another thread,
-//! since that call may hang too. So nothing that reports on the disk waits for it.
+//! Every write is measured while it runs ([`super::underway`]). At rest there is none, so the log
+//! is synced every [`PERIOD`], and whenever a decision depends on the disk. The free space is read
+//! at the same time, on another thread, since that call may hang too. So nothing that reports on
+//! the disk waits for it.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -82,7 +83,8 @@ impl Consensus {
         worst(&ages, self.hangs_after())
     }
 
-    /// The age at which a write to the log counts as hanging. Long election timeouts allow for slow disks.
+    /// The age at which a write to the log counts as hanging. Long election timeouts allow for slow
+    /// disks.
     pub(super) fn hangs_after(&self) -> Duration {
         STALL_TIMEOUT.max(self.timing.election_max)
     }
@@ -125,7 +127,8 @@ const PERIOD: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(50);
 /// Far more than a busy disk needs for a sync of the log.
 const STALL_TIMEOUT: Duration = Duration::from_secs(2);
-/// Other files may take so many times as long: no stanza waits for them, and one sync covers a whole snapshot.
+/// Other files may take so many times as long: no stanza waits for them, and one sync covers a
+/// whole snapshot.
 const LENIENCE: u32 = 5;
 
 #[cfg(test)]

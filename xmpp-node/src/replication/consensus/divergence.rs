@@ -1,9 +1,10 @@
-//! A node whose state differs from that of other members: what it keeps on disk about that, and the appends that it refuses.
+//! A node whose state differs from that of other members: what it keeps on disk about that, and the
+//! appends that it refuses.
 //!
-//! Such a node may hold the only copy of accepted stanzas. So it neither votes nor takes or sends entries, serves nobody, and
-//! leaves its log and its snapshot as they are, also after a restart. That ends when an administrator recovers the cluster
-//! with it, or when it is removed; it then saves its stanzas first ([`super::rescue`]). [`super::comparison`] decides which
-//! node stops.
+//! Such a node may hold the only copy of accepted stanzas. So it neither votes nor takes or sends
+//! entries, serves nobody, and leaves its log and its snapshot as they are, also after a restart.
+//! That ends when an administrator recovers the cluster with it, or when it is removed; it then
+//! saves its stanzas first ([`super::rescue`]). [`super::comparison`] decides which node stops.
 
 use std::fs;
 use std::path::Path;
@@ -27,7 +28,8 @@ pub(super) struct Record {
 }
 
 impl Record {
-    /// A file that cannot be read is as good as none: the next comparison finds the difference again.
+    /// A file that cannot be read is as good as none: the next comparison finds the difference
+    /// again.
     pub(super) fn read(dir: &Path) -> Option<Self> {
         serde_json::from_slice(&fs::read(dir.join(DIVERGENCE)).ok()?).ok()
     }
@@ -43,8 +45,9 @@ impl Record {
 }
 
 impl Consensus {
-    /// Whether openraft may see this append. It would replace committed entries if the leader lacks them, which happens only
-    /// after an old copy of a directory has voted unnoticed; see [`super::membership_check`].
+    /// Whether openraft may see this append. It would replace committed entries if the leader lacks
+    /// them, which happens only after an old copy of a directory has voted unnoticed; see
+    /// [`super::membership_check`].
     pub(super) fn admits(&self, append: &AppendEntriesRequest<TypeConfig>) -> bool {
         let Some(committed) = self.log.committed() else {
             return true;
@@ -64,8 +67,8 @@ impl Consensus {
     }
 }
 
-/// Whether a log with the entry `other` cannot also have the entry `committed`. `own` is this node's entry at that index, unless
-/// it was purged; terms never fall within a log.
+/// Whether a log with the entry `other` cannot also have the entry `committed`. `own` is this
+/// node's entry at that index, unless it was purged; terms never fall within a log.
 fn replaces(other: LogId, committed: LogId, own: impl FnOnce() -> Option<LogId>) -> bool {
     let later = other.leader_id.term > committed.leader_id.term;
     other.index <= committed.index && other != committed && own().map_or(later, |own| own != other)

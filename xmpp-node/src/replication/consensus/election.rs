@@ -1,9 +1,9 @@
 //! The election timer and the leader's lease, with the [times in force](super::times).
 //!
-//! A member that has heard its leader within `election_max` holds a *lease* for it, and refuses votes and pre-votes
-//! (Raft dissertation, 4.2.3 and 9.6). A member whose lease has ended waits for a random election timeout, and then asks
-//! for pre-votes. openraft does the rest, and alone grants real votes. Nothing here bears on safety: reads use a read
-//! index, never the lease.
+//! A member that has heard its leader within `election_max` holds a *lease* for it, and refuses
+//! votes and pre-votes (Raft dissertation, 4.2.3 and 9.6). A member whose lease has ended waits for
+//! a random election timeout, and then asks for pre-votes. openraft does the rest, and alone grants
+//! real votes. Nothing here bears on safety: reads use a read index, never the lease.
 
 mod backing;
 
@@ -18,7 +18,8 @@ use self::backing::{Backing, Rank};
 use super::types::{LogId, TypeConfig, Vote};
 use super::{Consensus, Leadership};
 
-/// Each term without a leader adds an election timeout to the wait, up to so many: votes need syncs, which may be slow.
+/// Each term without a leader adds an election timeout to the wait, up to so many: votes need
+/// syncs, which may be slow.
 const MAX_TIMEOUTS: u64 = 4;
 
 /// What this node remembers for elections, besides its vote.
@@ -105,7 +106,8 @@ impl Consensus {
         }
     }
 
-    /// When the lease of the present leader ends, which may be this node; `None` if there is no lease.
+    /// When the lease of the present leader ends, which may be this node; `None` if there is no
+    /// lease.
     fn lease_end(&self) -> Option<Instant> {
         self.leader()?;
         let remembered = self.election.lock();
@@ -123,13 +125,15 @@ impl Consensus {
         (backed.id() != self.local.id).then_some(end)
     }
 
-    /// Asks for pre-votes, and then for votes if a quorum would grant them. `None` if the Raft core has ended.
+    /// Asks for pre-votes, and then for votes if a quorum would grant them. `None` if the Raft core
+    /// has ended.
     pub(super) async fn campaign(&self) -> Option<()> {
         let own = Rank::new(self.local.id, self.last_log());
         self.election.lock().backing.back(own, Instant::now());
 
-        // openraft's own lease lasts until the ceiling, and it has no call that only ends it. A transfer to the present
-        // leader does, and starts no election, as this node is not its target.
+        // openraft's own lease lasts until the ceiling, and it has no call that only ends it. A
+        // transfer to the present leader does, and starts no election, as this node is not
+        // its target.
         let vote = self.raft.server_metrics().borrow_watched().vote;
         let leader = vote.leader_id().voted_for;
         if vote.committed && leader != self.local.id {
@@ -156,7 +160,8 @@ impl Consensus {
         self.vote_despite_lease(request).await
     }
 
-    /// Lets openraft decide on a vote. It disregards its lease for an election that the leader wants.
+    /// Lets openraft decide on a vote. It disregards its lease for an election that the leader
+    /// wants.
     pub(super) async fn vote_despite_lease(
         &self,
         request: VoteRequest<TypeConfig>,

@@ -9,9 +9,9 @@
 //! frame alive. The version stands for the layout of the header; a reader refuses versions it does
 //! not know.
 //!
-//! Nothing here checks integrity: log records carry a CRC, links run over TLS. Every input is either
-//! decoded or refused, without a panic. Allocation is bounded by the length of the input (plus
-//! postcard's own cap of 1 MiB).
+//! Nothing here checks integrity: log records carry a CRC, links run over TLS. Every input is
+//! either decoded or refused, without a panic. Allocation is bounded by the length of the input
+//! (plus postcard's own cap of 1 MiB).
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

@@ -1,12 +1,15 @@
-//! Fast failover: an election as soon as the leader's connections close, without waiting for an election timeout.
+//! Fast failover: an election as soon as the leader's connections close, without waiting for an
+//! election timeout.
 //!
-//! When the leader's process dies, its sockets close. A follower that has lost both its connections with the leader
-//! asks the other voters whether they have lost theirs too. If a majority has, they drop the leader's lease, and the
-//! follower with the longest log starts an election at once; the others wait their turn. A single broken link to a live
-//! leader changes nothing. A node that closes a link on purpose sends `bye` first, which starts no election.
+//! When the leader's process dies, its sockets close. A follower that has lost both its connections
+//! with the leader asks the other voters whether they have lost theirs too. If a majority has, they
+//! drop the leader's lease, and the follower with the longest log starts an election at once; the
+//! others wait their turn. A single broken link to a live leader changes nothing. A node that
+//! closes a link on purpose sends `bye` first, which starts no election.
 //!
-//! This is as safe as Raft: the new leader still needs the votes of a majority and a log as long as theirs. Only the
-//! lease no longer says that there is no other leader. Reads therefore use a read index, never the lease.
+//! This is as safe as Raft: the new leader still needs the votes of a majority and a log as long as
+//! theirs. Only the lease no longer says that there is no other leader. Reads therefore use a read
+//! index, never the lease.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,12 +26,14 @@ use super::member_reports::LogPosition;
 use super::{Consensus, rpc};
 use crate::replication::peer::{DownReason, LinkState};
 
-/// How long an asked follower waits for its own link to close. Its way to the leader may be longer by a round trip.
+/// How long an asked follower waits for its own link to close. Its way to the leader may be longer
+/// by a round trip.
 const CONFIRM: Duration = Duration::from_millis(50);
 /// Attempts at an election, and the time between them besides two round trips.
 const ATTEMPTS: u32 = 4;
 const PAUSE: Duration = Duration::from_millis(10);
-/// A follower waits so long for each one whose log is longer than its own, and for the two round trips of its election.
+/// A follower waits so long for each one whose log is longer than its own, and for the two round
+/// trips of its election.
 const TURN: Duration = Duration::from_millis(40);
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -134,8 +139,8 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
     info!(leader = %NodeId(leader), term, before, elapsed = ?start.elapsed(), "the leader is unreachable");
 }
 
-/// Answers a follower that lost the leader: whether this node lost it too. Its own links may close a little later, so
-/// it waits for them.
+/// Answers a follower that lost the leader: whether this node lost it too. Its own links may close
+/// a little later, so it waits for them.
 pub(super) async fn answer(consensus: &Arc<Consensus>, body: &[u8]) -> Option<Bytes> {
     let question: Question = rpc::decode("question", body).ok()?;
     let mut events = consensus.peers.events();

@@ -17,7 +17,8 @@ use xmpp_core::router::{NodeRun, Router, Session};
 
 use super::{Consensus, rpc};
 
-/// A member is lost if its link was closed and not opened again for so long, or if it was silent for `silence`.
+/// A member is lost if its link was closed and not opened again for so long, or if it was silent
+/// for `silence`.
 pub(super) const CLOSED: Duration = Duration::from_millis(20);
 /// How long another member may take to say whether it hears the lost one.
 const TIMEOUT: Duration = Duration::from_millis(100);
@@ -78,7 +79,8 @@ impl FailureDetector {
         self.undecided
     }
 
-    /// The runs that are lost to this leader, and still have sessions, or answer the lookups of routes.
+    /// The runs that are lost to this leader, and still have sessions, or answer the lookups of
+    /// routes.
     pub(super) fn suspects(&mut self, consensus: &Consensus, now: Instant) -> Vec<NodeRun> {
         let members = consensus.members().into_iter().map(|(id, _)| id);
         let lost = members.filter(|id| *id != consensus.local.id && !consensus.hears(*id));
@@ -88,7 +90,8 @@ impl FailureDetector {
         self.vacated.0.retain(|id, _| self.lost.contains_key(id));
 
         let suspect = |(node, since): (&u64, &Instant)| {
-            // This node closes a silent link itself, to dial again. The member may only have paused.
+            // This node closes a silent link itself, to dial again. The member may only have
+            // paused.
             let patience = match consensus.peers.fell_silent(*node) {
                 true => consensus.contact.silence(),
                 false => CLOSED,

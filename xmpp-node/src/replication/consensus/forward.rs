@@ -1,7 +1,8 @@
 //! Sends this node's commands to the leader, which may be this node itself.
 //!
-//! It sends them again whenever they may not have arrived: after a change of leader, on a new connection to the leader,
-//! and when nothing was applied for [`STALL`]. What this node decided as the leader, it takes back before.
+//! It sends them again whenever they may not have arrived: after a change of leader, on a new
+//! connection to the leader, and when nothing was applied for [`STALL`]. What this node decided as
+//! the leader, it takes back before.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,10 +21,11 @@ use crate::runtime::ticks;
 /// Commands on their way are sent again if none was applied for so long, besides the way.
 const STALL: Duration = Duration::from_millis(250);
 const PERIOD: Duration = Duration::from_millis(50);
-/// A command that nobody waits for is held back for so long, to share a chunk with others: a chunk costs its syncs,
-/// whatever it holds.
+/// A command that nobody waits for is held back for so long, to share a chunk with others: a chunk
+/// costs its syncs, whatever it holds.
 const LINGER: Duration = Duration::from_millis(5);
-/// The same for one that frees nothing which others need. From 20 commands a second on, it needs no entry of its own.
+/// The same for one that frees nothing which others need. From 20 commands a second on, it needs no
+/// entry of its own.
 const IDLE_LINGER: Duration = Duration::from_millis(50);
 
 /// The log adds at most so many bytes to a stanza: escaped addresses, domain, language, header.

@@ -1,11 +1,13 @@
-//! Members tell each other whether they can serve: whether they are ready, and whether their disks hang.
+//! Members tell each other whether they can serve: whether they are ready, and whether their disks
+//! hang.
 //!
-//! A link that works says nothing about that, and an administrator often reaches only one member. So each member asks
-//! the others once a second, at a moment at which it is awake anyway ([`crate::runtime::ticks`]). Before a decision that relies on
-//! a member, it *examines* that member, which then syncs its log before it answers.
+//! A link that works says nothing about that, and an administrator often reaches only one member.
+//! So each member asks the others once a second, at a moment at which it is awake anyway
+//! ([`crate::runtime::ticks`]). Before a decision that relies on a member, it *examines* that
+//! member, which then syncs its log before it answers.
 //!
-//! The answer is the JSON of a [`Report`], so that it can get further fields. Builds up to 0.2.0 give an empty answer, and
-//! count as long as they are reachable.
+//! The answer is the JSON of a [`Report`], so that it can get further fields. Builds up to 0.2.0
+//! give an empty answer, and count as long as they are reachable.
 //!
 //! Bounds: one answer for each member, of at most [`MAX_BYTES`].
 
@@ -77,19 +79,22 @@ impl Consensus {
         self.health(id).is_some_and(|it| it.fault().is_some())
     }
 
-    /// Asks the members again that could not serve, so that a status blames none that has just recovered.
+    /// Asks the members again that could not serve, so that a status blames none that has just
+    /// recovered.
     pub(crate) async fn ask_unhealthy(&self) {
         let members = self.members().into_iter().map(|(id, _)| id);
         let unwell = members.filter(|id| self.is_unhealthy(*id));
         join_all(unwell.map(|id| self.ask_health(id, ASK))).await;
     }
 
-    /// The health of another member after it has synced its log; none if it is unreachable or does not tell.
+    /// The health of another member after it has synced its log; none if it is unreachable or does
+    /// not tell.
     pub(crate) async fn examine(&self, id: u64) -> Option<Health> {
         self.ask_health(id, EXAMINE).await
     }
 
-    /// Syncs the log, unless the disk hangs. Meanwhile a node that has just joined or seen an election may become ready.
+    /// Syncs the log, unless the disk hangs. Meanwhile a node that has just joined or seen an
+    /// election may become ready.
     pub(crate) async fn examine_self(&self, own: impl Fn() -> Health) {
         let settled = async {
             let waits = |it: Health| !it.ready.ok && !it.draining && it.hanging().is_none();
@@ -122,7 +127,8 @@ impl Consensus {
                 .await
             {
                 Ok(answer) if answer.len() <= MAX_BYTES => serde_json::from_slice(&answer).ok(),
-                // Only a decision needs an answer. For a status, the link tells whether the member is there.
+                // Only a decision needs an answer. For a status, the link tells whether the member
+                // is there.
                 Ok(_) | Err(_) => (question == EXAMINE).then(|| Report {
                     health: silent(),
                     time: None,
@@ -159,7 +165,8 @@ fn silent() -> Health {
     }
 }
 
-/// Kind of the request between nodes. The node as a whole answers it, since consensus alone does not know its readiness.
+/// Kind of the request between nodes. The node as a whole answers it, since consensus alone does
+/// not know its readiness.
 pub(crate) const HEALTH: u8 = 33;
 /// Body of the request: answer at once.
 const ASK: &[u8] = &[0];

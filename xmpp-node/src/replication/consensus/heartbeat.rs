@@ -1,13 +1,15 @@
-//! Sends the leader's heartbeats, notes their answers as its contact, and lets the [times](super::times) follow the round
-//! trips.
+//! Sends the leader's heartbeats, notes their answers as its contact, and lets the
+//! [times](super::times) follow the round trips.
 //!
-//! A node *rests* while it has a leader and its log does not grow. It then leaves out every second heartbeat, and with it
-//! its other frequent work. No timeout changes, so it does so only if [`BEATS_IN_TIMEOUT`] still fit into each. A leader ceases
-//! to rest as soon as a heartbeat has found no quorum. The price: a leader that pauses while it rests is
-//! replaced up to one `timing.heartbeat` sooner.
+//! A node *rests* while it has a leader and its log does not grow. It then leaves out every second
+//! heartbeat, and with it its other frequent work. No timeout changes, so it does so only if
+//! [`BEATS_IN_TIMEOUT`] still fit into each. A leader ceases to rest as soon as a heartbeat has
+//! found no quorum. The price: a leader that pauses while it rests is replaced up to one
+//! `timing.heartbeat` sooner.
 //!
-//! A leader whose log grows leaves out the same heartbeats, but nothing else. Under steady traffic they go only to the members outside
-//! the quickest majority, and each makes such a member sync the entries that it has put off ([`super::log`]).
+//! A leader whose log grows leaves out the same heartbeats, but nothing else. Under steady traffic
+//! they go only to the members outside the quickest majority, and each makes such a member sync the
+//! entries that it has put off ([`super::log`]).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -20,7 +22,8 @@ use tokio::time::Instant;
 use super::{Consensus, Timing};
 use crate::runtime::ticks;
 
-/// So many heartbeats at rest must fit into a lease, and into the silence after which a contact is lost.
+/// So many heartbeats at rest must fit into a lease, and into the silence after which a contact is
+/// lost.
 const BEATS_IN_TIMEOUT: u32 = 3;
 
 /// Runs until the Raft core ends.
@@ -52,7 +55,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     }
 }
 
-/// What becomes of a period at rest. It doubles, unless it would then be longer than that of the heartbeats.
+/// What becomes of a period at rest. It doubles, unless it would then be longer than that of the
+/// heartbeats.
 fn at_rest(timing: &Timing, period: Duration) -> Duration {
     let fits = BEATS_IN_TIMEOUT * 2 * timing.heartbeat <= timing.silence.min(timing.election_max);
     match fits && period <= timing.heartbeat {
@@ -62,12 +66,14 @@ fn at_rest(timing: &Timing, period: Duration) -> Duration {
 }
 
 impl Consensus {
-    /// Whether a quorum has acknowledged this leader lately. A single voter is a quorum by itself, and sends no heartbeats.
+    /// Whether a quorum has acknowledged this leader lately. A single voter is a quorum by itself,
+    /// and sends no heartbeats.
     pub(super) fn quorum_is_fresh(&self) -> bool {
         if self.voters().len() == 1 {
             return true;
         }
-        // This is when the heartbeat was sent. Its answer took a round trip, and that of the next one takes another.
+        // This is when the heartbeat was sent. Its answer took a round trip, and that of the next
+        // one takes another.
         let acked = self.raft.data_metrics().borrow_watched().last_quorum_acked;
         let lately = self.timing.silence / 2 + 2 * self.contact.round_trip();
         acked.is_some_and(|acked| acked.elapsed() < lately)

@@ -1,10 +1,12 @@
 //! How a node joins the cluster.
 //!
-//! The node asks any member, which names the leader. The leader makes it a learner, and a voter once it has caught up.
+//! The node asks any member, which names the leader. The leader makes it a learner, and a voter
+//! once it has caught up.
 //!
-//! A node may bring the secrets of bridges that were set up on it before. The leader compares them with the cluster's
-//! before it takes the node in. So an administrator sees a difference at once, in the answer to the command, and
-//! nothing has to be undone. The secrets travel over the link by which the leader sends the sealing key.
+//! A node may bring the secrets of bridges that were set up on it before. The leader compares them
+//! with the cluster's before it takes the node in. So an administrator sees a difference at once,
+//! in the answer to the command, and nothing has to be undone. The secrets travel over the link by
+//! which the leader sends the sealing key.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -118,7 +120,8 @@ fn fault(member: &Member) -> Option<String> {
 }
 
 impl Consensus {
-    /// Takes a node one step further: to a learner, then to a voter. The node asks again until it is a voter.
+    /// Takes a node one step further: to a learner, then to a voter. The node asks again until it
+    /// is a voter.
     async fn join_step(&self, request: JoinRequest, build: &Build) -> JoinAnswer {
         if !self.raft.is_leader() {
             return match self.leader_member() {
@@ -169,8 +172,8 @@ impl Consensus {
         })
     }
 
-    /// The bridges of a joining node that the cluster does not have, or has with another secret, each with what would
-    /// help.
+    /// The bridges of a joining node that the cluster does not have, or has with another secret,
+    /// each with what would help.
     fn differences(&self, bridges: &[KnownBridge]) -> Option<String> {
         let key = self.sealing.load_full()?;
         let router = self.applied.router();
@@ -206,11 +209,13 @@ impl Consensus {
         self.voters().contains(&self.local.id)
     }
 
-    /// Joins the cluster of the node at `address`, if that cluster has these bridges with these secrets. Returns once
-    /// this node is a voter. `admitted` gets what a member must know, before this node takes part.
+    /// Joins the cluster of the node at `address`, if that cluster has these bridges with these
+    /// secrets. Returns once this node is a voter. `admitted` gets what a member must know,
+    /// before this node takes part.
     ///
     /// # Errors
-    /// [`ConsensusError::Unreachable`], [`ConsensusError::Untrusted`], [`ConsensusError::JoinRefused`].
+    /// [`ConsensusError::Unreachable`], [`ConsensusError::Untrusted`],
+    /// [`ConsensusError::JoinRefused`].
     pub async fn join(
         &self,
         address: &str,

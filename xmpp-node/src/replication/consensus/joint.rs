@@ -1,8 +1,9 @@
 //! Changes the voters, and leaves joint configurations that such a change left behind.
 //!
-//! Raft changes its voters through a joint configuration, in which the old and the new set must both agree. openraft
-//! leaves the second step to the caller. If the caller gives up or loses leadership, the cluster stays joint, and a
-//! quorum needs more nodes than an administrator expects.
+//! Raft changes its voters through a joint configuration, in which the old and the new set must
+//! both agree. openraft leaves the second step to the caller. If the caller gives up or loses
+//! leadership, the cluster stays joint, and a quorum needs more nodes than an administrator
+//! expects.
 //!
 //! openraft would skip the joint configuration where all quorums overlap. Then a promotion could be
 //! committed without a majority of the old voters. One that has missed it, and restarts, would not
@@ -46,8 +47,9 @@ impl Consensus {
         membership.get_joint_config().len() > 1
     }
 
-    /// The voters without those whose promotion the leader has not completed. Until the last configuration is committed, the cluster
-    /// may still need every old voter, so nobody must be told that it survives the loss of one.
+    /// The voters without those whose promotion the leader has not completed. Until the last
+    /// configuration is committed, the cluster may still need every old voter, so nobody must
+    /// be told that it survives the loss of one.
     pub(crate) fn promoted_voters(&self) -> BTreeSet<u64> {
         let voters = self.voters();
         if !self.raft.is_leader() {

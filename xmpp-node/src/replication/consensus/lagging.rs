@@ -1,16 +1,19 @@
 //! Bounds what the leader keeps of its log for a slow member.
 //!
-//! openraft purges no entry that is on its way to a member. The log is in memory, so a member that receives entries more slowly
-//! than they are written would make it grow without a limit. If a member lacks more than [`Lagging::is_too_long`] allows, the
-//! leader ends the stream of entries to it. openraft then purges the log, and sends the member a snapshot instead.
+//! openraft purges no entry that is on its way to a member. The log is in memory, so a member that
+//! receives entries more slowly than they are written would make it grow without a limit. If a
+//! member lacks more than [`Lagging::is_too_long`] allows, the leader ends the stream of entries to
+//! it. openraft then purges the log, and sends the member a snapshot instead.
 //!
-//! The bound is [`SHARES`] times `limits.snapshot_log_bytes` plus the size of the snapshot, which counts twice up to
-//! [`DOUBLED_SHARES`] times the setting. A healthy member never reaches it, even after it has received a snapshot: during that transfer
-//! the log grows by much less than the size of the snapshot. The snapshot waits behind the entries that were sent before it, so
+//! The bound is [`SHARES`] times `limits.snapshot_log_bytes` plus the size of the snapshot, which
+//! counts twice up to [`DOUBLED_SHARES`] times the setting. A healthy member never reaches it, even
+//! after it has received a snapshot: during that transfer the log grows by much less than the size
+//! of the snapshot. The snapshot waits behind the entries that were sent before it, so
 //! [`Lagging::window_bytes`] limits those to a part of the bound.
 //!
-//! openraft keeps no entries for a member that is receiving a snapshot, although it needs them next. So within the same bound
-//! the leader takes no new snapshot while it sends one, which would purge them, and does not begin to send one that it is replacing.
+//! openraft keeps no entries for a member that is receiving a snapshot, although it needs them
+//! next. So within the same bound the leader takes no new snapshot while it sends one, which would
+//! purge them, and does not begin to send one that it is replacing.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -65,8 +68,9 @@ impl Lagging {
         }
     }
 
-    /// Runs beside the transfer of the snapshot that covers the entries up to `covered`. Returns only if that is being replaced,
-    /// and then at once. openraft tries again with the newest snapshot.
+    /// Runs beside the transfer of the snapshot that covers the entries up to `covered`. Returns
+    /// only if that is being replaced, and then at once. openraft tries again with the newest
+    /// snapshot.
     pub(super) async fn sending(&self, covered: Option<u64>, to_voter: bool) {
         if covered.is_some() && self.lock().replaced == covered {
             return;
@@ -83,7 +87,8 @@ impl Lagging {
         }
     }
 
-    /// Whether a member is about to need the entries after the snapshot, which covers those up to `covered`.
+    /// Whether a member is about to need the entries after the snapshot, which covers those up to
+    /// `covered`.
     pub(super) fn needs_log(&self, covered: Option<u64>) -> bool {
         let is_sending = Arc::strong_count(&self.lock().running) > 1;
         (is_sending || is_recent(self.lock().to_member))

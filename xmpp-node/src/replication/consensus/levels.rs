@@ -1,12 +1,14 @@
 //! The builds of the members, and when the level of the cluster rises.
 //!
-//! `xmpp_core::router::Level` says what a level is. Each node asks the other members which build they run. Once all of
-//! them, learners too, have supported a higher level for `timing.raise_level_after`, or when an administrator says so, the
-//! leader raises the cluster to the newest level that all support, with one command for each level in between. From then on
-//! no member can go back to a build that does not support it. So a member that cannot be asked blocks the rise, and nobody
-//! joins meanwhile.
+//! `xmpp_core::router::Level` says what a level is. Each node asks the other members which build
+//! they run. Once all of them, learners too, have supported a higher level for
+//! `timing.raise_level_after`, or when an administrator says so, the leader raises the cluster to
+//! the newest level that all support, with one command for each level in between. From then on
+//! no member can go back to a build that does not support it. So a member that cannot be asked
+//! blocks the rise, and nobody joins meanwhile.
 //!
-//! Builds before 0.2.0 give an empty answer to questions that they do not know. They support level 0 alone.
+//! Builds before 0.2.0 give an empty answer to questions that they do not know. They support level
+//! 0 alone.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -118,8 +120,8 @@ impl Builds {
     }
 }
 
-/// The level to which the cluster can rise, and since when. Another level, or a new leader, starts the wait again: each
-/// release gets the whole time in which a member can go back.
+/// The level to which the cluster can rise, and since when. Another level, or a new leader, starts
+/// the wait again: each release gets the whole time in which a member can go back.
 #[derive(Debug, Default)]
 struct Wait(Option<(Level, Instant)>);
 
@@ -249,8 +251,8 @@ impl Consensus {
     /// Raises the level of the cluster to `to`. Does nothing if the cluster has that level already.
     ///
     /// # Errors
-    /// [`ConsensusError::NotLeader`], [`ConsensusError::Level`] if a member does not support it, or an error of
-    /// [`Consensus::configure`].
+    /// [`ConsensusError::NotLeader`], [`ConsensusError::Level`] if a member does not support it, or
+    /// an error of [`Consensus::configure`].
     pub async fn raise_level(&self, to: Level) -> Result<(), ConsensusError> {
         // Nobody joins meanwhile.
         let _one = self.changing.lock().await;
@@ -295,8 +297,8 @@ impl Consensus {
         misfit.map_or(Ok(()), |misfit| Err(ConsensusError::Level(misfit)))
     }
 
-    /// Adds a learner that an administrator names. Only on the leader. If the node does not run yet, nobody knows its
-    /// build, so the level cannot rise before it answers.
+    /// Adds a learner that an administrator names. Only on the leader. If the node does not run
+    /// yet, nobody knows its build, so the level cannot rise before it answers.
     ///
     /// # Errors
     /// As [`Consensus::take_learner`].

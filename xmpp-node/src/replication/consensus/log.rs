@@ -1,30 +1,34 @@
 //! The log on disk: append-only segment files, which are read only when the node starts.
 //!
-//! Every entry that is not purged is also in memory, so reading never waits for the disk and never fails. `compaction`
-//! bounds both by the number of bytes. A thread of its own writes: it gathers everything that waits into one group,
-//! writes the group with one call, syncs it once, and only then answers for everything in it. Appending never blocks
-//! the async side. The queue holds the same memory as the log itself, and is bounded by the proposals in flight. If a
-//! write or a sync fails, the process ends, since nobody knows what is on the disk then.
+//! Every entry that is not purged is also in memory, so reading never waits for the disk and never
+//! fails. `compaction` bounds both by the number of bytes. A thread of its own writes: it gathers
+//! everything that waits into one group, writes the group with one call, syncs it once, and only
+//! then answers for everything in it. Appending never blocks the async side. The queue holds the
+//! same memory as the log itself, and is bounded by the proposals in flight. If a write or a sync
+//! fails, the process ends, since nobody knows what is on the disk then.
 //!
 //! Syncing on the serving thread would save 10 % of the CPU time, but a slow disk would then block
 //! all connections.
 //!
-//! Entries that are committed when they arrive are on the disks of a majority already. They are *deferred*: the writer
-//! takes them with the next other operation, or 120 ms after its last work. They too are answered only once they are synced.
-//! That is longer than the default period of heartbeats, each of which makes it write, so a member has no syncs but those.
+//! Entries that are committed when they arrive are on the disks of a majority already. They are
+//! *deferred*: the writer takes them with the next other operation, or 120 ms after its last work.
+//! They too are answered only once they are synced. That is longer than the default period of
+//! heartbeats, each of which makes it write, so a member has no syncs but those.
 //!
-//! A leader can commit nothing until another voter has an entry too. So the answer for its own sync waits for that, or for
-//! the same 120 ms, which saves waking the async side once for each entry.
+//! A leader can commit nothing until another voter has an entry too. So the answer for its own sync
+//! waits for that, or for the same 120 ms, which saves waking the async side once for each entry.
 //!
-//! The writer's present work is measured while it runs, so that a disk that hangs is noticed ([`LogReader::syncing_for`]).
+//! The writer's present work is measured while it runs, so that a disk that hangs is noticed
+//! ([`LogReader::syncing_for`]).
 //!
 //! # Why not a database
-//! Every stanza waits until this log is synced on a majority of nodes, so the log decides the latency and the CPU time
-//! of the server. With an embedded database (redb) in its place, each stanza took a multiple of the CPU time, and
-//! longer to commit. Indexes and transactions would be of no use here: entries are only appended, read from memory, and
-//! dropped from the front, and the state is in snapshot files. What remains is a file format, and rules for damaged
-//! files. The tests check them with openraft's suite for storage, with damage at every byte, and with crashes at random
-//! places.
+//! Every stanza waits until this log is synced on a majority of nodes, so the log decides the
+//! latency and the CPU time of the server. With an embedded database (redb) in its place, each
+//! stanza took a multiple of the CPU time, and longer to commit. Indexes and transactions would be
+//! of no use here: entries are only appended, read from memory, and dropped from the front, and the
+//! state is in snapshot files. What remains is a file format, and rules for damaged files. The
+//! tests check them with openraft's suite for storage, with damage at every byte, and with crashes
+//! at random places.
 //!
 //! # Format
 //! ```text
@@ -34,16 +38,17 @@
 //! record  crc u32 | length u32 | kind u8 | body of that length
 //! kinds   Entry (see `encoding`), Vote, Committed, TruncateAfter, Purge; State: all marks at once
 //! ```
-//! `durable` is the durable mark: everything before that offset had been synced when the group was written. A group
-//! without records is only a mark. It is written behind a vote before the vote is acknowledged, 120 ms after the last
-//! operation, and when the log is closed.
+//! `durable` is the durable mark: everything before that offset had been synced when the group was
+//! written. A group without records is only a mark. It is written behind a vote before the vote is
+//! acknowledged, 120 ms after the last operation, and when the log is closed.
 //!
-//! A new segment is created under another name, synced and renamed. Only then the segment before it gets a last group,
-//! which is flagged as its seal. Votes and marks stand at the start of each segment, so a segment can be deleted as
-//! soon as all its entries are purged.
+//! A new segment is created under another name, synced and renamed. Only then the segment before it
+//! gets a last group, which is flagged as its seal. Votes and marks stand at the start of each
+//! segment, so a segment can be deleted as soon as all its entries are purged.
 //!
-//! Behind the last group of the last segment there are zeros, written ahead up to 256 KiB at a time. A sync of a file
-//! that grows must also write the file's length, and waits for the disk twice; this way it writes data alone.
+//! Behind the last group of the last segment there are zeros, written ahead up to 256 KiB at a
+//! time. A sync of a file that grows must also write the file's length, and waits for the disk
+//! twice; this way it writes data alone.
 //!
 //! # How damage is treated
 //! | Found when opening | Outcome |
@@ -54,10 +59,11 @@
 //! | a record that checks, but is unknown, cannot be decoded or does not follow | refused, also at the end |
 //! | a segment missing in the middle, at the end, or in front with entries that are not purged | refused: file |
 //!
-//! Only the last group is in doubt, and only until something follows it: the next group, or the mark after 120 ms. If
-//! the *storage* damages that group after it reported it as durable, the group looks like an unfinished write. It is
-//! dropped then, although it may have been acknowledged. The mark behind a vote is in the file when the vote is
-//! acknowledged, but is synced only with the next write. An acknowledged vote is therefore lost unnoticed only by a
+//! Only the last group is in doubt, and only until something follows it: the next group, or the
+//! mark after 120 ms. If the *storage* damages that group after it reported it as durable, the
+//! group looks like an unfinished write. It is dropped then, although it may have been
+//! acknowledged. The mark behind a vote is in the file when the vote is acknowledged, but is synced
+//! only with the next write. An acknowledged vote is therefore lost unnoticed only by a
 //! power cut within those 120 ms together with a disk that reported a sync falsely.
 //!
 //! Recovery does not notice if the last segment was cut off or zeroed exactly from the start of a
@@ -97,7 +103,8 @@ use writer::Writer;
 
 /// Called on the writer's thread with the error that made the log unusable.
 ///
-/// It should end the process. If it returns, all operations fail, those that wait and those to come.
+/// It should end the process. If it returns, all operations fail, those that wait and those to
+/// come.
 pub type FatalHook = Arc<dyn Fn(&LogError) + Send + Sync>;
 
 /// Called on the writer's thread with the time that one sync took.
@@ -109,8 +116,8 @@ pub struct LogOptions {
     /// A segment that is at least this long gets a successor, bytes; 16 MiB by default. Each
     /// segment costs some four syncs.
     pub segment_bytes: u64,
-    /// The most zeros written ahead of the log at a time, bytes; 256 KiB by default. The last segment is longer than its
-    /// content by up to this size.
+    /// The most zeros written ahead of the log at a time, bytes; 256 KiB by default. The last
+    /// segment is longer than its content by up to this size.
     pub ahead_bytes: u64,
     /// The last group gets its durable mark so long after the last operation; 120 ms by default.
     pub idle: Duration,
@@ -163,8 +170,8 @@ pub struct SegmentLog {
 }
 
 impl SegmentLog {
-    /// Opens the log in `dir`, and creates both if need be. It reads the whole log, which takes some seconds for each
-    /// GiB.
+    /// Opens the log in `dir`, and creates both if need be. It reads the whole log, which takes
+    /// some seconds for each GiB.
     ///
     /// # Errors
     /// Every variant of [`LogError`]; the files are unchanged then.
@@ -234,7 +241,8 @@ impl fmt::Debug for SegmentLog {
     }
 }
 
-/// Starts the writer on a thread of its own. That of a simulated node is a task, as its disk has simulated time.
+/// Starts the writer on a thread of its own. That of a simulated node is a task, as its disk has
+/// simulated time.
 fn start(writer: Writer) -> io::Result<Option<JoinHandle<()>>> {
     #[cfg(test)]
     if crate::simulation::is_running() {
@@ -245,7 +253,8 @@ fn start(writer: Writer) -> io::Result<Option<JoinHandle<()>>> {
     thread.spawn(move || writer.run()).map(Some)
 }
 
-/// Makes sure that no other process has `dir` open. The lock ends when the file is closed, or with the process.
+/// Makes sure that no other process has `dir` open. The lock ends when the file is closed, or with
+/// the process.
 fn lock(dir: &Path) -> Result<File, LogError> {
     let path = dir.join("lock");
     let file = OpenOptions::new()

@@ -1,8 +1,10 @@
-//! The last entry that each member has confirmed to this leader, and which members were the quickest.
+//! The last entry that each member has confirmed to this leader, and which members were the
+//! quickest.
 //!
 //! A member that lacks an entry which it has confirmed has an old copy of its directory. openraft's
 //! leader would panic, or go on counting the lost entries as copies. So openraft is told that the
-//! member is unreachable, until the node has joined again as a new member; see [`super::membership_check`].
+//! member is unreachable, until the node has joined again as a new member; see
+//! [`super::membership_check`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -32,7 +34,8 @@ impl Matched {
         self.lock().voters = voters;
     }
 
-    /// A member confirms the entries up to `index` to the leader of `term`, which may not have synced them itself yet.
+    /// A member confirms the entries up to `index` to the leader of `term`, which may not have
+    /// synced them itself yet.
     pub(super) fn note(&self, target: u64, term: u64, index: u64, leader_has: bool) {
         let Known { voters, members } = &mut *self.lock();
         if members.len() > MAX_MEMBERS {

@@ -1,7 +1,8 @@
 //! The last report of each member: its run, the end of its log, and its address.
 //!
-//! A member whose log is behind its earlier report has an old copy of its directory; see [`super::membership_check`]. A
-//! member that reports another address than the cluster knows has moved; see [`super::address_change`].
+//! A member whose log is behind its earlier report has an old copy of its directory; see
+//! [`super::membership_check`]. A member that reports another address than the cluster knows has
+//! moved; see [`super::address_change`].
 //!
 //! The reports are in `members.json`, since all members may stop and start together. The file is
 //! written once a second, when the node stops, and when an address changes. It is not synced, so
@@ -47,7 +48,8 @@ impl From<LogId> for LogPosition {
 pub(super) struct MemberReport {
     /// The number of its run.
     pub(super) run: u64,
-    /// A random number of its process, since two copies of a directory may count the same run; 0 if it reported none.
+    /// A random number of its process, since two copies of a directory may count the same run; 0
+    /// if it reported none.
     pub(super) process: u64,
     /// The last committed entry that is on its disk.
     pub(super) holds: LogPosition,

@@ -1,4 +1,5 @@
-//! Changes of membership: the first member, members that join or are removed, and the transfer of leadership.
+//! Changes of membership: the first member, members that join or are removed, and the transfer of
+//! leadership.
 //!
 //! A member has a configured name, which it keeps, and a random id, which is on its volume. If a
 //! node joins with the name of a member and another id, it replaces that member, provided that the
@@ -33,8 +34,8 @@ pub(super) const MAX_MEMBERS: usize = 32;
 const TRANSFER: Duration = Duration::from_millis(700);
 /// How often to check whether the members that this node waits for are still connected.
 const LOOK: Duration = Duration::from_millis(10);
-/// A learner that lacks at most so many entries has caught up. Half of them may be held back on purpose, by
-/// [`super::pacing`] and by its log.
+/// A learner that lacks at most so many entries has caught up. Half of them may be held back on
+/// purpose, by [`super::pacing`] and by its log.
 const CAUGHT_UP: u64 = 128;
 
 impl Consensus {
@@ -84,12 +85,14 @@ impl Consensus {
     /// Proposes a change of the cluster's configuration, and waits for the decision.
     ///
     /// # Errors
-    /// [`ConsensusError::Refused`], or [`ConsensusError::Timeout`], after which the change may still be made.
+    /// [`ConsensusError::Refused`], or [`ConsensusError::Timeout`], after which the change may
+    /// still be made.
     pub async fn configure(&self, command: &Command<'_>) -> Result<(), ConsensusError> {
         self.configure_in_term(command, None).await
     }
 
-    /// As [`Self::configure`]. With a term, the change is a decision of this node as the leader of that term.
+    /// As [`Self::configure`]. With a term, the change is a decision of this node as the leader of
+    /// that term.
     pub(super) async fn configure_in_term(
         &self,
         command: &Command<'_>,
@@ -168,8 +171,8 @@ impl Consensus {
         self.edit_voters(|_| ids).await
     }
 
-    /// Makes a learner a voter. Only on the leader. It adds one voter to those that there are by then, since several
-    /// nodes may join at the same time.
+    /// Makes a learner a voter. Only on the leader. It adds one voter to those that there are by
+    /// then, since several nodes may join at the same time.
     pub(super) async fn add_voter(&self, id: u64) -> Result<(), ConsensusError> {
         let _one = self.changing.lock().await;
         self.require_leader()?;
@@ -179,8 +182,8 @@ impl Consensus {
     /// Removes a member.
     ///
     /// # Errors
-    /// [`ConsensusError::NotLeader`], [`ConsensusError::UnknownMember`], [`ConsensusError::LastMember`], or an error of
-    /// openraft.
+    /// [`ConsensusError::NotLeader`], [`ConsensusError::UnknownMember`],
+    /// [`ConsensusError::LastMember`], or an error of openraft.
     pub async fn remove_member(&self, id: u64) -> Result<(), ConsensusError> {
         let _one = self.changing.lock().await;
         self.require_leader()?;
@@ -227,8 +230,8 @@ impl Consensus {
         self.remove(old).await
     }
 
-    /// Lets openraft change the membership. A new leader, and one whose lease has expired, refuses changes for a
-    /// moment. Nothing has happened then, so this tries again.
+    /// Lets openraft change the membership. A new leader, and one whose lease has expired, refuses
+    /// changes for a moment. Nothing has happened then, so this tries again.
     pub(super) async fn change<T, A>(&self, ask: impl Fn() -> A) -> Result<(), ConsensusError>
     where
         A: Future<Output = Result<T, RaftError<TypeConfig, ClientWriteError<TypeConfig>>>>,
@@ -265,12 +268,12 @@ impl Consensus {
         }
     }
 
-    /// Transfers leadership, and waits until another member leads. It does not wait for members that are gone, or go
-    /// meanwhile.
+    /// Transfers leadership, and waits until another member leads. It does not wait for members
+    /// that are gone, or go meanwhile.
     ///
     /// # Errors
-    /// [`ConsensusError::NotLeader`], [`ConsensusError::UnknownMember`], [`ConsensusError::NoSuccessor`],
-    /// [`ConsensusError::Timeout`].
+    /// [`ConsensusError::NotLeader`], [`ConsensusError::UnknownMember`],
+    /// [`ConsensusError::NoSuccessor`], [`ConsensusError::Timeout`].
     pub async fn transfer_leader(&self, to: Option<u64>) -> Result<(), ConsensusError> {
         self.require_leader()?;
         if to.is_some_and(|to| !self.voters().contains(&to)) {
@@ -322,7 +325,8 @@ impl Consensus {
         voters.iter().filter(|id| counts(**id)).count() > voters.len() / 2
     }
 
-    /// The reachable voter with the longest log whose disk works; one that is ready, if there is one.
+    /// The reachable voter with the longest log whose disk works; one that is ready, if there is
+    /// one.
     pub(super) fn successor(&self) -> Option<u64> {
         let metrics = self.raft.data_metrics();
         let replication = metrics
@@ -342,8 +346,8 @@ impl Consensus {
             })
     }
 
-    /// Whether a member's log is nearly as long as the leader's; `None` if this node does not lead. A member that was
-    /// never reached has not caught up, however short the leader's log is.
+    /// Whether a member's log is nearly as long as the leader's; `None` if this node does not lead.
+    /// A member that was never reached has not caught up, however short the leader's log is.
     #[must_use]
     pub fn caught_up(&self, id: u64) -> Option<bool> {
         let metrics = self.raft.data_metrics();
@@ -351,7 +355,8 @@ impl Consensus {
         let replication = metrics.replication.as_ref()?;
         let last = metrics.last_log.map_or(0, |last| last.index);
         let matched = replication.get(&id).copied().flatten();
-        // A busy leader writes about one entry each millisecond, and those of a round trip are on their way.
+        // A busy leader writes about one entry each millisecond, and those of a round trip are on
+        // their way.
         let under_way = 2 * self.round_trip(id).unwrap_or_default().as_millis() as u64;
         let near = |matched: LogId| matched.index + CAUGHT_UP + under_way >= last;
         Some(id == self.local.id || matched.is_some_and(near))

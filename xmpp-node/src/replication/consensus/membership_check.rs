@@ -1,30 +1,36 @@
-//! Checks whether this node is still a member, and whether its persistent state has everything that it once acknowledged.
+//! Checks whether this node is still a member, and whether its persistent state has everything that
+//! it once acknowledged.
 //!
-//! Raft relies on the persistent state of its members. A member whose directory was restored from an older copy has lost
-//! votes and entries. That member could elect a leader that lacks accepted stanzas, and they would be lost. So each member
-//! reports its run and the end of its log to the others every half second ([`super::member_reports`]), and they answer with
-//! its earlier report. The state of a member is *outdated* if
+//! Raft relies on the persistent state of its members. A member whose directory was restored from
+//! an older copy has lost votes and entries. That member could elect a leader that lacks accepted
+//! stanzas, and they would be lost. So each member reports its run and the end of its log to the
+//! others every half second ([`super::member_reports`]), and they answer with its earlier report.
+//! The state of a member is *outdated* if
 //! - a later run of it is known, from a report or from the log: the copy was made before that run;
-//! - one of its runs is known with another process than it had ([`super::runs`]): the copy was started several times;
-//! - its log ends before an entry that it once held: the copy was made during that run, or a virtual machine was reverted;
+//! - one of its runs is known with another process than it had ([`super::runs`]): the copy was
+//!   started several times;
+//! - its log ends before an entry that it once held: the copy was made during that run, or a
+//!   virtual machine was reverted;
 //! - the cluster was recovered without this member ([`super::recovery`]);
 //! - another process answers as this member: both have the same directory.
 //!
-//! An outdated member does not vote, append or replicate, and serves no streams. As soon as the others have a leader without
-//! it, it rejoins as a new member. Until then it keeps its data, which may be the best copy that is left. An ordinary restart
-//! is never taken for an old copy: a member reports only entries that are committed and synced.
+//! An outdated member does not vote, append or replicate, and serves no streams. As soon as the
+//! others have a leader without it, it rejoins as a new member. Until then it keeps its data, which
+//! may be the best copy that is left. An ordinary restart is never taken for an old copy: a member
+//! reports only entries that are committed and synced.
 //!
-//! A member that was offline for long may not know the present voters. So it appends entries as soon as the members that it
-//! reaches have no objection, and votes once a quorum has confirmed it.
+//! A member that was offline for long may not know the present voters. So it appends entries as
+//! soon as the members that it reaches have no objection, and votes once a quorum has confirmed it.
 //!
-//! With each request the member also compares its state with the others' ([`super::comparison`]). Answers of a member whose
-//! state has diverged are ignored: they concern an abandoned history.
+//! With each request the member also compares its state with the others' ([`super::comparison`]).
+//! Answers of a member whose state has diverged are ignored: they concern an abandoned history.
 //!
-//! An answer covers only what happened before the request, and the member compares the answer with its own state on arrival.
-//! So commands and entries in flight cannot make a member look outdated.
+//! An answer covers only what happened before the request, and the member compares the answer with
+//! its own state on arrival. So commands and entries in flight cannot make a member look outdated.
 //!
-//! An old copy goes unnoticed in two cases: all members that know of the newer state are offline; or the copy was made from
-//! a running member that afterwards only acknowledged entries, and only in the last half second before it stopped.
+//! An old copy goes unnoticed in two cases: all members that know of the newer state are offline;
+//! or the copy was made from a running member that afterwards only acknowledged entries, and only
+//! in the last half second before it stopped.
 
 mod memory;
 mod witnesses;
@@ -49,13 +55,15 @@ pub(super) const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 const TWIN: Duration = Duration::from_millis(150);
 /// How long a starting member waits for silent members, which may know more than those that answer.
 const GRACE: Duration = Duration::from_secs(1);
-/// How long a member that knows no others waits for [`Witnesses`]: they dial it twice a second, and ask as often.
+/// How long a member that knows no others waits for [`Witnesses`]: they dial it twice a second, and
+/// ask as often.
 const ALONE: Duration = Duration::from_millis(1250);
 
 /// How far this node takes part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Participation {
-    /// The node has not asked the others yet, has an old copy of its directory, or its state has diverged.
+    /// The node has not asked the others yet, has an old copy of its directory, or its state has
+    /// diverged.
     Nothing,
     /// The node appends entries, which it may need to learn the present voters.
     Follows,
@@ -88,12 +96,14 @@ enum Reply {
 }
 
 impl Consensus {
-    /// A quorum has confirmed that this node's id is a member, and nobody knows more of it than itself. So it takes part.
+    /// A quorum has confirmed that this node's id is a member, and nobody knows more of it than
+    /// itself. So it takes part.
     pub fn confirm_member(&self) {
         self.take_part(Participation::Votes);
     }
 
-    /// This node is empty and has nothing to forget, so it takes entries from the cluster that makes it a member.
+    /// This node is empty and has nothing to forget, so it takes entries from the cluster that
+    /// makes it a member.
     pub fn follow_anyone(&self) {
         self.take_part(Participation::Follows);
     }
@@ -130,14 +140,15 @@ impl Consensus {
         let flushed = self.raft.watch_log_progress().get();
         let flushed = flushed.and_then(|flushed| flushed.last_log_id);
         let committed = self.raft.data_metrics().borrow_watched().local_committed;
-        // What is not committed may be replaced, and what is not synced may be lost: neither is a promise.
-        // An earlier entry of the same leader is committed too.
+        // What is not committed may be replaced, and what is not synced may be lost: neither is a
+        // promise. An earlier entry of the same leader is committed too.
         let same_leader = flushed.map(|it| it.leader_id) == committed.map(|it| it.leader_id);
         let holds = committed
             .min(flushed)
             .filter(|_| flushed >= committed || same_leader);
         MemberReport {
-            // The runs of an old copy must not count against the newer directory, which may be found again.
+            // The runs of an old copy must not count against the newer directory, which may be
+            // found again.
             run: self.runs.outdated().map_or(self.peers.local().run, |_| 0),
             process: self.process,
             holds: holds.map(LogPosition::from).unwrap_or_default(),
@@ -286,7 +297,8 @@ impl Consensus {
         rpc::decode("membership", &answer).ok().map(Reply::Member)
     }
 
-    /// Takes an answer into account. The member that gave it may know less at the next question, or be gone.
+    /// Takes an answer into account. The member that gave it may know less at the next question, or
+    /// be gone.
     fn hear(&self, id: u64, name: &str, answer: &Answer) {
         if let Some(how) = self.memory().outdated(answer, |run| self.runs.process(run)) {
             self.runs.condemn(&format!("{name} knows that {how}"));

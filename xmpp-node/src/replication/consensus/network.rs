@@ -1,4 +1,5 @@
-//! openraft's network: sends its requests, and a pipelined stream of appends, over the links of [`crate::replication::peer`].
+//! openraft's network: sends its requests, and a pipelined stream of appends, over the links of
+//! [`crate::replication::peer`].
 //!
 //! The other end is in [`super::service`].
 
@@ -61,7 +62,8 @@ pub(super) struct Network {
     pub(super) matched: Arc<Matched>,
     pub(super) election: Arc<Election>,
     pub(super) applied: Arc<AppliedState>,
-    /// How long a member may take to answer a heartbeat, besides the way: the next one waits for it.
+    /// How long a member may take to answer a heartbeat, besides the way: the next one waits for
+    /// it.
     pub(super) heartbeat: Duration,
 }
 
@@ -127,7 +129,8 @@ impl Client {
         let (mut alarm, mut armed) = (pin!(OptionFuture::default()), None);
         loop {
             let deadline = pacing.deadline();
-            // A timer that is reset to a later time, or no longer awaited, would still wake the thread at its old one.
+            // A timer that is reset to a later time, or no longer awaited, would still wake the
+            // thread at its old one.
             if std::mem::replace(&mut armed, deadline) != deadline {
                 alarm.set(deadline.map(sleep_until).into());
             }
@@ -171,7 +174,8 @@ impl Client {
         sender.send(parts).await.ok()
     }
 
-    /// openraft opens a stream for each heartbeat. A request does the same with fewer packets and tasks.
+    /// openraft opens a stream for each heartbeat. A request does the same with fewer packets and
+    /// tasks.
     async fn heartbeat(
         mut self,
         append: AppendEntriesRequest<TypeConfig>,
@@ -182,7 +186,8 @@ impl Client {
         self.judge(term, answer)
     }
 
-    /// Notes what the member confirms, and keeps from openraft that it has forgotten some of that: see [`Matched`].
+    /// Notes what the member confirms, and keeps from openraft that it has forgotten some of that:
+    /// see [`Matched`].
     fn judge(
         &self,
         term: u64,
@@ -281,8 +286,8 @@ impl RaftNetworkV2<TypeConfig> for Client {
             let this = &*self;
             let hint = Hint::request(this);
 
-            // The task that sends ends with the stream of answers, which holds its handle. If the peer is silent, the
-            // link ends, and both with it.
+            // The task that sends ends with the stream of answers, which holds its handle. If the
+            // peer is silent, the link ends, and both with it.
             let sent = Arc::new(Sent::new(self.network.lagging.window_bytes()));
             let pump = self.clone().pump(input, sender, Arc::clone(&sent));
             let pump = AbortOnDropHandle::new(tokio::spawn(pump));
@@ -345,7 +350,8 @@ impl RaftNetworkV2<TypeConfig> for Client {
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         let mut answer: VoteResponse<_> = self.ask(rpc::PRE_VOTE, &request, &option).await?;
 
-        // This node may have given way to a rival meanwhile, and openraft has no call that ends a round of pre-votes.
+        // This node may have given way to a rival meanwhile, and openraft has no call that ends a
+        // round of pre-votes.
         let own = request.vote.leader_id().voted_for;
         answer.vote_granted &= self.network.election.backs(own);
         Ok(answer)

@@ -14,10 +14,12 @@
 //! | committed entries and the commit index | as soon as an entry concerns the member |
 //! | the rest | after [`HOLD`], or once [`MUCH_ENTRIES`] or [`MUCH_BYTES`] are held back |
 //!
-//! A member may take its time to write entries that are committed already ([`super::log`]). Whenever all members get a
-//! new entry at once, the quickest majority is found anew, so a member that has become slow is soon replaced.
+//! A member may take its time to write entries that are committed already ([`super::log`]).
+//! Whenever all members get a new entry at once, the quickest majority is found anew, so a member
+//! that has become slow is soon replaced.
 //!
-//! To Raft all this is a network with delays: it changes nothing about when an entry counts as committed.
+//! To Raft all this is a network with delays: it changes nothing about when an entry counts as
+//! committed.
 
 use std::time::Duration;
 
@@ -39,7 +41,8 @@ const STEADY: Duration = Duration::from_millis(100);
 const HEDGE: Duration = Duration::from_millis(1);
 /// And at most so long.
 const MAX_HEDGE: Duration = Duration::from_millis(20);
-/// It has so many times the usual time of a commit, or else each entry would be late on ordinary disks.
+/// It has so many times the usual time of a commit, or else each entry would be late on ordinary
+/// disks.
 const COMMIT_TIME_FACTOR: u32 = 3;
 /// So many entries, or bytes of them, are worth a message.
 const MUCH_ENTRIES: usize = 32;
@@ -79,7 +82,8 @@ pub(super) struct Urgency {
 }
 
 impl Pacing {
-    /// Takes the next append of the stream, which continues the one before it. [`Self::due`] must follow.
+    /// Takes the next append of the stream, which continues the one before it. [`Self::due`] must
+    /// follow.
     pub(super) fn push(&mut self, next: Append, now: Instant) {
         let unbroken = self.busy.filter(|(_, latest)| now < *latest + HOLD);
         self.busy = Some((unbroken.map_or(now, |(first, _)| first), now));

@@ -1,8 +1,9 @@
 //! Whether a command of this node would be applied soon, and why not.
 //!
-//! Contact with a leader does not show that: commands take another link than heartbeats, and need disks. So the node also
-//! looks at its link to the leader, at its own commands, and at entries that stay uncommitted, by which a node without
-//! traffic learns what the others suffer. At rest, its own disk shows a hang by the sync of [`super::disk`].
+//! Contact with a leader does not show that: commands take another link than heartbeats, and need
+//! disks. So the node also looks at its link to the leader, at its own commands, and at entries
+//! that stay uncommitted, by which a node without traffic learns what the others suffer. At rest,
+//! its own disk shows a hang by the sync of [`super::disk`].
 
 use std::sync::Mutex;
 use std::time::Duration;
@@ -13,7 +14,8 @@ use xmpp_node_api::status::reason;
 use super::{Consensus, Times};
 use crate::runtime::lock;
 
-/// One look counts for so long at most. A process that was paused has not seen what happened meanwhile.
+/// One look counts for so long at most. A process that was paused has not seen what happened
+/// meanwhile.
 const LONGEST_LOOK: Duration = Duration::from_millis(250);
 
 /// For how long a condition has held, at each look without a break.
@@ -54,7 +56,8 @@ struct Watched {
 struct Look {
     /// It follows a leader to which it has no link.
     unlinked: bool,
-    /// It follows a leader that has no link to it. At rest, read indexes alone would keep up its contact.
+    /// It follows a leader that has no link to it. At rest, read indexes alone would keep up its
+    /// contact.
     unreached: bool,
     /// Its last request that was applied, if further ones wait.
     request: Option<u64>,
@@ -112,7 +115,8 @@ impl Consensus {
         if syncing >= times.stall && !(self.leads_in(self.term()) && self.voters().len() > 2) {
             return Some(reason::DISK_HANGS);
         }
-        // Until the others have confirmed it, it proposes nothing, and they may not know its address.
+        // Until the others have confirmed it, it proposes nothing, and they may not know its
+        // address.
         let obstacle = match self.contact.is_open() && self.is_confirmed_member() {
             true => {
                 let watched = lock(&self.progress.0);

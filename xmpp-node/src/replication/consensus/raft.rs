@@ -1,8 +1,9 @@
 //! The Raft core of openraft: its settings, and what it reports about leader and members.
 //!
-//! A node that starts stands for no election, and answers no request for a vote, until a quorum confirms that its id is
-//! still a member's. It may have been removed while it was away, or have an old copy of its directory, and must not
-//! disturb the cluster then. See [`super::membership_check`].
+//! A node that starts stands for no election, and answers no request for a vote, until a quorum
+//! confirms that its id is still a member's. It may have been removed while it was away, or have an
+//! old copy of its directory, and must not disturb the cluster then. See
+//! [`super::membership_check`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +17,8 @@ use xmpp_node_api::status::NodeRole;
 use super::types::{Member, TypeConfig};
 use super::{Consensus, Leadership, Timing, Vacancy};
 
-/// The last entries of a snapshot, which the log keeps for members that are a little behind. So many are purged at once.
+/// The last entries of a snapshot, which the log keeps for members that are a little behind. So
+/// many are purged at once.
 pub(super) const KEPT_ENTRIES: u64 = 256;
 
 /// Publishes the leader, and keeps a link to each member, as long as the Raft core runs.
@@ -101,8 +103,8 @@ const fn role(state: ServerState) -> NodeRole {
 pub(super) fn config(timing: &Timing) -> anyhow::Result<Config> {
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     let config = Config {
-        // `heartbeat` and `election` keep the time. These only bound how long openraft waits for answers, and for how
-        // long a leader without answers takes entries.
+        // `heartbeat` and `election` keep the time. These only bound how long openraft waits for
+        // answers, and for how long a leader without answers takes entries.
         enable_tick: false,
         enable_heartbeat: false,
         enable_elect: false,

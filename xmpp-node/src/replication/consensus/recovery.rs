@@ -1,13 +1,15 @@
-//! Disaster recovery: starts a cluster from one copy of the state, either a backup or the data of a single survivor.
+//! Disaster recovery: starts a cluster from one copy of the state, either a backup or the data of a
+//! single survivor.
 //!
-//! In both cases the node writes one file, a snapshot with this node as the only member. At the next start the snapshot
-//! replaces the log, so a crash leaves either the former state or the new one.
+//! In both cases the node writes one file, a snapshot with this node as the only member. At the
+//! next start the snapshot replaces the log, so a crash leaves either the former state or the new
+//! one.
 //!
-//! The first index of the new cluster is far above all that the former cluster can have reached. So log entries, roster
-//! versions and digests of the two clusters cannot be confused.
+//! The first index of the new cluster is far above all that the former cluster can have reached. So
+//! log entries, roster versions and digests of the two clusters cannot be confused.
 //!
-//! A cluster that is recovered from a survivor keeps its id, and shuts out the lost members until they discard their data.
-//! A cluster that is restored from a backup has a new id.
+//! A cluster that is recovered from a survivor keeps its id, and shuts out the lost members until
+//! they discard their data. A cluster that is restored from a backup has a new id.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -29,14 +31,14 @@ use super::state_machine::run_blocking;
 use super::types::{LogId, Member, Membership, Payload, SnapshotMeta, TypeConfig};
 use crate::replication::poison::{Guard, supervision};
 
-/// The gap between the last known index of the former cluster and the first of the new one: more than a cluster writes
-/// in years. Numbers in JSON are exact for two million such gaps.
+/// The gap between the last known index of the former cluster and the first of the new one: more
+/// than a cluster writes in years. Numbers in JSON are exact for two million such gaps.
 const INDEX_GAP: u64 = 1 << 32;
 /// Entries that are read from the log at a time.
 const READ: u64 = 1024;
 
-/// Makes a new cluster of a node whose directory `dir` has no log entries. `applied` is the last entry that the state
-/// contains.
+/// Makes a new cluster of a node whose directory `dir` has no log entries. `applied` is the last
+/// entry that the state contains.
 ///
 /// # Errors
 /// The snapshot cannot be written.
@@ -53,9 +55,10 @@ pub(crate) async fn restore(
     write(dir, local, last, router).await
 }
 
-/// Makes this node the only member of its cluster. The node keeps its whole log, also entries that it did not know to be
-/// committed: the others may have accepted them. `led` says whether this node was the last leader, and
-/// `witnesses` are further members that its log does not know. `prepare` can change the state before it is written.
+/// Makes this node the only member of its cluster. The node keeps its whole log, also entries that
+/// it did not know to be committed: the others may have accepted them. `led` says whether this node
+/// was the last leader, and `witnesses` are further members that its log does not know. `prepare`
+/// can change the state before it is written.
 ///
 /// # Errors
 /// The directory is in use, damaged or incomplete, or the snapshot cannot be written.
@@ -135,7 +138,8 @@ pub(crate) async fn recover<T>(
     Ok(prepared)
 }
 
-/// The ids of the voters and all known addresses of members, from the directory of a node that cannot apply its log.
+/// The ids of the voters and all known addresses of members, from the directory of a node that
+/// cannot apply its log.
 pub(crate) fn stored_members(dir: &Path) -> anyhow::Result<(BTreeSet<u64>, BTreeSet<String>)> {
     let snapshot = SnapshotStore::at(&dir.join("snapshots")).load()?;
     let mut members = snapshot

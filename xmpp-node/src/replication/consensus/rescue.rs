@@ -1,11 +1,13 @@
 //! Reads the stanzas that wait in a node's directory, and writes them as lines of JSON.
 //!
-//! It changes nothing in the directory and takes no lock, so it needs no quorum, and the node may run or not. It applies the
-//! whole log to the snapshot. If the node has stopped because its state differs, entries of another log may have removed
-//! stanzas from its queues just before; so those that waited at the last good comparison are included. Offline messages that have
-//! moved to the store are read from the node's SQLite file.
+//! It changes nothing in the directory and takes no lock, so it needs no quorum, and the node may
+//! run or not. It applies the whole log to the snapshot. If the node has stopped because its state
+//! differs, entries of another log may have removed stanzas from its queues just before; so those
+//! that waited at the last good comparison are included. Offline messages that have moved to the
+//! store are read from the node's SQLite file.
 //!
-//! Bounds: it needs as much memory as the node does for its state and its log, and for all offline messages.
+//! Bounds: it needs as much memory as the node does for its state and its log, and for all offline
+//! messages.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,7 +35,8 @@ use super::types::Payload;
 use crate::replication::poison::{self, Fault, Guard, Halt};
 use crate::security::identity::{STORE, sync_parent};
 
-/// The stanzas that wait in a directory: all accepted ones, and messages that the server has passed on, such as those of rooms.
+/// The stanzas that wait in a directory: all accepted ones, and messages that the server has passed
+/// on, such as those of rooms.
 #[derive(Debug, Default)]
 pub struct Rescued {
     /// By their places in the log and their texts, since a stanza may wait in several queues.
@@ -44,7 +47,8 @@ pub struct Rescued {
     pub incomplete: Option<String>,
     /// The steps that failed and were left out, apart from those that the cluster has skipped.
     pub skipped: Vec<Fault>,
-    /// The offline messages that are in a store outside of the directory, or in one that cannot be read.
+    /// The offline messages that are in a store outside of the directory, or in one that cannot be
+    /// read.
     pub left_in_store: u64,
 }
 
@@ -64,8 +68,8 @@ struct Line<'a> {
 }
 
 impl Rescued {
-    /// Reads the directory of a node. If its log is damaged, the result has what the snapshot has, and is
-    /// [`Self::incomplete`].
+    /// Reads the directory of a node. If its log is damaged, the result has what the snapshot has,
+    /// and is [`Self::incomplete`].
     ///
     /// # Errors
     /// The directory has no log, or its snapshot cannot be read.
@@ -88,8 +92,8 @@ impl Rescued {
         let log = dir.join("log");
         fs::read_dir(&log)
             .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", log.display())))?;
-        // The log comes first, since a running node drops only entries that its snapshot has. It may begin or delete a
-        // segment meanwhile.
+        // The log comes first, since a running node drops only entries that its snapshot has. It
+        // may begin or delete a segment meanwhile.
         let entries = (1..ATTEMPTS).fold(log::read(&log), |read: Result<_, LogError>, _| {
             read.or_else(|_| log::read(&log))
         });
@@ -214,7 +218,8 @@ impl Rescued {
     }
 }
 
-/// The offline messages of one user in the journal, and in the store in this directory as far as it can be read.
+/// The offline messages of one user in the journal, and in the store in this directory as far as it
+/// can be read.
 fn stored_items(router: &Router, store: &Path, mut query: Query) -> Vec<Item> {
     let mut rows = BTreeMap::new();
     while let Ok(Ok(page)) = Sqlite::query_directory(store, &query) {
@@ -234,8 +239,8 @@ fn stored_items(router: &Router, store: &Path, mut query: Query) -> Vec<Item> {
     rows.values().filter_map(Backlog::item).collect()
 }
 
-/// Saves the stanzas of the node with this id into a file in its own directory, which nothing deletes by itself. Returns
-/// that file; none if no stanza waits.
+/// Saves the stanzas of the node with this id into a file in its own directory, which nothing
+/// deletes by itself. Returns that file; none if no stanza waits.
 ///
 /// # Errors
 /// As [`Rescued::read`] and [`Rescued::save`].

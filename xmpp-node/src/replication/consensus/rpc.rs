@@ -1,7 +1,7 @@
 //! The messages of consensus between nodes: their kinds and their bodies.
 //!
-//! Bodies are postcard. Only the payload of an entry stands raw beside its header: it is not copied into the body, and
-//! the receiver takes it as a slice of the frame.
+//! Bodies are postcard. Only the payload of an entry stands raw beside its header: it is not copied
+//! into the body, and the receiver takes it as a slice of the frame.
 
 use bytes::Bytes;
 use openraft::raft::AppendEntriesRequest;
@@ -73,7 +73,8 @@ pub(super) fn decode<T: DeserializeOwned>(
     postcard::from_bytes(body).map_err(|_| Unreadable(what))
 }
 
-/// Checks that a message has these bytes, and is read from them: members of other releases depend on it.
+/// Checks that a message has these bytes, and is read from them: members of other releases depend
+/// on it.
 #[cfg(test)]
 #[track_caller]
 pub(super) fn frozen<T: Serialize + DeserializeOwned>(message: &T, bytes: &[u8]) {
@@ -92,8 +93,8 @@ pub(super) fn decode_raft<T: Wire>(what: &'static str, body: &[u8]) -> Result<T,
     T::of(decode(what, body)?).ok_or(Unreadable(what))
 }
 
-/// What stands before the entries of an append: the leader's vote, the entry before them, the last committed entry, and
-/// their number.
+/// What stands before the entries of an append: the leader's vote, the entry before them, the last
+/// committed entry, and their number.
 type AppendHead = (
     WireType<Vote>,
     WireType<Option<LogId>>,
@@ -134,7 +135,8 @@ pub(super) fn decode_append(
     let (vote, previous, committed, count) = head;
     let at = body.len() - rest.len();
     let mut body = body.split_off(at);
-    // Each entry has at least one byte. So a false count reserves room for no more entries than the frame has bytes.
+    // Each entry has at least one byte. So a false count reserves room for no more entries than the
+    // frame has bytes.
     let mut entries = Vec::with_capacity(count.min(body.len()));
     for _ in 0..count {
         entries.push(encoding::decode(&mut body).map_err(|_| WHAT)?);

@@ -1,8 +1,9 @@
 //! What a node keeps of its own runs, so that restarts cannot hide an old copy of its directory.
 //!
-//! Each start counts the run up, so a copy that is started often enough overtakes the run that the other members know. But
-//! the copy has counted that run with a process of its own, and `runs.json` says with which. The file also keeps the verdict
-//! of [`super::membership_check`], since the member that knew better may be away at the next start.
+//! Each start counts the run up, so a copy that is started often enough overtakes the run that the
+//! other members know. But the copy has counted that run with a process of its own, and `runs.json`
+//! says with which. The file also keeps the verdict of [`super::membership_check`], since the
+//! member that knew better may be away at the next start.
 //!
 //! Bounds: the last [`KEPT`] runs.
 
@@ -66,7 +67,8 @@ impl Runs {
         self.lock().outdated.clone()
     }
 
-    /// The node's memory is outdated, and stays so until it has a new id or [`Self::acquit`] is called.
+    /// The node's memory is outdated, and stays so until it has a new id or [`Self::acquit`] is
+    /// called.
     pub(super) fn condemn(&self, why: &str) {
         let mut stored = self.lock();
         if stored.outdated.is_none() {

@@ -1,12 +1,13 @@
-//! Removes erased data from the log and the snapshot, which a quiet cluster would otherwise keep for months.
+//! Removes erased data from the log and the snapshot, which a quiet cluster would otherwise keep
+//! for months.
 //!
-//! To scrub, a node begins a new segment, takes a snapshot that covers the older ones, and purges them. That costs in proportion
-//! to the whole state, so no user can cause it. A node scrubs:
+//! To scrub, a node begins a new segment, takes a snapshot that covers the older ones, and purges
+//! them. That costs in proportion to the whole state, so no user can cause it. A node scrubs:
 //!
-//! - When an administrator has erased data, or a step was skipped. Below level 6 the state does not record who has erased a
-//!   collection, so each such erasure counts, as in release 0.3.
-//! - Once in each [`CYCLE`], for whatever users have erased. The members take turns by the wall clock, so a restart does not
-//!   postpone it.
+//! - When an administrator has erased data, or a step was skipped. Below level 6 the state does not
+//!   record who has erased a collection, so each such erasure counts, as in release 0.3.
+//! - Once in each [`CYCLE`], for whatever users have erased. The members take turns by the wall
+//!   clock, so a restart does not postpone it.
 //!
 //! The last scrub is recorded in [`FILE`], beside the snapshot.
 //!
@@ -97,7 +98,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     }
 }
 
-/// The index of the last entry whose erasure must leave the disk at once. No later snapshot has that data.
+/// The index of the last entry whose erasure must leave the disk at once. No later snapshot has
+/// that data.
 fn erased_at(router: &Router) -> u64 {
     match router.level() >= Level::SCRUBBING {
         true => incarnation::removed_at(router),
@@ -136,7 +138,8 @@ const FILE: &str = "scrubbed.json";
 const PERIOD: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_secs(30);
 const HOUR: u64 = 3_600_000;
-/// The time between two turns of a member, in milliseconds. With [`REST`], an hour of the day remains for the scrub itself.
+/// The time between two turns of a member, in milliseconds. With [`REST`], an hour of the day
+/// remains for the scrub itself.
 const CYCLE: u64 = 22 * HOUR;
 /// A member leaves out a turn that comes within this time after a scrub.
 const REST: u64 = HOUR;

@@ -1,7 +1,8 @@
 //! Answers the messages of consensus that other nodes send.
 //!
-//! The leader checks a chunk of commands completely before it proposes it, and takes only a node's own commands from
-//! that node: an entry that cannot be decoded would stop every node of the cluster.
+//! The leader checks a chunk of commands completely before it proposes it, and takes only a node's
+//! own commands from that node: an entry that cannot be decoded would stop every node of the
+//! cluster.
 
 use std::sync::Arc;
 
@@ -21,7 +22,8 @@ use super::wire_types::Appended;
 use super::{Consensus, rpc};
 use crate::replication::peer::{Hello, STREAM_WINDOW, Service, StreamEnds};
 
-/// So many answers to appends may wait for another one; far fewer than the leader may be waiting for.
+/// So many answers to appends may wait for another one; far fewer than the leader may be waiting
+/// for.
 const HELD_ANSWERS: usize = STREAM_WINDOW / 16;
 
 /// Answers for a [`Consensus`].
@@ -41,7 +43,8 @@ impl Service for Answers {
     }
 
     fn message(&self, from: &Hello, kind: u8, body: Bytes) {
-        // A node that does not lead drops chunks. The node that sent one sends it again, to the leader.
+        // A node that does not lead drops chunks. The node that sent one sends it again, to the
+        // leader.
         if kind != rpc::CHUNK || !self.0.raft.is_leader() {
             return;
         }
@@ -71,7 +74,8 @@ impl Service for Answers {
     }
 }
 
-/// Appends entries in order. It ends at the first refusal, at a body that cannot be decoded, and with the connection.
+/// Appends entries in order. It ends at the first refusal, at a body that cannot be decoded, and
+/// with the connection.
 async fn append(
     consensus: Arc<Consensus>,
     incoming: mpsc::Receiver<Bytes>,
@@ -112,7 +116,8 @@ async fn append(
         let matched = result.and_then(Result::ok);
         if let Some(matched) = matched {
             consensus.contact.heard();
-            // The answer to a mere commit index tells nothing new, and is not worth a packet of its own.
+            // The answer to a mere commit index tells nothing new, and is not worth a packet of its
+            // own.
             if last.replace(matched) == Some(matched) && held.len() < HELD_ANSWERS {
                 continue;
             }
@@ -128,7 +133,8 @@ async fn append(
     }
 }
 
-/// Whether the cluster was recovered without this node. To itself it is still a member, and may even have a majority.
+/// Whether the cluster was recovered without this node. To itself it is still a member, and may
+/// even have a majority.
 fn left_behind(consensus: &Consensus, node: &Hello) -> bool {
     consensus.applied.router().was_left_behind(node.node_id)
 }

@@ -4,8 +4,9 @@
 //! "xmppsnap" | version u8 | crc u32 | length of the meta u32 | meta (postcard) | data
 //! ```
 //! Integers are little-endian; the checksum covers everything behind it. A new snapshot is written
-//! beside the old one, synced and renamed over it, so a crash leaves one of the two. A damaged snapshot
-//! is an error and never taken for a missing one, since the log entries that it replaced may be purged.
+//! beside the old one, synced and renamed over it, so a crash leaves one of the two. A damaged
+//! snapshot is an error and never taken for a missing one, since the log entries that it replaced
+//! may be purged.
 //!
 //! Bounds: [`BUFFER_BYTES`] of memory to write or read one, however large it is.
 
@@ -41,8 +42,8 @@ const HEADER_BYTES: usize = 17;
 /// Memory for writing or reading a snapshot.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// The data of a snapshot: a part of an open file, which stays readable when a newer one takes its name. Every call
-/// blocks on the disk.
+/// The data of a snapshot: a part of an open file, which stays readable when a newer one takes its
+/// name. Every call blocks on the disk.
 #[derive(Debug, Clone)]
 pub struct SnapshotData {
     file: Arc<SnapshotFile>,
@@ -141,8 +142,8 @@ pub struct SnapshotStore {
     dir: PathBuf,
     /// One save at a time: all use the same temporary name.
     saving: Mutex<()>,
-    /// The snapshot that was saved or loaded last. Its file stays open: it was checked once, and is sent as often as
-    /// needed.
+    /// The snapshot that was saved or loaded last. Its file stays open: it was checked once, and
+    /// is sent as often as needed.
     kept: Mutex<Option<(SnapshotMeta, SnapshotData)>>,
     /// The save that is under way.
     pub(super) writing: Underway,
@@ -215,13 +216,13 @@ impl SnapshotStore {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Replaces the snapshot by the one that `write` writes, and returns it. It is durable then; until then the old one
-    /// stays. If a newer one has come from another node meanwhile, that one stays and is returned: the log entries that
-    /// it replaced may be gone.
+    /// Replaces the snapshot by the one that `write` writes, and returns it. It is durable then;
+    /// until then the old one stays. If a newer one has come from another node meanwhile, that
+    /// one stays and is returned: the log entries that it replaced may be gone.
     ///
     /// # Errors
-    /// [`StoreError::Io`]; the old snapshot is still there then, unless the sync of the directory failed: then it is
-    /// one of the two.
+    /// [`StoreError::Io`]; the old snapshot is still there then, unless the sync of the directory
+    /// failed: then it is one of the two.
     pub fn save(
         &self,
         meta: &SnapshotMeta,

@@ -1,7 +1,8 @@
-//! Sends a snapshot to another member, from file to file. It goes in pieces, so that heartbeats can pass between them.
+//! Sends a snapshot to another member, from file to file. It goes in pieces, so that heartbeats can
+//! pass between them.
 //!
-//! Bounds: pieces of [`PIECE_BYTES`], one of them in memory at each end; one snapshot at a time at the receiver, of at
-//! most [`SNAPSHOT_BYTES`].
+//! Bounds: pieces of [`PIECE_BYTES`], one of them in memory at each end; one snapshot at a time at
+//! the receiver, of at most [`SNAPSHOT_BYTES`].
 
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -109,7 +110,8 @@ fn timeout(end: u64, total: u64) -> Duration {
 pub(super) struct Receiver {
     store: Arc<SnapshotStore>,
     partial: Arc<Mutex<Option<Partial>>>,
-    /// The progress, and when the last piece arrived. It has its own lock, since that of `partial` is held during writes.
+    /// The progress, and when the last piece arrived. It has its own lock, since that of `partial`
+    /// is held during writes.
     progress: Mutex<Option<(IncomingSnapshot, Instant)>>,
 }
 

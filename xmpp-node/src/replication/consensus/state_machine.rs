@@ -1,10 +1,10 @@
 //! The router as openraft's state machine: applies entries, writes snapshots and installs them.
 //!
 //! A snapshot is never held in memory as a whole, so even a full state neither needs twice its
-//! memory nor delays `apply`. It is written from a clone of the router, which shares users, sessions
-//! and rooms with it, while `apply` goes on. It is written, sent and read piece by piece. Once it is
-//! durable, the log drops its entries; stanzas that still wait in queues are then copied out of
-//! them, one queue at a time.
+//! memory nor delays `apply`. It is written from a clone of the router, which shares users,
+//! sessions and rooms with it, while `apply` goes on. It is written, sent and read piece by piece.
+//! Once it is durable, the log drops its entries; stanzas that still wait in queues are then copied
+//! out of them, one queue at a time.
 
 use std::io;
 use std::sync::{Arc, Mutex};

@@ -37,7 +37,8 @@ impl Consensus {
         last.map(LogPosition::from).unwrap_or_default()
     }
 
-    /// Whether this node is connected to other voters that form a majority with it. Outdated and diverged members do not count.
+    /// Whether this node is connected to other voters that form a majority with it. Outdated and
+    /// diverged members do not count.
     pub(crate) async fn reaches_majority(&self) -> bool {
         // A member that does not answer in time counts with what it said before.
         let _ = timeout(TIMEOUT, self.ask_all()).await;

@@ -1,11 +1,14 @@
-//! Decisions that the leader makes by its clock, and proposes to the cluster: a session expires, the holder of a name
-//! does not answer, a node is gone, rooms are told of further departures, a module's deadline has come.
+//! Decisions that the leader makes by its clock, and proposes to the cluster: a session expires,
+//! the holder of a name does not answer, a node is gone, rooms are told of further departures, a
+//! module's deadline has come.
 //!
-//! `apply` has no clock, so time enters the replicated state only by these commands. A new leader starts all timers
-//! anew, so no session expires because of an outage. There are as many timers as sessions and members.
+//! `apply` has no clock, so time enters the replicated state only by these commands. A new leader
+//! starts all timers anew, so no session expires because of an outage. There are as many timers as
+//! sessions and members.
 //!
-//! A leader that is cut off takes everybody else for gone. So it proposes a decision only after a quorum has confirmed
-//! that it still leads, and hands none to a later leader ([`Proposals::bind_to_term`](crate::replication::proposals::Proposals::bind_to_term)).
+//! A leader that is cut off takes everybody else for gone. So it proposes a decision only after a
+//! quorum has confirmed that it still leads, and hands none to a later leader
+//! ([`Proposals::bind_to_term`](crate::replication::proposals::Proposals::bind_to_term)).
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -25,19 +28,24 @@ use crate::replication::detach_times;
 use crate::replication::proposals::FAN_OUT;
 use crate::runtime::ticks;
 
-/// How often the leader looks at its timers, half as often at rest. It also does so when a link or the leader changes.
+/// How often the leader looks at its timers, half as often at rest. It also does so when a link or
+/// the leader changes.
 const PERIOD: Duration = Duration::from_millis(50);
-/// How often it looks at sessions that wait for a stream. There may be many, and they wait for long.
+/// How often it looks at sessions that wait for a stream. There may be many, and they wait for
+/// long.
 const DETACHED_PERIOD: Duration = Duration::from_millis(100);
-/// Each sleeping phone lengthens that period by this much, so that skipping them takes a negligible part of it.
+/// Each sleeping phone lengthens that period by this much, so that skipping them takes a negligible
+/// part of it.
 const PER_SLEEPER: Duration = Duration::from_micros(100);
 /// The same for each other session that waits: a member that fails can leave tens of thousands.
 const PER_AWAKE: Duration = Duration::from_micros(20);
 /// The maximum by which they lengthen it.
 const MAX_POSTPONED: Duration = Duration::from_secs(2);
-/// How long the holder of a name may take to answer when another stream wants the name, besides the way.
+/// How long the holder of a name may take to answer when another stream wants the name, besides the
+/// way.
 const PROBE: Duration = Duration::from_secs(1);
-/// The state forgets a node that was no member for so long. A node that is just becoming one takes less.
+/// The state forgets a node that was no member for so long. A node that is just becoming one takes
+/// less.
 const STRAY: Duration = Duration::from_secs(5);
 /// A proposal without effect is repeated after this time.
 const AGAIN: Duration = Duration::from_secs(1);
@@ -81,7 +89,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         }
         let paused = leads && last.elapsed() > consensus.times().silence;
         last = Instant::now();
-        // If this process was stopped for a while, it has heard nobody, and cannot tell who is gone.
+        // If this process was stopped for a while, it has heard nobody, and cannot tell who is
+        // gone.
         let term = consensus.term();
         if std::mem::replace(&mut last_term, term) != term {
             timers = Timers::default();
@@ -126,8 +135,8 @@ impl Timers {
         }
     }
 
-    /// Ends sessions that were not resumed in time. Sleeping phones have deadlines in the replicated state instead. Returns the
-    /// time by which the next look may be postponed.
+    /// Ends sessions that were not resumed in time. Sleeping phones have deadlines in the
+    /// replicated state instead. Returns the time by which the next look may be postponed.
     fn expire(&mut self, consensus: &Consensus, now: Instant) -> Duration {
         let mut sleepers = 0;
         let detached: Vec<_> = {
@@ -154,7 +163,8 @@ impl Timers {
             0 => consensus.timing.detach_timeout,
             asked => Duration::from_secs(asked.into()),
         };
-        // All occupants of a large room may be due at once, and each of them is told of each. So they end a few at a time.
+        // All occupants of a large room may be due at once, and each of them is told of each. So
+        // they end a few at a time.
         let mut left = match consensus.applied.last_request() < self.expiring {
             true => 0,
             false => FAN_OUT,
@@ -190,7 +200,8 @@ impl Timers {
         }
     }
 
-    /// Tells the modules that a time has come which one of them waits for. They judge by the time stamp of the entry, so a tick is harmless in any term.
+    /// Tells the modules that a time has come which one of them waits for. They judge by the time
+    /// stamp of the entry, so a tick is harmless in any term.
     fn deadline(&mut self, consensus: &Consensus) {
         let deadline = consensus.applied.router().deadline();
         if deadline.is_some_and(|it| it <= consensus.clocks.now())
@@ -201,8 +212,8 @@ impl Timers {
         }
     }
 
-    /// Forgets nodes that are no members, and gives their sessions up. A removal that was interrupted at its end leaves
-    /// such a node behind.
+    /// Forgets nodes that are no members, and gives their sessions up. A removal that was
+    /// interrupted at its end leaves such a node behind.
     fn strays(&mut self, consensus: &Consensus) {
         let now = Instant::now();
         let members = consensus.members();
@@ -229,7 +240,8 @@ impl Timers {
         }
     }
 
-    /// Proposes what was decided, if a quorum confirms that this node still leads in `term`. `None` if it does not.
+    /// Proposes what was decided, if a quorum confirms that this node still leads in `term`. `None`
+    /// if it does not.
     async fn propose(&mut self, consensus: &Consensus, term: u64) -> Option<()> {
         self.decided.retain(|it| !has_failed(consensus, it));
         if self.decided.is_empty() {
@@ -263,8 +275,8 @@ fn has_failed(consensus: &Consensus, command: &Command<'_>) -> bool {
     applied.guard().has_failed(&applied.router(), command)
 }
 
-/// Those of `present` that were there for the time that `after` gives them, and again after each [`AGAIN`]. `times` says when each is
-/// due next.
+/// Those of `present` that were there for the time that `after` gives them, and again after each
+/// [`AGAIN`]. `times` says when each is due next.
 fn due<K: Copy + Eq + Hash>(
     times: &mut HashMap<K, Instant>,
     present: &[K],
@@ -329,7 +341,8 @@ mod tests {
         }
     }
 
-    /// When a node with many clients is gone, all of its sessions wait at once, and the leader looks ten times a second.
+    /// When a node with many clients is gone, all of its sessions wait at once, and the leader
+    /// looks ten times a second.
     #[test]
     fn a_look_takes_time_linear_in_the_sessions() {
         let present: Vec<Key> = (0..2_000).map(Key).collect();

@@ -1,10 +1,12 @@
 //! The timeouts in force: those of the configuration, plus what the measured round trips need.
 //!
-//! The configured times allow for disks and busy processors, and the network adds to them. So they are lower bounds, and
-//! are in force as they stand where the round trip is negligible. Each node follows its longest round trip to a voter.
+//! The configured times allow for disks and busy processors, and the network adds to them. So they
+//! are lower bounds, and are in force as they stand where the round trip is negligible. Each node
+//! follows its longest round trip to a voter.
 //!
-//! openraft's timeouts are fixed at its start. So it gets a [ceiling](Timing::ceiling) that it never reaches in ordinary
-//! work, and [`super::election`], [`super::heartbeat`] and [`super::network`] keep the time.
+//! openraft's timeouts are fixed at its start. So it gets a [ceiling](Timing::ceiling) that it
+//! never reaches in ordinary work, and [`super::election`], [`super::heartbeat`] and
+//! [`super::network`] keep the time.
 
 use std::time::Duration;
 
@@ -30,7 +32,8 @@ pub struct Times {
     pub election_max: Duration,
     /// A node that was silent for so long counts as gone.
     pub silence: Duration,
-    /// A node whose commands wait for so long without progress is not ready, and a leader without a quorum steps down.
+    /// A node whose commands wait for so long without progress is not ready, and a leader without
+    /// a quorum steps down.
     pub stall: Duration,
     /// How long a node that is not ready keeps its streams.
     pub grace: Duration,
@@ -48,7 +51,8 @@ impl Timing {
         self.ceiling() / 10
     }
 
-    /// The times at this round trip. They follow it up to twice the longest one, which leaves room for its jitter.
+    /// The times at this round trip. They follow it up to twice the longest one, which leaves room
+    /// for its jitter.
     pub(super) fn at(&self, round_trip: Duration) -> Times {
         let round_trip = round_trip.min(2 * self.longest_round_trip());
         Times {
@@ -66,8 +70,8 @@ impl Timing {
 }
 
 impl Times {
-    /// How long to wait for something that takes so long at most where the network takes no time, and goes through the
-    /// leader to a quorum and back.
+    /// How long to wait for something that takes so long at most where the network takes no time,
+    /// and goes through the leader to a quorum and back.
     #[must_use]
     pub fn patience(&self, nearby: Duration) -> Duration {
         nearby + 4 * self.round_trip
@@ -92,14 +96,15 @@ impl Consensus {
         Some(self.peers.link(id)?.round_trip()?.usual)
     }
 
-    /// The longest round trip at which the configuration is sure to work. It grows with `timing.quorum_grace`.
+    /// The longest round trip at which the configuration is sure to work. It grows with
+    /// `timing.quorum_grace`.
     #[must_use]
     pub fn longest_round_trip(&self) -> Duration {
         self.timing.longest_round_trip()
     }
 
-    /// Lets the times follow the latest measurements. A voter that is away counts with what was measured last, but not
-    /// for long: it may have been slow because it was about to fail.
+    /// Lets the times follow the latest measurements. A voter that is away counts with what was
+    /// measured last, but not for long: it may have been slow because it was about to fail.
     pub(super) fn follow_round_trips(&self) {
         let to = |id| {
             let link = self.peers.link(id)?;

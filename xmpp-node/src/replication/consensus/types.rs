@@ -31,7 +31,8 @@ pub type Entry = openraft::type_config::alias::EntryOf<TypeConfig>;
 pub type Payload = openraft::type_config::alias::PayloadOf<TypeConfig>;
 /// The vote of a node: for whom, in which term, and whether a quorum granted it.
 pub type Vote = openraft::type_config::alias::VoteOf<TypeConfig>;
-/// The point of the log that a snapshot covers: the last log id in it, and the membership at that point.
+/// The point of the log that a snapshot covers: the last log id in it, and the membership at that
+/// point.
 pub type SnapshotMeta = openraft::type_config::alias::SnapshotMetaOf<TypeConfig>;
 /// Voters and learners of the group, joint while it changes.
 pub type Membership = openraft::Membership<u64, Member>;

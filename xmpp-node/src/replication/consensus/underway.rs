@@ -1,4 +1,5 @@
-//! Measures an operation on the disk while it runs, since one that hangs never reports how long it took.
+//! Measures an operation on the disk while it runs, since one that hangs never reports how long it
+//! took.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -7,10 +8,12 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The log's syncs can wait for all unsynced data of the file system, so a long write leaves no more than this.
+/// The log's syncs can wait for all unsynced data of the file system, so a long write leaves no
+/// more than this.
 const SYNC_BYTES: usize = 4 << 20;
 
-/// When the operation began that one thread is waiting for. The lock is never held during the operation.
+/// When the operation began that one thread is waiting for. The lock is never held during the
+/// operation.
 #[derive(Debug, Default)]
 pub(super) struct Underway(Mutex<Option<Instant>>);
 

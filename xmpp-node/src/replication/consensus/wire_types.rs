@@ -1,8 +1,8 @@
 //! The serialised types of Raft: in the log, in snapshots and in messages between nodes.
 //!
-//! openraft may serialise its types differently in each release. So its feature `serde` is off, and each type that we
-//! write has a wire type here. postcard writes no names of fields or variants, so their order is the format: it must
-//! stay as it is, and the tests have the bytes.
+//! openraft may serialise its types differently in each release. So its feature `serde` is off, and
+//! each type that we write has a wire type here. postcard writes no names of fields or variants, so
+//! their order is the format: it must stay as it is, and the tests have the bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
 

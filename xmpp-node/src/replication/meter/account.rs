@@ -53,11 +53,13 @@ pub(super) enum Class {
     User,
     /// An anonymous user from this origin.
     Guest(u64),
-    /// A bridge, one of Jitsi's accounts, or an owner of all rooms. It acts for many people, so it pays only for [`Cost::excess`].
+    /// A bridge, one of Jitsi's accounts, or an owner of all rooms. It acts for many people, so it
+    /// pays only for [`Cost::excess`].
     Program,
     /// All guests from one address, which may be a whole company's.
     Origin,
-    /// A remote domain with its subdomains. It acts for many people, but is not trusted, so it pays for all of its work.
+    /// A remote domain with its subdomains. It acts for many people, but is not trusted, so it pays
+    /// for all of its work.
     Remote,
     /// All remote domains.
     AllRemote,
@@ -119,7 +121,8 @@ impl Account {
         (!is_free).then(|| Estimate::of(router, stanza, fan_out))
     }
 
-    /// Windows grow with the `round_trip` between the members, or the distance would limit the throughput.
+    /// Windows grow with the `round_trip` between the members, or the distance would limit the
+    /// throughput.
     pub(crate) fn claim(self: &Arc<Self>, estimate: Estimate, round_trip: Duration) -> Claim {
         let distance = self.shared.distance.observe(round_trip);
         Claim {
@@ -170,8 +173,9 @@ impl Account {
         }
     }
 
-    /// Waits until the sender may query the store. The first permit is kept until the answer is proposed. The second, which
-    /// guests, remote domains and throttled senders get, is kept until it is applied. So few answers are under way when their cost becomes known.
+    /// Waits until the sender may query the store. The first permit is kept until the answer is
+    /// proposed. The second, which guests, remote domains and throttled senders get, is kept
+    /// until it is applied. So few answers are under way when their cost becomes known.
     pub(crate) async fn query_turn(&self) -> [Option<OwnedSemaphorePermit>; 2] {
         let query = match self.is_guest() {
             true => &self.shared.guest_query,
@@ -215,7 +219,8 @@ impl Account {
         self.class == Class::Program
     }
 
-    /// If the sender is throttled, waits for a `part` of the slow lane, or until its bucket has refilled.
+    /// If the sender is throttled, waits for a `part` of the slow lane, or until its bucket has
+    /// refilled.
     pub(super) async fn throttle(
         &self,
         estimate: Estimate,

@@ -1,8 +1,9 @@
 //! Spreads the work on large stanzas over time.
 //!
-//! Parsing a stanza and writing its copies happen outside `apply`, before its sender can be charged. If a hundred streams did that at
-//! once, all other tasks of their thread would wait behind them. So they take turns, and each first leaves twice the time of its
-//! predecessor to other tasks. A stream that is alone does not wait.
+//! Parsing a stanza and writing its copies happen outside `apply`, before its sender can be
+//! charged. If a hundred streams did that at once, all other tasks of their thread would wait
+//! behind them. So they take turns, and each first leaves twice the time of its predecessor to
+//! other tasks. A stream that is alone does not wait.
 
 use std::time::Duration;
 

@@ -85,7 +85,8 @@ impl Claim {
     }
 }
 
-/// Parts of windows, which are kept until their command is applied. There is one permit for each window.
+/// Parts of windows, which are kept until their command is applied. There is one permit for each
+/// window.
 #[derive(Debug, Default)]
 pub(crate) struct Permits(Vec<OwnedSemaphorePermit>);
 

@@ -5,7 +5,8 @@ use std::time::Duration;
 use xmpp_core::router::{Router, Traffic};
 use xmpp_core::stanza::{Kind, Stanza};
 
-/// The window of a user, a guest and the slow lane, in microseconds of estimated work: 4 requests, or 200 short messages.
+/// The window of a user, a guest and the slow lane, in microseconds of estimated work: 4 requests,
+/// or 200 short messages.
 pub(super) const WINDOW: u32 = 4 * REQUEST;
 /// The window of all guests together.
 pub(super) const GUEST_WINDOW: u32 = 8 * REQUEST;
@@ -31,7 +32,8 @@ const TRANSPORT: u64 = 4;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Estimate {
     pub(super) micros: u32,
-    /// The server acts on it, so its cost depends on stored data, of which the estimate knows nothing.
+    /// The server acts on it, so its cost depends on stored data, of which the estimate knows
+    /// nothing.
     pub(super) is_request: bool,
 }
 

@@ -1,6 +1,7 @@
 //! The factor by which windows grow with the round trip between the members.
 //!
-//! Load lengthens the measured round trip too, and must not open the windows. So the factor falls at once, but rises slowly.
+//! Load lengthens the measured round trip too, and must not open the windows. So the factor falls
+//! at once, but rises slowly.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;

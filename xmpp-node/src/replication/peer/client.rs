@@ -1,6 +1,8 @@
-//! The side of a connection that dialled: turns queued commands into frames, and frames into answers.
+//! The side of a connection that dialled: turns queued commands into frames, and frames into
+//! answers.
 //!
-//! Everything lives in the connection's task, so requests need neither a lock nor tasks of their own.
+//! Everything lives in the connection's task, so requests need neither a lock nor tasks of their
+//! own.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -222,6 +224,7 @@ fn failure(body: &[u8]) -> LinkError {
     }
 }
 
-/// If so many requests wait for an answer, those whose callers are gone are removed at once, not at the
-/// next tick. It is twice the number that callers can have in flight, so at least half of them are removed.
+/// If so many requests wait for an answer, those whose callers are gone are removed at once, not at
+/// the next tick. It is twice the number that callers can have in flight, so at least half of them
+/// are removed.
 const SWEEP_AT: usize = 2 * super::link::MAX_IN_FLIGHT;

@@ -1,11 +1,11 @@
-//! One established connection: reads and writes at the same time, keeps the connection alive, and closes
-//! it in order.
+//! One established connection: reads and writes at the same time, keeps the connection alive, and
+//! closes it in order.
 //!
 //! One task runs [`drive`] for each connection. A [`Side`] knows what frames mean: `client` for
 //! connections that we dialled, `service` for those that we accepted.
 //!
-//! Bounds: [`WRITE_BYTES`](super::WRITE_BYTES) and one frame are gathered for a write. Nothing is read
-//! while [`PAUSE_READING_BYTES`] wait to be written, or while the side is stalled.
+//! Bounds: [`WRITE_BYTES`](super::WRITE_BYTES) and one frame are gathered for a write. Nothing is
+//! read while [`PAUSE_READING_BYTES`] wait to be written, or while the side is stalled.
 
 use std::future::poll_fn;
 use std::io;
@@ -28,17 +28,18 @@ use super::outbox::{Outbox, Outgoing};
 use super::socket::TcpStream;
 use crate::runtime::ticks;
 
-/// Reading pauses while so much waits to be written, since the answers to further frames would add to
-/// it.
+/// Reading pauses while so much waits to be written, since the answers to further frames would add
+/// to it.
 pub const PAUSE_READING_BYTES: usize = 1024 * 1024;
 
-/// Time for writing the rest and the `bye` frame, and for the other side to close in turn; and two round trips.
+/// Time for writing the rest and the `bye` frame, and for the other side to close in turn; and two
+/// round trips.
 pub const CLOSE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// One side of a connection. It knows what frames mean.
 pub(super) trait Side {
-    /// Takes one frame. It is called only while the side is not stalled. Frames that it answers with at
-    /// once go into `outbox`.
+    /// Takes one frame. It is called only while the side is not stalled. Frames that it answers
+    /// with at once go into `outbox`.
     fn take(&mut self, frame: Frame, outbox: &mut Outbox) -> Result<(), Fault>;
 
     /// Whether `take` must wait.
@@ -56,7 +57,8 @@ pub(super) trait Side {
     /// returns are written if there is time.
     fn close(&mut self);
 
-    /// Called about every [`Settings::ping_after`]. A frame that it puts into `outbox` takes the place of a ping.
+    /// Called about every [`Settings::ping_after`]. A frame that it puts into `outbox` takes the
+    /// place of a ping.
     fn tick(&mut self, _outbox: &mut Outbox) {}
 }
 
@@ -88,8 +90,8 @@ pub(super) struct Opened {
     pub(super) decoder: Decoder,
     /// The peer.
     pub(super) hello: Arc<Hello>,
-    /// Our own hello; the one that we sent to this peer is marked as seen. If our cluster id changes
-    /// later, the connection ends, unless the peer gave that id already.
+    /// Our own hello; the one that we sent to this peer is marked as seen. If our cluster id
+    /// changes later, the connection ends, unless the peer gave that id already.
     pub(super) local: watch::Receiver<Arc<Hello>>,
 }
 
@@ -136,9 +138,11 @@ pub(super) async fn drive<S: Side>(opened: Opened, side: &mut S, shared: Shared<
     }
 }
 
-/// When to send a ping if nothing else is written. It may be early, so that all connections send theirs together.
+/// When to send a ping if nothing else is written. It may be early, so that all connections send
+/// theirs together.
 ///
-/// The peer needs to hear this node often, but on any connection: `told` is the last write on all of them.
+/// The peer needs to hear this node often, but on any connection: `told` is the last write on all
+/// of them.
 fn ping_due(wrote: Instant, told: Instant, settings: &Settings) -> Instant {
     let half = settings.ping_after / 2;
     ticks::last_before((told.max(wrote) + 2 * half).min(wrote + 6 * half), half)
@@ -164,8 +168,8 @@ struct Line {
     write_failed: bool,
     wrote: Instant,
     read: Instant,
-    /// The peer seemed silent at the last look. It counts as silent only at the second look, since the
-    /// reason may be a pause of our own process.
+    /// The peer seemed silent at the last look. It counts as silent only at the second look, since
+    /// the reason may be a pause of our own process.
     suspect: bool,
 }
 
@@ -277,8 +281,9 @@ impl Line {
         over
     }
 
-    /// Writes ready frames for half of the time, then `bye`, and waits until the other side closes. If we
-    /// closed first and had unread input, TCP would reset the connection, and the `bye` could be lost.
+    /// Writes ready frames for half of the time, then `bye`, and waits until the other side closes.
+    /// If we closed first and had unread input, TCP would reset the connection, and the `bye`
+    /// could be lost.
     async fn close<S: Side>(&mut self, side: &mut S) -> io::Result<()> {
         side.close();
         if let Ok(written) = timeout(CLOSE_TIMEOUT / 2, self.drain(side)).await {

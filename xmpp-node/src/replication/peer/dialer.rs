@@ -1,5 +1,5 @@
-//! Keeps a link connected: resolves its address, dials, runs the connection, and dials again after pauses
-//! that grow.
+//! Keeps a link connected: resolves its address, dials, runs the connection, and dials again after
+//! pauses that grow.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,9 +32,9 @@ pub(super) struct Dialer {
 }
 
 impl Dialer {
-    /// Tries all addresses behind `address` (`host:port`) once, in the resolver's order. If one of them
-    /// refuses us, that is the error that is returned, since it says most. Each step gets `slack` more time, and the
-    /// handshake is the first measurement of the round trip.
+    /// Tries all addresses behind `address` (`host:port`) once, in the resolver's order. If one of
+    /// them refuses us, that is the error that is returned, since it says most. Each step gets
+    /// `slack` more time, and the handshake is the first measurement of the round trip.
     pub(super) async fn dial(
         &self,
         address: &str,
@@ -216,8 +216,8 @@ pub(super) async fn keep_connected(
     }
 }
 
-/// The pause before the next attempt. It doubles each time, and is shortened at random by up to half, so
-/// that nodes do not dial in step.
+/// The pause before the next attempt. It doubles each time, and is shortened at random by up to
+/// half, so that nodes do not dial in step.
 struct Pause {
     first: Duration,
     most: Duration,
@@ -271,13 +271,13 @@ const MAX_ADDRESSES: usize = 8;
 /// Of so many attempts in a row that time out, the last one waits longer.
 const LONG_ATTEMPT: u64 = 4;
 
-/// When the peer dials us, our own attempt has so much time left, and four round trips. After that it is given up, and the address is
-/// resolved anew.
+/// When the peer dials us, our own attempt has so much time left, and four round trips. After that
+/// it is given up, and the address is resolved anew.
 const OUTDATED_AFTER: Duration = Duration::from_millis(200);
 
-/// If a connection lived this long, the next attempt follows at once, and the pauses start anew: a node
-/// counts as lost if its link cannot be reopened soon. A connection that ended sooner may do so again, so
-/// the pauses go on growing.
+/// If a connection lived this long, the next attempt follows at once, and the pauses start anew: a
+/// node counts as lost if its link cannot be reopened soon. A connection that ended sooner may do
+/// so again, so the pauses go on growing.
 const STABLE_AFTER: Duration = Duration::from_millis(100);
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
-//! Tells nodes from invited hosts at the peer port, by the ALPN in their first message. An invited host has no certificate yet. It
-//! gets one answer of [`Service::enrol`], and never reaches the frames of nodes.
+//! Tells nodes from invited hosts at the peer port, by the ALPN in their first message. An invited
+//! host has no certificate yet. It gets one answer of [`Service::enrol`], and never reaches the
+//! frames of nodes.
 //!
 //! Bounds: those of a handshake, as which the whole exchange counts, and [`MAX_REQUEST_BYTES`].
 
@@ -18,7 +19,8 @@ use super::socket::TcpStream;
 use crate::runtime::workers::{Rank, Requester};
 use crate::security::tls::ENROLMENT;
 
-/// Does the TLS handshake, and returns the connection of a node. `None`: it was an invited host, which has its answer.
+/// Does the TLS handshake, and returns the connection of a node. `None`: it was an invited host,
+/// which has its answer.
 pub(super) async fn accept(
     tcp: TcpStream,
     from: IpAddr,

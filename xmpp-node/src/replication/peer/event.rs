@@ -1,4 +1,5 @@
-//! Events and states of links: the peer, the direction, and whether the link is up, or why it is down.
+//! Events and states of links: the peer, the direction, and whether the link is up, or why it is
+//! down.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,8 +19,8 @@ pub struct LinkEvent {
     pub state: LinkState,
 }
 
-/// The side that dialled. Two nodes have one connection in each direction, and the end of either one
-/// says that the peer may be gone.
+/// The side that dialled. Two nodes have one connection in each direction, and the end of either
+/// one says that the peer may be gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Direction {
     /// We dialled.
@@ -50,10 +51,11 @@ pub enum DownReason {
     Bye,
     /// The socket closed or failed, or the peer broke the protocol.
     Closed,
-    /// One side refused the other. There is one event for each new reason, also if the link was never up.
+    /// One side refused the other. There is one event for each new reason, also if the link was
+    /// never up.
     Refused(String),
-    /// Nothing was heard for [`super::Settings::silent_after`]. Callers that need to know it earlier use
-    /// [`super::Peers::last_heard`].
+    /// Nothing was heard for [`super::Settings::silent_after`]. Callers that need to know it
+    /// earlier use [`super::Peers::last_heard`].
     Silent,
 }
 

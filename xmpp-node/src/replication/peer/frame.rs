@@ -6,8 +6,8 @@
 //! | length | tag | kind | id         | body ...
 //! | u32    | u8  | u8   | u64        |            integers big-endian; length counts everything after itself
 //! ```
-//! The length is checked before anything is allocated for it. This module knows nothing of sockets, and
-//! nothing of bodies but their size.
+//! The length is checked before anything is allocated for it. This module knows nothing of sockets,
+//! and nothing of bodies but their size.
 
 use bytes::{Buf, Bytes, BytesMut};
 
@@ -17,15 +17,15 @@ pub const MAX_FRAME_BYTES: usize = 1_572_864;
 /// Largest body of one frame in bytes.
 pub const MAX_BODY_BYTES: usize = MAX_FRAME_BYTES - AFTER_LENGTH;
 
-/// Largest body of the first frame of either side in bytes. The peer is not known yet, so it may not send
-/// more.
+/// Largest body of the first frame of either side in bytes. The peer is not known yet, so it may
+/// not send more.
 pub const MAX_HELLO_BYTES: usize = 1024;
 
 /// Bytes in front of a body.
 pub(super) const HEADER_BYTES: usize = LENGTH + AFTER_LENGTH;
 
-/// The purpose of a frame. `C` frames come from the side that dialled, `S` frames from the side that
-/// accepted.
+/// The purpose of a frame. `C` frames come from the side that dialled, `S` frames from the side
+/// that accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum Tag {
@@ -174,7 +174,8 @@ impl Decoder {
         self.limit = AFTER_LENGTH + max_body.min(MAX_BODY_BYTES);
     }
 
-    /// The buffer to read into. It has room for the bytes that the first frame lacks, or for one read.
+    /// The buffer to read into. It has room for the bytes that the first frame lacks, or for one
+    /// read.
     pub(super) fn buffer(&mut self) -> &mut BytesMut {
         let spare = self.buffer.capacity() - self.buffer.len();
         if spare < self.missing || spare < READ_ROOM_LOW {

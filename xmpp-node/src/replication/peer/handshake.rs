@@ -1,7 +1,7 @@
 //! The handshake of two nodes on a new TCP connection: TLS, then one hello frame from each side.
 //!
-//! The side that dialled sends its hello first. The other side answers with its own hello if it accepts
-//! the peer, and otherwise with a refusal that names the reason.
+//! The side that dialled sends its hello first. The other side answers with its own hello if it
+//! accepts the peer, and otherwise with a refusal that names the reason.
 
 use std::io;
 use std::sync::Arc;
@@ -113,8 +113,8 @@ fn is_other_protocol(error: &io::Error) -> bool {
     matches!(inner, Some(rustls::Error::InvalidMessage(_)))
 }
 
-/// The error in terms that an administrator understands. If our own verifier refused the peer's certificate, its reason
-/// is deep in the error. If the peer refused ours, TLS tells us only that.
+/// The error in terms that an administrator understands. If our own verifier refused the peer's
+/// certificate, its reason is deep in the error. If the peer refused ours, TLS tells us only that.
 fn reason(error: &io::Error) -> String {
     use AlertDescription::{
         AccessDenied, BadCertificate, CertificateExpired, CertificateUnknown, UnknownCA,
@@ -299,8 +299,8 @@ fn check(
     }
 }
 
-/// Sends the reason, and waits a little until the other side has closed, since a reset of the connection
-/// could destroy the text.
+/// Sends the reason, and waits a little until the other side has closed, since a reset of the
+/// connection could destroy the text.
 async fn refuse(mut stream: TlsStream<TcpStream>, refusal: Refusal) -> DialError {
     let telling = async {
         write(&mut stream, Tag::Refused, refusal.to_wire().as_bytes()).await?;

@@ -1,5 +1,6 @@
-//! The times at which a peer and this node last heard of each other, and the round trip between them. The times are
-//! atomics, so that neither using a connection nor asking for a time needs a lock.
+//! The times at which a peer and this node last heard of each other, and the round trip between
+//! them. The times are atomics, so that neither using a connection nor asking for a time needs a
+//! lock.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -41,7 +42,8 @@ impl Heard {
         self.probes().estimate()
     }
 
-    /// What a timeout adds for the network: a round trip, and one more in which TCP repeats a lost packet.
+    /// What a timeout adds for the network: a round trip, and one more in which TCP repeats a lost
+    /// packet.
     pub(super) fn slack(&self) -> Duration {
         2 * self.round_trip().unwrap_or_default().long
     }

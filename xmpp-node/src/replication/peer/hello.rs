@@ -1,8 +1,9 @@
-//! The first frame of each side, with which a node introduces itself, and the reasons to refuse one.
+//! The first frame of each side, with which a node introduces itself, and the reasons to refuse
+//! one.
 //!
-//! Body: `u16` protocol version (big-endian), then postcard. The version comes first and is not part of
-//! the postcard data. So a later protocol may change everything behind it, and is still refused with the
-//! right reason.
+//! Body: `u16` protocol version (big-endian), then postcard. The version comes first and is not
+//! part of the postcard data. So a later protocol may change everything behind it, and is still
+//! refused with the right reason.
 
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::config::name_fault;

@@ -1,4 +1,5 @@
-//! The transport's interface to TLS: configurations, and the node name for which a certificate is valid.
+//! The transport's interface to TLS: configurations, and the node name for which a certificate is
+//! valid.
 
 use std::sync::Arc;
 
@@ -10,18 +11,19 @@ use rustls::{ClientConfig, ServerConfig};
 pub enum Certified {
     /// Only this one: its certificate carries the role `node/<name>`.
     Name(String),
-    /// Any name: its certificate is trusted as a node's and contains no name, for example because all nodes
-    /// share it.
+    /// Any name: its certificate is trusted as a node's and contains no name, for example because
+    /// all nodes share it.
     Any,
 }
 
-/// Keys, trust and roles of this node. Each handshake asks for the configuration, so new certificates
-/// need no restart.
+/// Keys, trust and roles of this node. Each handshake asks for the configuration, so new
+/// certificates need no restart.
 pub trait PeerTls: Send + Sync + 'static {
     /// For connections that come in. Must ask for a client certificate and verify it.
     fn server(&self) -> Arc<ServerConfig>;
 
-    /// For hosts that come with an invitation, and so without a certificate; `None`: there are none.
+    /// For hosts that come with an invitation, and so without a certificate; `None`: there are
+    /// none.
     fn enrolment_server(&self) -> Option<Arc<ServerConfig>> {
         None
     }
@@ -30,12 +32,12 @@ pub trait PeerTls: Send + Sync + 'static {
     /// server's certificate and present ours.
     fn client(&self, node: Option<&str>) -> Arc<ClientConfig>;
 
-    /// The name for which the peer's verified chain is valid, its own certificate first; `None`: the peer
-    /// is no node.
+    /// The name for which the peer's verified chain is valid, its own certificate first; `None`:
+    /// the peer is no node.
     fn certified(&self, chain: &[CertificateDer<'_>]) -> Option<Certified>;
 
-    /// The server name for TLS when dialling `host` (a DNS name or an IP address). Verifiers may ignore it,
-    /// since the role in the certificate identifies a peer.
+    /// The server name for TLS when dialling `host` (a DNS name or an IP address). Verifiers may
+    /// ignore it, since the role in the certificate identifies a peer.
     fn server_name(&self, host: &str) -> Option<ServerName<'static>> {
         ServerName::try_from(host.to_owned()).ok()
     }

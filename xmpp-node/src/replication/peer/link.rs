@@ -81,9 +81,10 @@ impl Link {
         }
     }
 
-    /// Sends a request and waits for its answer: at most `within`, and two round trips. Requests are answered in any
-    /// order. A request that is dropped while it waits may still reach the peer. The answer is a
-    /// slice of the read buffer (64 KiB and more): copy what is kept long.
+    /// Sends a request and waits for its answer: at most `within`, and two round trips. Requests
+    /// are answered in any order. A request that is dropped while it waits may still reach the
+    /// peer. The answer is a slice of the read buffer (64 KiB and more): copy what is kept
+    /// long.
     ///
     /// # Errors
     /// `Down`, `Full` and `TooLarge` at once; `Timeout`, `Closed`, `Busy`, `Failed`, and `TooLarge`
@@ -120,8 +121,9 @@ impl Link {
         }
     }
 
-    /// Sends a one-way message when the queue has room. Messages of one caller arrive in order. If the
-    /// connection is lost, so may be the last of them, and nothing tells which ones arrived.
+    /// Sends a one-way message when the queue has room. Messages of one caller arrive in order. If
+    /// the connection is lost, so may be the last of them, and nothing tells which ones
+    /// arrived.
     ///
     /// # Errors
     /// `Down`, `TooLarge`.
@@ -190,8 +192,8 @@ impl Link {
             .map(|pipe| pipe.hello().clone())
     }
 
-    /// Time since the last byte from this peer on any connection; `None`: never. This costs one atomic
-    /// load.
+    /// Time since the last byte from this peer on any connection; `None`: never. This costs one
+    /// atomic load.
     #[must_use]
     pub fn last_heard(&self) -> Option<Duration> {
         self.core.heard.age(Instant::now())

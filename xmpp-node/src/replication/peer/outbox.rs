@@ -1,4 +1,5 @@
-//! The write buffer of one connection. It gathers many frames, so that one write carries all of them.
+//! The write buffer of one connection. It gathers many frames, so that one write carries all of
+//! them.
 //!
 //! Small parts are copied together. Large ones stay as they are and go into a vectored write, which
 //! encrypts them straight from their own memory. This module does not know what frames mean.

@@ -1,8 +1,8 @@
 //! The queue in front of one dialled connection, from the callers of a [`super::Link`] to its task.
 //!
-//! A pipe belongs to one connection and ends with it, so nothing in the queue is ever sent on a later
-//! connection. The queue is bounded by a number of bytes. Each frame counts a fixed number of them besides
-//! its body, so the number of small frames is bounded too.
+//! A pipe belongs to one connection and ends with it, so nothing in the queue is ever sent on a
+//! later connection. The queue is bounded by a number of bytes. Each frame counts a fixed number of
+//! them besides its body, so the number of small frames is bounded too.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,7 +18,8 @@ use super::outbox::Parts;
 /// [`FRAME_COST_BYTES`] a frame.
 pub const QUEUE_BYTES: usize = 8 * 1024 * 1024;
 
-/// Bytes that a queued frame counts besides its body. So [`QUEUE_BYTES`] hold at most 32 768 frames.
+/// Bytes that a queued frame counts besides its body. So [`QUEUE_BYTES`] hold at most 32 768
+/// frames.
 pub const FRAME_COST_BYTES: usize = 256;
 
 /// Why something could not be sent, or got no answer.

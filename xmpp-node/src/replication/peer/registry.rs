@@ -1,9 +1,9 @@
-//! The state of each peer: the directions that are up, and when it was last heard. Every change makes an
-//! event.
+//! The state of each peer: the directions that are up, and when it was last heard. Every change
+//! makes an event.
 //!
-//! One lock guards the table. It is held briefly, never across an await. The time of the last byte is an
-//! atomic beside the table, so that reading a connection needs no lock. Events are sent under the lock, so
-//! they come in the order of the changes.
+//! One lock guards the table. It is held briefly, never across an await. The time of the last byte
+//! is an atomic beside the table, so that reading a connection needs no lock. Events are sent under
+//! the lock, so they come in the order of the changes.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -110,7 +110,8 @@ impl Registry {
         drop_unused(&mut peers, id);
     }
 
-    /// The link to the node with this `hello` is up. The number that is returned identifies it at its end.
+    /// The link to the node with this `hello` is up. The number that is returned identifies it at
+    /// its end.
     pub(super) fn outgoing_up(&self, hello: &Hello) -> u64 {
         let serial = self.serials.fetch_add(1, Ordering::Relaxed);
         let (id, run) = (hello.node_id, hello.run);

@@ -1,13 +1,15 @@
 //! The round trip to a peer, estimated from the last probes.
 //!
-//! The side that dials sends a probe twice a second, which the other side answers at once. A probe takes the same way as
-//! all other frames, so it also measures proxies, queues and the load of both nodes, of which TCP's own estimate knows
-//! nothing. One slow probe changes nothing, since a peer may have paused once; two among the last [`SAMPLES`] do.
+//! The side that dials sends a probe twice a second, which the other side answers at once. A probe
+//! takes the same way as all other frames, so it also measures proxies, queues and the load of both
+//! nodes, of which TCP's own estimate knows nothing. One slow probe changes nothing, since a peer
+//! may have paused once; two among the last [`SAMPLES`] do.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// The kind of request that is a probe. Releases up to 0.2.0 do not know it, and answer it at once for that reason.
+/// The kind of request that is a probe. Releases up to 0.2.0 do not know it, and answer it at once
+/// for that reason.
 pub(super) const PROBE: u8 = 0;
 /// Time between two probes.
 pub(super) const PROBE_PERIOD: Duration = Duration::from_millis(500);
@@ -30,7 +32,8 @@ pub struct RoundTrip {
 pub(super) struct Samples(VecDeque<Duration>);
 
 impl Samples {
-    /// Adds the time of a probe. Returns whether it is far above the estimate, so that another probe should follow soon.
+    /// Adds the time of a probe. Returns whether it is far above the estimate, so that another
+    /// probe should follow soon.
     pub(super) fn add(&mut self, took: Duration) -> bool {
         if self.0.len() == SAMPLES {
             self.0.pop_front();

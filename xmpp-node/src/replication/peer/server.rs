@@ -111,8 +111,8 @@ impl Server {
         held.release(reason);
     }
 
-    /// Does the handshake. The peer is in the registry before it gets our hello, since it may tell other
-    /// nodes about the connection at once. `None`: it was no node, but an invited host.
+    /// Does the handshake. The peer is in the registry before it gets our hello, since it may tell
+    /// other nodes about the connection at once. `None`: it was no node, but an invited host.
     async fn open(
         &self,
         tcp: TcpStream,
@@ -173,7 +173,8 @@ pub(super) struct RejectionLog(Mutex<HashMap<IpAddr, String>>);
 
 impl RejectionLog {
     fn tell(&self, from: IpAddr, error: &DialError) {
-        // No member comes without a certificate. The doctor does, and hangs up when it has seen ours.
+        // No member comes without a certificate. The doctor does, and hangs up when it has seen
+        // ours.
         if let DialError::Handshake(cause) = error
             && (cause.kind() != std::io::ErrorKind::InvalidData
                 || cause.get_ref().and_then(|it| it.downcast_ref())

@@ -26,12 +26,12 @@ pub const MAX_REQUESTS: usize = 256;
 /// Streams of one connection, counted by their kinds.
 pub const MAX_STREAMS: usize = 8;
 
-/// The ends of a stream: one takes its items, the other returns an answer to each, in the same order.
-/// See [`Service::stream`].
+/// The ends of a stream: one takes its items, the other returns an answer to each, in the same
+/// order. See [`Service::stream`].
 pub type StreamEnds = (mpsc::Sender<Bytes>, mpsc::Receiver<Bytes>);
 
-/// Answers the peers of a node. Bodies are slices of a connection's read buffer (64 KiB and more), so copy
-/// a body that is kept for long.
+/// Answers the peers of a node. Bodies are slices of a connection's read buffer (64 KiB and more),
+/// so copy a body that is kept for long.
 pub trait Service: Send + Sync + 'static {
     /// Whether a peer with a good hello may connect.
     ///
@@ -41,14 +41,14 @@ pub trait Service: Send + Sync + 'static {
         Ok(())
     }
 
-    /// Answers a host that has shown no certificate, if [`PeerTls::enrolment_server`](super::PeerTls::enrolment_server) lets such
-    /// hosts in.
+    /// Answers a host that has shown no certificate, if
+    /// [`PeerTls::enrolment_server`](super::PeerTls::enrolment_server) lets such hosts in.
     fn enrol(&self, _from: IpAddr, _request: &[u8]) -> BoxFuture<'static, Bytes> {
         Box::pin(std::future::ready(Bytes::new()))
     }
 
-    /// Answers a request, whose kind is not 0. Runs in a task of its own, at most [`MAX_REQUESTS`] a connection, and is
-    /// dropped when the connection ends.
+    /// Answers a request, whose kind is not 0. Runs in a task of its own, at most [`MAX_REQUESTS`]
+    /// a connection, and is dropped when the connection ends.
     fn request(&self, from: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes>;
 
     /// Takes a one-way message; those of one connection come in order. Must not block: nothing is
@@ -67,7 +67,8 @@ pub(super) struct ServiceSide {
     service: Arc<dyn Service>,
     from: Arc<Hello>,
     requests: JoinSet<Outgoing>,
-    /// Streams by kind. One stays here after its end, so that items still on their way are known to be late.
+    /// Streams by kind. One stays here after its end, so that items still on their way are known
+    /// to be late.
     streams: HashMap<u8, Stream>,
     /// An item that its full stream did not take yet.
     stalled: Option<Stalled>,

@@ -4,17 +4,20 @@ use std::time::Duration;
 
 use super::pipe::QUEUE_BYTES;
 
-/// Times and sizes. A link adds two round trips to `silent_after` and to the timeouts of its attempts.
+/// Times and sizes. A link adds two round trips to `silent_after` and to the timeouts of its
+/// attempts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// A ping is sent when nothing was written to a peer for this long, or nothing on one of its connections for three
-    /// times as long. Default 100 ms: a silence of 300 ms is then three missed pings.
+    /// A ping is sent when nothing was written to a peer for this long, or nothing on one of its
+    /// connections for three times as long. Default 100 ms: a silence of 300 ms is then three
+    /// missed pings.
     pub ping_after: Duration,
     /// A connection on which nothing was heard for this long is given up and dialled anew, because
     /// TCP's own retries become slower with each loss. Default 1 s, noticed up to one `ping_after`
     /// later.
     pub silent_after: Duration,
-    /// For one TCP connection attempt. Default 500 ms: less than TCP needs for its first repeat. Every fourth attempt gets four times as long.
+    /// For one TCP connection attempt. Default 500 ms: less than TCP needs for its first repeat.
+    /// Every fourth attempt gets four times as long.
     pub connect_timeout: Duration,
     /// For resolving a name, and for TLS and both hellos. Default 2 s.
     pub handshake_timeout: Duration,

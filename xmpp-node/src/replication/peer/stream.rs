@@ -1,5 +1,5 @@
-//! The caller's ends of an ordered stream: items are sent in order, and their answers arrive in the same
-//! order.
+//! The caller's ends of an ordered stream: items are sent in order, and their answers arrive in the
+//! same order.
 //!
 //! A stream belongs to one connection. It ends when that is lost, when the peer's service ends it,
 //! or when another stream of the same kind is opened on the link.
@@ -63,8 +63,8 @@ pub(super) fn open(pipe: Arc<Pipe>, kind: u8) -> Result<(StreamSender, StreamRec
 }
 
 impl StreamSender {
-    /// Sends the next item, when [`STREAM_WINDOW`] and the link's queue have room. If this is dropped before
-    /// it returns, nothing was sent.
+    /// Sends the next item, when [`STREAM_WINDOW`] and the link's queue have room. If this is
+    /// dropped before it returns, nothing was sent.
     ///
     /// # Errors
     /// `TooLarge`; `Closed` when the stream or its connection has ended.

@@ -1,6 +1,8 @@
-//! How members agree to skip a step. A halted member sends its skip list to each of the others, and gets theirs back.
+//! How members agree to skip a step. A halted member sends its skip list to each of the others, and
+//! gets theirs back.
 //!
-//! A member adopts the steps that it has not applied yet. One that was down halts at the step, and then asks by itself.
+//! A member adopts the steps that it has not applied yet. One that was down halts at the step, and
+//! then asks by itself.
 
 use std::collections::BTreeSet;
 use std::io;

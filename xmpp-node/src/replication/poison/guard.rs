@@ -1,4 +1,5 @@
-//! Applies entries without the steps of the skip list, and names the step that panics or does not return.
+//! Applies entries without the steps of the skip list, and names the step that panics or does not
+//! return.
 
 use std::cell::{Cell, RefCell};
 use std::fmt::Debug;
@@ -72,7 +73,8 @@ impl Guard {
         result.recv().map_err(io::Error::other)?
     }
 
-    /// As [`Router::apply_observed`]. After a [`Fault`], the router is incomplete and must not be used.
+    /// As [`Router::apply_observed`]. After a [`Fault`], the router is incomplete and must not be
+    /// used.
     pub(crate) fn apply(
         &self,
         router: &mut Router,
@@ -106,8 +108,8 @@ impl Guard {
         self.log.get_or_init(|| Box::new(log));
     }
 
-    /// Halts the node. A majority may have committed entries that this node has only in memory, so they are written first: a rescue
-    /// or recovery on this node needs them.
+    /// Halts the node. A majority may have committed entries that this node has only in memory, so
+    /// they are written first: a rescue or recovery on this node needs them.
     pub(crate) fn halt(&self, fault: &Fault) -> ! {
         if let Some(log) = self.log.get() {
             log.flush(FLUSH_TIMEOUT);
@@ -129,7 +131,8 @@ impl Guard {
             .unwrap_or(0)
     }
 
-    /// Whether such a command has failed in this build. A timer would otherwise propose it again at once.
+    /// Whether such a command has failed in this build. A timer would otherwise propose it again at
+    /// once.
     pub(crate) fn has_failed(&self, router: &Router, command: &Command<'_>) -> bool {
         let same = |it: &Fault| {
             it.build == VERSION && (&*it.command, &*it.sender) == names(router, command)
@@ -137,8 +140,8 @@ impl Guard {
         lock(&self.skipped).iter().any(same)
     }
 
-    /// Starts a thread that reports a step which runs for `timeout`, and ends with the guard. It counts its own checks, so the time in
-    /// which the whole process is paused does not count.
+    /// Starts a thread that reports a step which runs for `timeout`, and ends with the guard. It
+    /// counts its own checks, so the time in which the whole process is paused does not count.
     pub(super) fn watch(
         self: &Arc<Self>,
         timeout: Duration,
@@ -244,7 +247,8 @@ fn names<'a>(router: &'a Router, command: &Command<'a>) -> (&'static str, &'a st
     (name, sender)
 }
 
-/// Catches a panic, and returns its place in the source. Its message is not printed, because it may quote a stanza.
+/// Catches a panic, and returns its place in the source. Its message is not printed, because it may
+/// quote a stanza.
 fn catch_quietly<T>(work: impl FnOnce() -> T) -> Result<T, String> {
     thread_local! {
         static CATCHING: Cell<bool> = const { Cell::new(false) };

@@ -1,7 +1,9 @@
-//! Replaces the process of a node after a [`Fault`]. Nothing else stops a thread that hangs. The process keeps its id, so it needs no
-//! service manager, and a pod stays available for `kubectl exec`.
+//! Replaces the process of a node after a [`Fault`]. Nothing else stops a thread that hangs. The
+//! process keeps its id, so it needs no service manager, and a pod stays available for `kubectl
+//! exec`.
 //!
-//! The fault is passed in the environment. So any other start, such as that of a fixed release, tries the step again.
+//! The fault is passed in the environment. So any other start, such as that of a fixed release,
+//! tries the step again.
 
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
@@ -19,8 +21,8 @@ const VARIABLE: &str = "XMPP_NODE_HALTED";
 
 static TIMEOUT: OnceLock<Duration> = OnceLock::new();
 
-/// Allows a node to replace this process, if a step panics or runs for `timeout`. Without this call, a panic ends the node with an
-/// error, and steps have no timeout.
+/// Allows a node to replace this process, if a step panics or runs for `timeout`. Without this
+/// call, a panic ends the node with an error, and steps have no timeout.
 pub fn enable(timeout: Duration) {
     TIMEOUT.get_or_init(|| timeout);
 }
@@ -36,7 +38,8 @@ pub(super) fn watch(guard: &Arc<Guard>) -> io::Result<()> {
     })
 }
 
-/// Ends the node. The caller still holds the lock of the router, so that nobody sees the incomplete state.
+/// Ends the node. The caller still holds the lock of the router, so that nobody sees the incomplete
+/// state.
 pub(crate) fn halt(fault: &Fault) -> ! {
     assert!(TIMEOUT.get().is_some(), "{fault}");
     let mut arguments = env::args_os();

@@ -1,9 +1,10 @@
 //! The permits of bridges that have not authenticated yet.
 //!
-//! If all are taken, the source that has the most of them loses its oldest. So a source with few is admitted at once,
-//! whatever others do. A new connection waits only if each permit belongs to a different source. Later connections then
-//! wait in the kernel's bounded backlog. Many bridges behind one address need few permits: a handshake takes milliseconds,
-//! and a bridge whose connection is closed tries again, at another node first.
+//! If all are taken, the source that has the most of them loses its oldest. So a source with few is
+//! admitted at once, whatever others do. A new connection waits only if each permit belongs to a
+//! different source. Later connections then wait in the kernel's bounded backlog. Many bridges
+//! behind one address need few permits: a handshake takes milliseconds, and a bridge whose
+//! connection is closed tries again, at another node first.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -15,7 +16,8 @@ use super::{Refused, Source};
 #[derive(Debug, Default)]
 pub(super) struct Bridges {
     taken: usize,
-    /// The connections of each source in order of arrival. A token tells a connection that it has lost its permit.
+    /// The connections of each source in order of arrival. A token tells a connection that it has
+    /// lost its permit.
     permits: HashMap<Source, BTreeMap<u64, CancellationToken>>,
 }
 

@@ -1,13 +1,16 @@
-//! The permits of clients that have not authenticated yet, and the queue of those that wait for one.
+//! The permits of clients that have not authenticated yet, and the queue of those that wait for
+//! one.
 //!
-//! The clients of a failed node come all at once, and often from one address. A client that was closed would come again
-//! and cost a second handshake, so it waits instead. That costs only its socket: nothing is read from it.
+//! The clients of a failed node come all at once, and often from one address. A client that was
+//! closed would come again and cost a second handshake, so it waits instead. That costs only its
+//! socket: nothing is read from it.
 //!
-//! - The next permit goes to the source that has the fewest, and among those to the client that has waited longest.
-//! - A source gets a permit only while more are free than it has. So one source has half of them at most, and several
-//!   leave some free.
-//! - If none is free all the same, a source without a permit takes one from a client that is [`SLOW`], of the source that
-//!   has the most.
+//! - The next permit goes to the source that has the fewest, and among those to the client that has
+//!   waited longest.
+//! - A source gets a permit only while more are free than it has. So one source has half of them at
+//!   most, and several leave some free.
+//! - If none is free all the same, a source without a permit takes one from a client that is
+//!   [`SLOW`], of the source that has the most.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -24,7 +27,8 @@ pub(super) struct Clients {
     free: usize,
     count: usize,
     sources: HashMap<Source, OfSource>,
-    /// The sources with clients that wait: by their permits, and by the number of their first such client.
+    /// The sources with clients that wait: by their permits, and by the number of their first such
+    /// client.
     next: BTreeSet<(usize, u64, Source)>,
     /// The same sources, by how many of their clients wait.
     longest: BTreeSet<(usize, Source)>,
@@ -84,8 +88,9 @@ impl Clients {
         self.assign();
     }
 
-    /// Ends the last client in the longest queue of a source, so that another connection can be accepted. Returns whether
-    /// it did. For a `client`, it does so only if the queue of that source would still be shorter.
+    /// Ends the last client in the longest queue of a source, so that another connection can be
+    /// accepted. Returns whether it did. For a `client`, it does so only if the queue of that
+    /// source would still be shorter.
     pub(super) fn shorten_queue(&mut self, client: Option<Source>) -> bool {
         let waiting = |source| self.sources.get(&source).map_or(0, |own| own.waiting.len());
         let least = client.map_or(0, |source| waiting(source) + 1);
@@ -165,6 +170,6 @@ impl Clients {
     }
 }
 
-/// A client is slow when it has used so much time of its own. Most log in sooner, so the clients of a crowd seldom take
-/// each other's permits.
+/// A client is slow when it has used so much time of its own. Most log in sooner, so the clients of
+/// a crowd seldom take each other's permits.
 pub(super) const SLOW: Duration = Duration::from_secs(1);

@@ -1,8 +1,9 @@
 //! How many workers there are, and how much CPU time they may use.
 //!
-//! Their lower priority is enough where only the cores are scarce. It does not help in a control group with a CPU limit,
-//! such as a pod: once the group has used its quota, the kernel stops all its threads for the rest of the period. There
-//! the workers rest between jobs, and leave the serving thread half of the limit, or one core if that is less.
+//! Their lower priority is enough where only the cores are scarce. It does not help in a control
+//! group with a CPU limit, such as a pod: once the group has used its quota, the kernel stops all
+//! its threads for the rest of the period. There the workers rest between jobs, and leave the
+//! serving thread half of the limit, or one core if that is less.
 //!
 //! The limit is read once, when the first job comes.
 

@@ -1,7 +1,8 @@
 //! The order of the workers' jobs. Pure.
 //!
-//! A higher [`Rank`] comes first. Everybody who reaches a port has its rank, so after [`IN_A_ROW`] jobs of a rank the lower
-//! ones get a turn. Within a rank the sources take turns, so a source with many jobs delays another by one job.
+//! A higher [`Rank`] comes first. Everybody who reaches a port has its rank, so after [`IN_A_ROW`]
+//! jobs of a rank the lower ones get a turn. Within a rank the sources take turns, so a source with
+//! many jobs delays another by one job.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -103,7 +104,8 @@ impl<J> Queue<J> {
 }
 
 impl<J> Turns<J> {
-    /// Takes the oldest job of the source whose turn it is. The next turn of that source is `again`.
+    /// Takes the oldest job of the source whose turn it is. The next turn of that source is
+    /// `again`.
     fn pop(&mut self, again: u64) -> Option<J> {
         let (_, source) = self.order.pop_first()?;
         let (turn, jobs) = self.sources.get_mut(&source)?;

@@ -1,5 +1,5 @@
-//! The time that a peer has used since it connected. The time in which it waits for this node does not count: else a
-//! crowd would use up its time in our queues, and begin again.
+//! The time that a peer has used since it connected. The time in which it waits for this node does
+//! not count: else a crowd would use up its time in our queues, and begin again.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

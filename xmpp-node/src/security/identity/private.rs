@@ -1,4 +1,5 @@
-//! Keeps other users of the machine out of the node's directory, whose log and snapshots have messages in clear.
+//! Keeps other users of the machine out of the node's directory, whose log and snapshots have
+//! messages in clear.
 //!
 //! The process writes with a umask of 077. Releases before 0.2.0 did not, so the node corrects the
 //! permissions of existing files at each start.

@@ -1,5 +1,5 @@
-//! Resets the directory of a node: removes everything that the node keeps there, or sets it aside until it is clear
-//! whether it is needed again. No node may run in the directory.
+//! Resets the directory of a node: removes everything that the node keeps there, or sets it aside
+//! until it is clear whether it is needed again. No node may run in the directory.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -25,8 +25,8 @@ impl Identity {
         Self::forget_aside(dir)
     }
 
-    /// Makes the directory that of a new node. [`Self::take_back`] brings the former content back, until
-    /// [`Self::forget_aside`].
+    /// Makes the directory that of a new node. [`Self::take_back`] brings the former content back,
+    /// until [`Self::forget_aside`].
     ///
     /// # Errors
     /// As [`Self::wipe`].
@@ -36,11 +36,13 @@ impl Identity {
         let _lock = locked(dir)?;
         let aside = dir.join(ASIDE);
         fs::create_dir(&aside).map_err(at(&aside))?;
-        // The id goes first, so that no node can start as the former member with only a part of its files.
+        // The id goes first, so that no node can start as the former member with only a part of its
+        // files.
         move_to(&aside, belongings(dir)?)
     }
 
-    /// Undoes [`Self::set_aside`]; the new node's content is lost. Returns whether there was anything to take back.
+    /// Undoes [`Self::set_aside`]; the new node's content is lost. Returns whether there was
+    /// anything to take back.
     ///
     /// # Errors
     /// As [`Self::wipe`].
@@ -94,7 +96,8 @@ fn belongings(dir: &Path) -> Result<Vec<PathBuf>, IdentityError> {
     Ok(own)
 }
 
-/// Moves files and directories into another directory of the same volume, where they replace others of the same names.
+/// Moves files and directories into another directory of the same volume, where they replace others
+/// of the same names.
 pub(super) fn move_to(dir: &Path, paths: Vec<PathBuf>) -> Result<(), IdentityError> {
     for path in paths {
         let to = dir.join(path.file_name().unwrap_or_default());

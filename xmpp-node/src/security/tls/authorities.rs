@@ -1,5 +1,5 @@
-//! The two CAs of a cluster that `xmpp init` has made, and the certificates that they issue. Every member has both with their
-//! keys, so the loss of a host loses nothing.
+//! The two CAs of a cluster that `xmpp init` has made, and the certificates that they issue. Every
+//! member has both with their keys, so the loss of a host loses nothing.
 //!
 //! | Files, each `.crt` and `.key` | Are | Valid for |
 //! |---|---|---|
@@ -8,9 +8,9 @@
 //! | `domain-ca` | the CA for clients and bridges | 20 years |
 //! | `domain-node` | this node's certificate for them, for the domain and `*.<domain>` | a year; the node renews it |
 //!
-//! A shorter life of `internal-node` would protect nothing, since the key of its CA lies beside it. Apple's systems refuse server
-//! certificates of more than 825 days from any CA. People install `domain-ca` on their devices, so name constraints (RFC 5280,
-//! 4.2.1.10) confine it to the domain.
+//! A shorter life of `internal-node` would protect nothing, since the key of its CA lies beside it.
+//! Apple's systems refuse server certificates of more than 825 days from any CA. People install
+//! `domain-ca` on their devices, so name constraints (RFC 5280, 4.2.1.10) confine it to the domain.
 
 pub mod backup;
 pub(crate) mod shared;
@@ -137,7 +137,8 @@ impl Authorities {
         first(&self.domain.certificate).context(DOMAIN_CA.certificate)
     }
 
-    /// Issues the certificate of a node, and appends that of the CA. Only the key is taken from the request.
+    /// Issues the certificate of a node, and appends that of the CA. Only the key is taken from the
+    /// request.
     ///
     /// # Errors
     /// The request is damaged or not signed by its key, or the CA is damaged.
@@ -153,7 +154,8 @@ impl Authorities {
         self.internal.sign(&params, &request.public_key)
     }
 
-    /// Writes all files of a node into its directory. `certificate` is what [`Self::sign`] gave for `key`.
+    /// Writes all files of a node into its directory. `certificate` is what [`Self::sign`] gave for
+    /// `key`.
     ///
     /// # Errors
     /// A file cannot be written, or a CA is damaged.
@@ -180,8 +182,9 @@ impl Authorities {
     }
 }
 
-/// Renews the node's certificate for clients and bridges after two thirds of its life, and returns whether it did. The key stays,
-/// so one file changes, atomically. A certificate of another CA is left alone.
+/// Renews the node's certificate for clients and bridges after two thirds of its life, and returns
+/// whether it did. The key stays, so one file changes, atomically. A certificate of another CA is
+/// left alone.
 ///
 /// # Errors
 /// A file cannot be read or written, or is damaged.
@@ -201,7 +204,8 @@ pub fn renew(dir: &Path, domain: &str, now: Timestamp) -> Result<bool> {
     write(dir, DOMAIN_NODE.certificate, &renewed).map(|()| true)
 }
 
-/// [`renew`] for a node that does not run, by its configuration file. A node that was off for months has missed its renewal.
+/// [`renew`] for a node that does not run, by its configuration file. A node that was off for
+/// months has missed its renewal.
 ///
 /// # Errors
 /// As [`renew`]. Faults of the configuration file are left to whoever loads it.
@@ -287,7 +291,8 @@ fn dated(name: &str, now: Timestamp, days: i64) -> Result<CertificateParams> {
     // RFC 5280, ub-common-name.
     let name: String = name.chars().take(64).collect();
     params.distinguished_name.push(DnType::CommonName, name);
-    // The library would derive it from the key, which a renewal keeps. Firefox refuses a serial number that it knows.
+    // The library would derive it from the key, which a renewal keeps. Firefox refuses a serial
+    // number that it knows.
     params.serial_number = Some(random::<16>()?.to_vec().into());
     set_validity(&mut params, now, days);
     Ok(params)

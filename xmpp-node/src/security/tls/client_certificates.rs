@@ -1,8 +1,10 @@
-//! Certificates of bridges and of users: requests and verifies them, and reads names and validity from them.
+//! Certificates of bridges and of users: requests and verifies them, and reads names and validity
+//! from them.
 //!
-//! A port requests certificates only if CAs are configured. It never requires one for the TLS handshake: whether the
-//! certificate is valid for the peer is checked when the peer says who it is, so a refusal belongs to a name, and the
-//! status shows it. A certificate of another CA ends the handshake.
+//! A port requests certificates only if CAs are configured. It never requires one for the TLS
+//! handshake: whether the certificate is valid for the peer is checked when the peer says who it
+//! is, so a refusal belongs to a name, and the status shows it. A certificate of another CA ends
+//! the handshake.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! What the files of certificates and keys hold, whether they have changed, and what is dubious in them.
+//! What the files of certificates and keys hold, whether they have changed, and what is dubious in
+//! them.
 //!
 //! Bound: [`watched::MAX_BYTES`] for each file.
 

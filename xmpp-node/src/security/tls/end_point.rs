@@ -10,8 +10,9 @@ use x509_parser::oid_registry::{
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 use x509_parser::signature_algorithm::SignatureAlgorithm;
 
-/// The hash, by the function with which the certificate was signed, or SHA-256 in place of MD5 and SHA-1. `None` if the
-/// signature uses no hash function of its own, as with Ed25519: the standard then defines none.
+/// The hash, by the function with which the certificate was signed, or SHA-256 in place of MD5 and
+/// SHA-1. `None` if the signature uses no hash function of its own, as with Ed25519: the standard
+/// then defines none.
 pub(super) fn hash(certificate: &[u8]) -> Option<Vec<u8>> {
     let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
     let kind = SignatureAlgorithm::try_from(&parsed.signature_algorithm);

@@ -48,8 +48,8 @@ pub struct PeerFiles {
 pub enum Trust {
     /// Those that this CA issued, by the role in them.
     Ca(PathBuf),
-    /// The certificates in a file, and those that CAs in it issued for one of these DNS names. This is for peers only:
-    /// there is no admin port then.
+    /// The certificates in a file, and those that CAs in it issued for one of these DNS names. This
+    /// is for peers only: there is no admin port then.
     Pinned {
         /// The file, PEM.
         bundle: PathBuf,

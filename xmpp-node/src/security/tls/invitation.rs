@@ -1,8 +1,9 @@
-//! An invitation, by which a host that has no certificate yet gets one: `<host>:<port>/<fingerprint>/<secret>`.
+//! An invitation, by which a host that has no certificate yet gets one:
+//! `<host>:<port>/<fingerprint>/<secret>`.
 //!
-//! The address is the peer port of the member that made it. The fingerprint is the SHA-256 of the certificate of the internal CA,
-//! by which the host recognises that member before it shows the secret. [`enrolment`] is their exchange, and `register` what the
-//! member remembers.
+//! The address is the peer port of the member that made it. The fingerprint is the SHA-256 of the
+//! certificate of the internal CA, by which the host recognises that member before it shows the
+//! secret. [`enrolment`] is their exchange, and `register` what the member remembers.
 
 pub mod enrolment;
 mod register;

@@ -3,8 +3,8 @@
 use rustls::pki_types::CertificateDer;
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 
-/// The domains to which a root CA is limited (RFC 5280, 4.2.1.10). `None` if it could also vouch for
-/// other DNS names, for IP addresses, or for anything but a server.
+/// The domains to which a root CA is limited (RFC 5280, 4.2.1.10). `None` if it could also vouch
+/// for other DNS names, for IP addresses, or for anything but a server.
 pub(super) fn permitted_domains(root: &CertificateDer<'_>) -> Option<Vec<String>> {
     let (_, root) = X509Certificate::from_der(root).ok()?;
     let constraints = root.name_constraints().ok()??.value;

@@ -1,5 +1,5 @@
-//! Reads certificates and keys from their files, and checks them: whether they belong together, are in date, and are
-//! valid for their purpose.
+//! Reads certificates and keys from their files, and checks them: whether they belong together, are
+//! in date, and are valid for their purpose.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -99,7 +99,8 @@ impl ComponentMaterial {
                 chain,
                 certificates(reading, "component.chain", bundle),
                 |mut chain, more| {
-                    // The bundle may contain the certificate itself, which must not be twice in the chain.
+                    // The bundle may contain the certificate itself, which must not be twice in the
+                    // chain.
                     chain.extend(
                         more.into_iter()
                             .filter(|one| !chain.contains(one))
@@ -131,7 +132,8 @@ impl ComponentMaterial {
 }
 
 impl super::Shown {
-    /// The certificate of a domain, and when it expires. One that has expired is still shown: the clients know best what that means.
+    /// The certificate of a domain, and when it expires. One that has expired is still shown: the
+    /// clients know best what that means.
     pub(crate) fn of_domain(
         domain: &str,
         files: &admin::Certificate,
@@ -168,7 +170,8 @@ fn instant(seconds: i64) -> Timestamp {
 }
 
 impl PeerMaterial {
-    /// Reads an internal certificate; `section` (`peer.` or nothing) stands before the keys in faults.
+    /// Reads an internal certificate; `section` (`peer.` or nothing) stands before the keys in
+    /// faults.
     pub(super) fn read(files: &PeerFiles, section: &str, usage: Use) -> Result<Self, Vec<Fault>> {
         pem::either(|reading| Self::read_as(reading, files, section, usage))
     }

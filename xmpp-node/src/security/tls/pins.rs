@@ -4,15 +4,17 @@
 //! issuer, names and key usage do not matter, and it may be signed by itself. It must be in date,
 //! and the peer must have its key: webpki checks the signature of the handshake as always.
 //!
-//! Certificates that a CA in the bundle issued are trusted only if they are valid for one of the names that the
-//! configuration lists. A bundle from an authority must not let in the other customers of that authority. Such a
-//! certificate must be one for servers, at both ends of a connection, since public authorities issue no others.
+//! Certificates that a CA in the bundle issued are trusted only if they are valid for one of the
+//! names that the configuration lists. A bundle from an authority must not let in the other
+//! customers of that authority. Such a certificate must be one for servers, at both ends of a
+//! connection, since public authorities issue no others.
 //!
 //! A certificate need not contain the name of a node, since one certificate may serve all nodes.
 //! The node then accepts the name that the peer gives for itself. There is no admin port with
 //! pinned certificates: nobody could tell an administrator from a node.
 //!
-//! Bounds: the bundle is a file of at most 1 MiB. Errors contain at most [`MAX_SUBJECT_CHARS`] of a peer's subject.
+//! Bounds: the bundle is a file of at most 1 MiB. Errors contain at most [`MAX_SUBJECT_CHARS`] of a
+//! peer's subject.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -45,7 +47,8 @@ struct Named {
 }
 
 impl Pins {
-    /// Reads the certificates of a bundle. `keys` are the configuration keys of the file and of the names.
+    /// Reads the certificates of a bundle. `keys` are the configuration keys of the file and of the
+    /// names.
     ///
     /// # Errors
     /// A certificate cannot be read, a name is invalid, or there are names without a CA.
@@ -160,8 +163,8 @@ pub(super) struct PinVerifier {
 }
 
 impl PinVerifier {
-    /// For a connection to the node with this name, or to any node. The name is checked if the certificate contains
-    /// one.
+    /// For a connection to the node with this name, or to any node. The name is checked if the
+    /// certificate contains one.
     pub(super) fn new(pins: Arc<Pins>, node: Option<&str>) -> Self {
         Self {
             pins,

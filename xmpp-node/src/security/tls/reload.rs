@@ -1,5 +1,6 @@
-//! Checks every ten seconds, and on SIGHUP, whether certificates have changed, and puts the new ones in force. Before that,
-//! it renews the certificate of a node that has the cluster's [`authorities`].
+//! Checks every ten seconds, and on SIGHUP, whether certificates have changed, and puts the new
+//! ones in force. Before that, it renews the certificate of a node that has the cluster's
+//! [`authorities`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -83,8 +84,8 @@ fn note(outcome: Result<bool, Vec<Fault>>, known: Option<Vec<Fault>>) -> Option<
     }
 }
 
-/// Time between two checks. Certificates are renewed hours before the old ones expire, and a check only reads a few
-/// small files.
+/// Time between two checks. Certificates are renewed hours before the old ones expire, and a check
+/// only reads a few small files.
 const INTERVAL: Duration = Duration::from_secs(10);
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! Verifies clients of the internal ports: webpki checks the chain, and this module the role. The other end is in
-//! [`xmpp_node_client::tls`].
+//! Verifies clients of the internal ports: webpki checks the chain, and this module the role. The
+//! other end is in [`xmpp_node_client::tls`].
 
 use std::sync::Arc;
 

@@ -27,7 +27,8 @@ fn only_resumable_sessions_of_a_failed_node_wait_for_ten_minutes() {
     world.hosts[DIES].lose_power();
     romeo.listen(&mut world, 60);
     assert_eq!(sessions(&world), ["late", "never"]);
-    // The node comes back as a new run, and then all nodes start from their disks and elect a leader.
+    // The node comes back as a new run, and then all nodes start from their disks and elect a
+    // leader.
     world.start(DIES);
     romeo.listen(&mut world, 60);
     write_to(&mut romeo, "late", "I waited");
@@ -105,7 +106,8 @@ fn large_queues_of_a_failed_node_give_way_when_space_is_short() {
     assert_eq!(sessions(&world), ["quiet"]);
 }
 
-/// Three nodes with this `clients.detach_timeout` and the user juliet, and romeo at the host [`OTHER`].
+/// Three nodes with this `clients.detach_timeout` and the user juliet, and romeo at the host
+/// [`OTHER`].
 fn cluster(detach_timeout: Option<Duration>) -> (World, Client) {
     let seconds = Duration::from_secs;
     let setup = Setup {

@@ -1,4 +1,5 @@
-//! Steady traffic of clients, during which the leader tells only those nodes of a commit at once that wait for it.
+//! Steady traffic of clients, during which the leader tells only those nodes of a commit at once
+//! that wait for it.
 
 use super::{Client, TIMEOUT_MS, add_user, script};
 use crate::simulation::host::Setup;

@@ -1,7 +1,8 @@
-//! Loads the rows of a backup into the store of a new cluster: SQLite, or an empty database of PostgreSQL. All calls block.
+//! Loads the rows of a backup into the store of a new cluster: SQLite, or an empty database of
+//! PostgreSQL. All calls block.
 //!
-//! A restore never uses a database that has a store. The exception is what an interrupted restore of this node has left, which
-//! [`UNFINISHED`] identifies.
+//! A restore never uses a database that has a store. The exception is what an interrupted restore
+//! of this node has left, which [`UNFINISHED`] identifies.
 
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -91,8 +92,8 @@ impl Destination {
         })
     }
 
-    /// Reads the store's part of a backup. Returns the cursor and the index of the state. The rows for SQLite are then in a store that
-    /// [`Embedded::adopt_restored`] can put in place.
+    /// Reads the store's part of a backup. Returns the cursor and the index of the state. The rows
+    /// for SQLite are then in a store that [`Embedded::adopt_restored`] can put in place.
     pub(crate) fn load(&self, input: &mut dyn Read, cluster: &str) -> io::Result<(u64, u64)> {
         let cursor = match self {
             Self::Embedded(embedded) => {

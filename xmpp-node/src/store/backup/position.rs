@@ -1,9 +1,10 @@
 //! Decides whether a backup can omit the rows that an earlier one has.
 //!
-//! Records are numbered alike on all members, so any member can continue after a number. That is right only while the numbers mean the
-//! same records. A [`Position`] therefore names the cluster, its recoveries and its database. It also has checksums of the last records,
-//! since an accepted gap and a rollback of all data directories leave no trace in the state.
-//! If all of those records are gone, [`erased`] finds out whether they were erased or lost.
+//! Records are numbered alike on all members, so any member can continue after a number. That is
+//! right only while the numbers mean the same records. A [`Position`] therefore names the cluster,
+//! its recoveries and its database. It also has checksums of the last records, since an accepted
+//! gap and a rollback of all data directories leave no trace in the state. If all of those records
+//! are gone, [`erased`] finds out whether they were erased or lost.
 //!
 //! A position is stored in clear, so its checksums are keyed.
 
@@ -42,7 +43,8 @@ pub(crate) struct Position {
     last_row: Option<LastRow>,
 }
 
-/// The records that exist among the last [`COMPARED`] numbers: how far before the end each is, and its checksum.
+/// The records that exist among the last [`COMPARED`] numbers: how far before the end each is, and
+/// its checksum.
 type Checksums = Vec<(u8, u32)>;
 
 impl Position {
@@ -76,7 +78,8 @@ impl Position {
         URL_SAFE_NO_PAD.encode(bytes.expect("a vector takes any length"))
     }
 
-    /// Why a backup at `now` cannot continue after this position. `stored` is what the store now has in place of its records.
+    /// Why a backup at `now` cannot continue after this position. `stored` is what the store now
+    /// has in place of its records.
     fn obstacle(&self, now: &Self, stored: &Checksums) -> Option<&'static str> {
         let found =
             |(place, sum): &(u8, u32)| Some(stored.iter().find(|it| it.0 == *place)?.1 == *sum);
@@ -99,8 +102,9 @@ impl Position {
 }
 
 impl Store {
-    /// Answers a request to continue after a position, which is empty for the first backup of a chain. Also returns the number after which
-    /// the rows begin. `None` if no member provides the records.
+    /// Answers a request to continue after a position, which is empty for the first backup of a
+    /// chain. Also returns the number after which the rows begin. `None` if no member provides
+    /// the records.
     pub(crate) async fn increment(
         &self,
         mut now: Position,

@@ -1,6 +1,7 @@
 //! Presigned URLs (AWS Signature Version 4, in the query). Pure.
 //!
-//! `object_store` refuses to sign `Content-Length`. Without it, a client could upload any size into its slot.
+//! `object_store` refuses to sign `Content-Length`. Without it, a client could upload any size into
+//! its slot.
 
 use std::time::Duration;
 

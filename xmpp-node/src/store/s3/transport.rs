@@ -1,10 +1,11 @@
-//! The HTTP client through which the library reaches a store. It has the project's TLS and trust, keeps what the last answer
-//! said, and evens out the dialects of stores.
+//! The HTTP client through which the library reaches a store. It has the project's TLS and trust,
+//! keeps what the last answer said, and evens out the dialects of stores.
 //!
-//! The names in a list are read here. The library would refuse a whole page for one name that it cannot use, or for one
-//! entry without a time.
+//! The names in a list are read here. The library would refuse a whole page for one name that it
+//! cannot use, or for one entry without a time.
 //!
-//! Bounds: [`TIMEOUT`] for an answer, and more for content at [`SLOWEST`]; [`MAX_ANSWER_BYTES`] for a list or a refusal.
+//! Bounds: [`TIMEOUT`] for an answer, and more for content at [`SLOWEST`]; [`MAX_ANSWER_BYTES`] for
+//! a list or a refusal.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -75,7 +76,8 @@ struct Seen {
 }
 
 tokio::task_local! {
-    // The library offers no way to pass a value to the transport with each operation, and operations run concurrently.
+    // The library offers no way to pass a value to the transport with each operation, and
+    // operations run concurrently.
     static SEEN: RefCell<Seen>;
 }
 
@@ -233,7 +235,8 @@ impl HttpConnector for Transport {
     }
 }
 
-/// The keys in a page of a list, in whatever namespace, and the token of the next page. `None` if the text is no such page.
+/// The keys in a page of a list, in whatever namespace, and the token of the next page. `None` if
+/// the text is no such page.
 fn page(text: &str) -> Option<(Vec<String>, Option<String>)> {
     #[derive(Deserialize)]
     struct Page {

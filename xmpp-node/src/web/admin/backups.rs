@@ -1,6 +1,7 @@
 //! The page that downloads a backup, in the file that `xmpp backup` writes.
 //!
-//! Here the node seals the backup, which takes a second and 256 MiB of memory. It makes one backup at a time.
+//! Here the node seals the backup, which takes a second and 256 MiB of memory. It makes one backup
+//! at a time.
 
 use std::io::Write;
 

@@ -1,7 +1,7 @@
 //! The values of a form, and its fields in HTML.
 //!
-//! The message of a refused request begins with the name of the wrong field. A form names its fields as the request does, so the
-//! fault appears at its field.
+//! The message of a refused request begins with the name of the wrong field. A form names its
+//! fields as the request does, so the fault appears at its field.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

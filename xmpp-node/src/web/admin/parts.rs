@@ -46,7 +46,8 @@ pub(super) fn done(path: &str, name: &str, what: &str) -> Page {
     Ok(Redirect::to(&url(path, &[("name", name), ("done", what)])).into_response())
 }
 
-/// The report of a change. The query only chooses among `texts`, so a foreign link cannot put words into the page.
+/// The report of a change. The query only chooses among `texts`, so a foreign link cannot put words
+/// into the page.
 pub(super) fn report(form: &Form, texts: &[(&str, &str)]) -> Markup {
     let found = texts.iter().find(|(what, _)| *what == form.get("done"));
     html! { @if let Some((_, text)) = found { p.done role="status" { (text) } } }
@@ -74,7 +75,8 @@ pub(super) fn count(value: u64, noun: &str) -> String {
     )
 }
 
-/// A table whose rows become blocks on a phone. The first cell of a row is its heading, and an empty cell has no label there.
+/// A table whose rows become blocks on a phone. The first cell of a row is its heading, and an
+/// empty cell has no label there.
 pub(super) fn table<const N: usize>(
     columns: [&str; N],
     rows: impl IntoIterator<Item = [Markup; N]>,

@@ -1,10 +1,11 @@
 //! The terms of rows and queries. A row that matches a query has all of the query's terms.
 //!
-//! Text is indexed by *n-grams* and not by words, so a search finds any substring, also in scripts without spaces. A search term that is
-//! too short for an n-gram narrows nothing, and is only checked against the candidates.
+//! Text is indexed by *n-grams* and not by words, so a search finds any substring, also in scripts
+//! without spaces. A search term that is too short for an n-gram narrows nothing, and is only
+//! checked against the candidates.
 //!
-//! Terms are hashes of 14 bits, which bounds the size of a document whatever its text is. They are stored, so their definition is part of
-//! the schema.
+//! Terms are hashes of 14 bits, which bounds the size of a document whatever its text is. They are
+//! stored, so their definition is part of the schema.
 
 use xmpp_core::modules::store::{Query, Row};
 
@@ -53,7 +54,8 @@ impl Term {
         terms
     }
 
-    /// Two terms for the bare JID, so that a rare peer is not mistaken for a frequent one, and one for a full JID. In order.
+    /// Two terms for the bare JID, so that a rare peer is not mistaken for a frequent one, and one
+    /// for a full JID. In order.
     fn of_peer(peer: &str) -> Vec<Self> {
         let hash =
             |seed, text: &str| Self::new(Kind::Peer, text.bytes().map(u64::from).fold(seed, mix));
@@ -140,7 +142,8 @@ impl Document {
     }
 }
 
-/// Each n-gram depends only on its own characters, so the n-grams of a substring are among those of the text.
+/// Each n-gram depends only on its own characters, so the n-grams of a substring are among those of
+/// the text.
 fn grams(text: &str, mut found: impl FnMut(Term)) {
     // The hash and the weight of an n-gram that takes no further character.
     const CLOSED: (u64, u8) = (0, GRAM_WEIGHT);
@@ -177,7 +180,8 @@ const fn weight(character: char) -> u8 {
     }
 }
 
-/// Whether a character is also an n-gram by itself: symbols, emoji, and the scripts of China, Japan and Korea.
+/// Whether a character is also an n-gram by itself: symbols, emoji, and the scripts of China, Japan
+/// and Korea.
 const fn is_word(character: char) -> bool {
     matches!(character, '\u{2190}'..='\u{2bff}' | '\u{2e80}'..)
 }

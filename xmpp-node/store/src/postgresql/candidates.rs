@@ -1,6 +1,7 @@
 //! Finds the rows that may have the terms of a query, through the blocks of [`crate::index`].
 //!
-//! GIN finds the blocks of a shard that have all terms. Their positions then say which rows have them all.
+//! GIN finds the blocks of a shard that have all terms. Their positions then say which rows have
+//! them all.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
@@ -66,7 +67,8 @@ impl Candidates {
         }
     }
 
-    /// The next part, with at most `most` numbers. It can have none, so that the caller can check the time.
+    /// The next part, with at most `most` numbers. It can have none, so that the caller can check
+    /// the time.
     pub(super) async fn next(
         &mut self,
         client: &Client,
@@ -139,7 +141,8 @@ impl Candidates {
     }
 }
 
-/// The blocks with all tokens, which consist of letters and digits. GIN has only bitmap scans, which all other statements must avoid.
+/// The blocks with all tokens, which consist of letters and digits. GIN has only bitmap scans,
+/// which all other statements must avoid.
 async fn search(client: &Client, tokens: &[String]) -> Result<HashSet<i64>, Fault> {
     let statements = format!(
         "SET LOCAL enable_bitmapscan = on; SELECT number FROM xmpp_blocks WHERE terms @@ '{}'::tsquery; SET LOCAL enable_bitmapscan = off",

@@ -1,6 +1,8 @@
-//! Connections to PostgreSQL for callers that block. Each has a runtime of its own, which runs only during a call.
+//! Connections to PostgreSQL for callers that block. Each has a runtime of its own, which runs only
+//! during a call.
 //!
-//! Bounds: a timeout for each call, since a host can go silent; at most [`IDLE`] unused connections.
+//! Bounds: a timeout for each call, since a host can go silent; at most [`IDLE`] unused
+//! connections.
 
 use std::error::Error as _;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -37,7 +39,8 @@ impl From<Error> for Fault {
 }
 
 impl Fault {
-    /// Whether a new connection may do better: the old one has ended, or leads to a server that became a standby.
+    /// Whether a new connection may do better: the old one has ended, or leads to a server that
+    /// became a standby.
     fn is_stale(&self) -> bool {
         let Self::Driver(error) = self else {
             return false;
@@ -107,7 +110,8 @@ impl Pool {
         }
     }
 
-    /// Does work that can be repeated. If it fails, its connection ends, and with it any transaction.
+    /// Does work that can be repeated. If it fails, its connection ends, and with it any
+    /// transaction.
     pub(super) fn call<T>(
         &self,
         limit: Duration,

@@ -9,7 +9,8 @@ use super::schema::{self, signed, unsigned};
 use crate::Error;
 use crate::shared::Owner;
 
-/// The server has no time limit for a client that falls silent within a message. After [`super::CALL`], nobody waits for its transaction.
+/// The server has no time limit for a client that falls silent within a message. After
+/// [`super::CALL`], nobody waits for its transaction.
 const END_ABANDONED: &str = "ROLLBACK; SELECT pg_terminate_backend(pid) FROM pg_stat_activity
     WHERE usename = current_user AND datname = current_database() AND wait_event_type = 'Client' AND xact_start < now() - interval '15s'
     AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'xmpp_store'::regclass AND mode = 'RowShareLock')";
@@ -71,7 +72,8 @@ async fn head(client: &Client, lock: &str) -> Result<Head, Fault> {
     }
     let is_upgraded = version == schema::VERSION;
     if is_upgraded && !row.try_get::<_, bool>("has_upgrade")? {
-        // The statement may have waited for the upgrade. Then it sees the new row, but the old catalog.
+        // The statement may have waited for the upgrade. Then it sees the new row, but the old
+        // catalog.
         let again = client
             .query_typed_one(schema::HAS_UPGRADE_UNCACHED, &[])
             .await?;

@@ -1,6 +1,8 @@
-//! Chooses among the hosts of a URL and their addresses. After a failover several may accept writes, so their contents decide.
+//! Chooses among the hosts of a URL and their addresses. After a failover several may accept
+//! writes, so their contents decide.
 //!
-//! Bounds: each name and each address has the timeout of the URL. All of them are tried at the same time.
+//! Bounds: each name and each address has the timeout of the URL. All of them are tried at the same
+//! time.
 
 use std::cmp::Reverse;
 
@@ -20,7 +22,8 @@ pub(super) struct Choice {
     pub(super) failures: Vec<String>,
 }
 
-/// Connects to the address that was used last. If there is none or it fails, takes the best one for a store with the cursor `needed`.
+/// Connects to the address that was used last. If there is none or it fails, takes the best one for
+/// a store with the cursor `needed`.
 pub(super) async fn connect(server: &Server, last: Option<Endpoint>, needed: u64) -> Choice {
     let mut failures = Vec::new();
     // An address that has left its name may be a former primary.
@@ -81,7 +84,8 @@ fn hosts_of<'a>(server: &'a Server, endpoint: &'a Endpoint) -> impl Iterator<Ite
     server.hosts.iter().filter(|it| it.host == endpoint.host)
 }
 
-/// A store that has the needed records comes first, then the one that was promoted last, then the one that is further.
+/// A store that has the needed records comes first, then the one that was promoted last, then the
+/// one that is further.
 async fn rank(client: &Client, needed: u64) -> Option<(u64, String, u64)> {
     let row = client.query_typed_one("SELECT cursor FROM xmpp_store WHERE epoch <> 0", &[]);
     let cursor = row.await.ok()?.try_get::<_, i64>(0).ok()?.cast_unsigned();

@@ -1,8 +1,10 @@
-//! Maintains the blocks of [`crate::index`] in PostgreSQL. The caller has locked the row of `xmpp_store`.
+//! Maintains the blocks of [`crate::index`] in PostgreSQL. The caller has locked the row of
+//! `xmpp_store`.
 //!
-//! A row of `xmpp_blocks` has the numbers of its rows, and a `tsvector` whose positions point into them. `xmpp_unindexed` counts the rows
-//! after each collection's last block, and marks the collections that may need a block as due. The migration marks all collections, from
-//! the one in `xmpp_migration` on.
+//! A row of `xmpp_blocks` has the numbers of its rows, and a `tsvector` whose positions point into
+//! them. `xmpp_unindexed` counts the rows after each collection's last block, and marks the
+//! collections that may need a block as due. The migration marks all collections, from the one in
+//! `xmpp_migration` on.
 
 use std::fmt::Write as _;
 
@@ -19,7 +21,8 @@ use crate::index::{
 
 const MESSAGES: i16 = Content::Messages as i16;
 
-/// Makes a statement that adds, changes or deletes rows also remove their blocks. It returns the number of rows as `count`.
+/// Makes a statement that adds, changes or deletes rows also remove their blocks. It returns the
+/// number of rows as `count`.
 pub(super) fn tracked(statement: &str, adds: bool, is_upgraded: bool) -> String {
     let changed =
         format!("changed AS ({statement} RETURNING r.collection, r.content, r.time, r.number)");
@@ -95,7 +98,8 @@ pub(super) async fn step(client: &Client) -> Result<bool, Fault> {
     Ok(true)
 }
 
-/// Collections that have changed come before those of the migration. One that is no archive gets no blocks, since only messages count.
+/// Collections that have changed come before those of the migration. One that is no archive gets no
+/// blocks, since only messages count.
 async fn next_collection(client: &Client) -> Result<Option<i64>, Fault> {
     let due = "SELECT collection FROM xmpp_unindexed WHERE due ORDER BY collection LIMIT 1";
     let migrated = "
@@ -112,7 +116,8 @@ async fn next_collection(client: &Client) -> Result<Option<i64>, Fault> {
     Ok(None)
 }
 
-/// Adds at most `left` blocks in a gap, and subtracts them. Returns the rows that remain in it, unless `left` is used up.
+/// Adds at most `left` blocks in a gap, and subtracts them. Returns the rows that remain in it,
+/// unless `left` is used up.
 async fn fill(
     client: &Client,
     collection: i64,

@@ -107,7 +107,8 @@ pub(super) async fn read(client: &Client, after: u64, mut through: u64) -> Resul
     })
 }
 
-/// The next collections that have rows, and whether each is erased as a whole. It skips through the index.
+/// The next collections that have rows, and whether each is erased as a whole. It skips through the
+/// index.
 pub(super) async fn collections(
     client: &Client,
     after: i64,
@@ -270,7 +271,8 @@ impl Reader<'_> {
         format!("content + 0 = {content} AND number + 0 <= {cursor} AND {VISIBLE}")
     }
 
-    /// The condition and the order for the visible rows of a part that are in a range; `None` if it has none. Fails if the time is up.
+    /// The condition and the order for the visible rows of a part that are in a range; `None` if it
+    /// has none. Fails if the time is up.
     fn clauses(
         &self,
         part: &Part,
@@ -287,7 +289,8 @@ impl Reader<'_> {
                 "time",
             ),
             Part::Numbers(numbers) if numbers.is_empty() => return Ok(None),
-            // Rows with known numbers are sorted, and not looked for in the order of the whole collection.
+            // Rows with known numbers are sorted, and not looked for in the order of the whole
+            // collection.
             Part::Numbers(numbers) => (
                 format!(
                     "number = ANY (ARRAY {numbers:?}::bigint[]) AND collection + 0 = {collection}

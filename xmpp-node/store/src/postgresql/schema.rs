@@ -7,11 +7,13 @@ use super::connection::Fault;
 use crate::Error;
 use crate::index::{Place, Range};
 
-/// The latest version of the tables. New ones have version 1, which the previous release can use, until they are upgraded.
+/// The latest version of the tables. New ones have version 1, which the previous release can use,
+/// until they are upgraded.
 pub(super) const VERSION: i32 = 2;
 
-/// `xmpp_store` has one row; its epoch is 0 while no cluster uses the database. An erasure is *pending* while rows that it hides may
-/// exist. The low scale factor lets autovacuum reach erased rows early.
+/// `xmpp_store` has one row; its epoch is 0 while no cluster uses the database. An erasure is
+/// *pending* while rows that it hides may exist. The low scale factor lets autovacuum reach erased
+/// rows early.
 const TABLES: &str = "
     CREATE TABLE IF NOT EXISTS xmpp_store (
         one boolean PRIMARY KEY DEFAULT true CHECK (one),
@@ -55,7 +57,8 @@ pub(super) const HAS_UPGRADE_UNCACHED: &str = "SELECT count(DISTINCT relname) = 
     WHERE indisprimary AND nspname = ANY (current_schemas(false))
     AND relname IN ('xmpp_latest_erasures', 'xmpp_blocks', 'xmpp_unindexed', 'xmpp_migration')";
 
-/// Counts the tables, and the primary keys of those with rows. A dump makes a key after it has loaded that table, also with several jobs.
+/// Counts the tables, and the primary keys of those with rows. A dump makes a key after it has
+/// loaded that table, also with several jobs.
 const PRESENT: &str = "SELECT num_nonnulls(to_regclass('xmpp_store'), to_regclass('xmpp_rows'), to_regclass('xmpp_erasures')),
     (SELECT count(*) FROM pg_index WHERE indisprimary AND indrelid IN (to_regclass('xmpp_rows')::oid, to_regclass('xmpp_erasures')::oid))";
 
@@ -65,14 +68,16 @@ pub(super) const ERASE_ALL: i16 = 1;
 pub(super) const EXPIRE: i16 = 2;
 pub(super) const REPLACE: i16 = 3;
 
-/// The condition that no pending erasure hides the row `r`. Unlike `NOT EXISTS`, it cannot become a join that loses the order.
+/// The condition that no pending erasure hides the row `r`. Unlike `NOT EXISTS`, it cannot become a
+/// join that loses the order.
 pub(super) const VISIBLE: &str = "
     r.number > (SELECT coalesce(max(e.number + 0), 0) FROM xmpp_erasures e
         WHERE pending AND kind = 1 AND e.collection = r.collection AND e.content = r.content)
     AND r.number > (SELECT coalesce(max(e.number + 0), 0) FROM xmpp_erasures e
         WHERE pending AND kind = 2 AND e.content = r.content AND e.time > r.time)";
 
-/// Begins a transaction with these statements, and returns whether the tables exist. It fails if a restore has made only a part of them.
+/// Begins a transaction with these statements, and returns whether the tables exist. It fails if a
+/// restore has made only a part of them.
 pub(super) async fn begin(client: &Client, statements: &str) -> Result<bool, Fault> {
     let answers = client
         .simple_query(&format!("{statements}; {PRESENT}"))
@@ -101,7 +106,8 @@ pub(super) async fn create(client: &Client) -> Result<(), Fault> {
     client
         .batch_execute("SELECT pg_advisory_xact_lock(2020438128)")
         .await?;
-    // `CREATE INDEX` locks its table even if the index exists, and would deadlock with a writer. The catalog cache may be outdated here.
+    // `CREATE INDEX` locks its table even if the index exists, and would deadlock with a writer.
+    // The catalog cache may be outdated here.
     let made =
         "SELECT FROM pg_tables WHERE schemaname = current_schema() AND tablename = 'xmpp_store'";
     if client.query_typed_opt(made, &[]).await?.is_none() {

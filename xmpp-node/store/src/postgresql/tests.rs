@@ -1,4 +1,5 @@
-//! The suite on Debian's PostgreSQL, and what only a shared database has. `tests/interop` tests TCP, TLS and passwords.
+//! The suite on Debian's PostgreSQL, and what only a shared database has. `tests/interop` tests
+//! TCP, TLS and passwords.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, chown};

@@ -32,7 +32,8 @@ impl Columns {
     }
 }
 
-/// Adds rows and erasures. Single rows are erased or replaced at once; the other erasures stay pending.
+/// Adds rows and erasures. Single rows are erased or replaced at once; the other erasures stay
+/// pending.
 pub(super) async fn insert(
     client: &Client,
     records: impl Iterator<Item = &Record>,
@@ -163,7 +164,8 @@ async fn delete_rows(
     schema::unsigned(&client.query_typed_one(&delete, values).await?, "count")
 }
 
-/// Of these erasures of single rows and the previous ones of the same ids, keeps only the last, which erases all that the others did.
+/// Of these erasures of single rows and the previous ones of the same ids, keeps only the last,
+/// which erases all that the others did.
 async fn supersede(client: &Client, numbers: &[i64]) -> Result<(), Fault> {
     let statement = "
         WITH latest AS (

@@ -1,10 +1,12 @@
 //! The blocks of [`crate::index`] in SQLite.
 //!
-//! A block is a document of the FTS5 table `terms`, in which column *n* has the terms of row *n*. That makes one entry for each term of a
-//! block and not of each row, so a block is added and removed several times faster. The table stores no text, and `postings` reads it.
+//! A block is a document of the FTS5 table `terms`, in which column *n* has the terms of row *n*.
+//! That makes one entry for each term of a block and not of each row, so a block is added and
+//! removed several times faster. The table stores no text, and `postings` reads it.
 //!
-//! The document of a removed block is *stale* until a purge has overwritten its entries (FTS5's `secure-delete`). `unindexed` lists the
-//! collections that may need a block. The migration adds all collections to it, from `indexing.next_collection` on.
+//! The document of a removed block is *stale* until a purge has overwritten its entries (FTS5's
+//! `secure-delete`). `unindexed` lists the collections that may need a block. The migration adds
+//! all collections to it, from `indexing.next_collection` on.
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
@@ -40,7 +42,8 @@ const fn is_archive(key: i64) -> bool {
     key >> NUMBER_BITS << NUMBER_BITS == content_key(Content::Messages)
 }
 
-/// Calls `visit` with the place and the tag of each row in a range that may have all terms, in order, until it returns false.
+/// Calls `visit` with the place and the tag of each row in a range that may have all terms, in
+/// order, until it returns false.
 pub(super) fn walk<E: From<rusqlite::Error>>(
     connection: &Connection,
     (key, range, backwards): (i64, Range, bool),
@@ -260,7 +263,8 @@ fn change_terms(
     Ok(())
 }
 
-/// Upgrades the schema if necessary, and adds a few blocks. Returns whether it should be called again.
+/// Upgrades the schema if necessary, and adds a few blocks. Returns whether it should be called
+/// again.
 pub(super) fn step(connection: &Connection) -> Result<bool, Error> {
     if !is_upgraded(connection)? {
         connection.execute_batch(&format!(

@@ -1,4 +1,5 @@
-//! Deletes the rows that pending erasures hide, and frees their space. Each function does one bounded step.
+//! Deletes the rows that pending erasures hide, and frees their space. Each function does one
+//! bounded step.
 
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension as _};
@@ -7,7 +8,8 @@ use super::writing::INSERT;
 use super::{NUMBER_BITS, indexing, signed};
 use crate::Error;
 
-/// The rows that one step deletes, and the collections that it visits. The part of a file has 32 KiB, all of which are overwritten.
+/// The rows that one step deletes, and the collections that it visits. The part of a file has 32
+/// KiB, all of which are overwritten.
 const STEP: usize = 256;
 /// The free pages that one step gives back to the file system.
 const STEP_PAGES: u32 = 1024;
@@ -15,7 +17,8 @@ const STEP_PAGES: u32 = 1024;
 /// The bytes of rows after which one step of packing ends.
 const PACKED_BYTES: usize = 2 << 20;
 
-/// Deletes at most `most` rows of a collection that are below a time and a number, and returns how many.
+/// Deletes at most `most` rows of a collection that are below a time and a number, and returns how
+/// many.
 fn delete(
     connection: &Connection,
     key: i64,
@@ -48,7 +51,8 @@ pub(super) fn purge_collections(connection: &Connection) -> Result<bool, Error> 
     Ok(left < STEP)
 }
 
-/// Leaps through the index from one collection to the next, so its work depends on the collections and on the expired rows alone.
+/// Leaps through the index from one collection to the next, so its work depends on the collections
+/// and on the expired rows alone.
 pub(super) fn purge_times(connection: &Connection) -> Result<bool, Error> {
     let mut first = connection.prepare_cached(
         "SELECT number, content, time, position FROM pending_times ORDER BY number LIMIT 1",
@@ -80,7 +84,8 @@ pub(super) fn purge_times(connection: &Connection) -> Result<bool, Error> {
     Ok(true)
 }
 
-/// Deletes the next rows and inserts them again, unchanged. Returns the number of the last one, if there were any.
+/// Deletes the next rows and inserts them again, unchanged. Returns the number of the last one, if
+/// there were any.
 pub(super) fn pack(connection: &Connection, after: i64) -> Result<Option<i64>, Error> {
     let (mut rows, mut bytes, mut last) = (Vec::new(), 0, None);
     let mut select =

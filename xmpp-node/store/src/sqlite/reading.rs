@@ -1,4 +1,5 @@
-//! Answers queries, and reads ranges of records. Both leave out the rows that pending erasures hide.
+//! Answers queries, and reads ranges of records. Both leave out the rows that pending erasures
+//! hide.
 
 use std::time::{Duration, Instant};
 
@@ -20,7 +21,8 @@ const STEPS: i32 = 2000;
 /// The rows that one batch looks at, hidden ones included.
 const BATCH_ROWS: usize = 8192;
 
-/// The pending erasures of one collection. Each hides the rows whose time and number are both lower.
+/// The pending erasures of one collection. Each hides the rows whose time and number are both
+/// lower.
 struct Hidden(Vec<Place>);
 
 impl Hidden {

@@ -138,8 +138,8 @@ fn damage_is_noticed_and_a_row_can_be_mended() {
     ));
 }
 
-/// SQLite moves rows between pages when their neighbours go, so the collections are erased one after the other. Version 3.40 left
-/// copies of moved rows behind.
+/// SQLite moves rows between pages when their neighbours go, so the collections are erased one
+/// after the other. Version 3.40 left copies of moved rows behind.
 #[test]
 fn purged_text_is_in_no_file_and_its_space_is_given_back() {
     let (directory, database) = new();

@@ -84,7 +84,8 @@ impl Writer {
         Ok(transaction.commit()?)
     }
 
-    /// Lets `read` see a batch in a transaction that is rolled back. Its pages stay in memory, so it needs no space on the disk.
+    /// Lets `read` see a batch in a transaction that is rolled back. Its pages stay in memory, so
+    /// it needs no space on the disk.
     pub(super) fn preview<T>(
         &mut self,
         batch: &Batch,
@@ -124,7 +125,8 @@ impl Writer {
         result
     }
 
-    /// A page has rows of many collections, and new rows go only to the last page. So erasing a collection frees few pages by itself.
+    /// A page has rows of many collections, and new rows go only to the last page. So erasing a
+    /// collection frees few pages by itself.
     pub(super) fn compact(&mut self, may_begin: bool) -> Result<bool, Error> {
         let begins = || (may_begin && std::mem::take(&mut self.is_sparse)).then_some(0);
         let Some(after) = self.packed.or_else(begins) else {
@@ -192,7 +194,8 @@ impl Writer {
         Ok(self.has_remains)
     }
 
-    /// Copies the WAL into the file and empties it. Returns false if a reader still needs it after this time.
+    /// Copies the WAL into the file and empties it. Returns false if a reader still needs it after
+    /// this time.
     pub(super) fn truncate(&self, patience: Duration) -> Result<bool, Error> {
         self.connection.busy_timeout(patience)?;
         let is_busy = self
@@ -260,7 +263,8 @@ fn is_outdated(connection: &Connection, record: &Record) -> Result<bool, Error> 
     Ok(!record.change.is_tombstone() && later.exists(note)?)
 }
 
-/// Whether two records give an item, such as a read marker, a new value. That is frequent, and the old value is not worth a checkpoint.
+/// Whether two records give an item, such as a read marker, a new value. That is frequent, and the
+/// old value is not worth a checkpoint.
 fn is_update(erasure: &Record, next: &Record) -> bool {
     matches!(&next.change, Change::Put(of, row) if of.content == Content::Items && erasure.change == Change::erase(*of, row.id))
 }
@@ -280,7 +284,8 @@ fn supersede(connection: &Connection, note: [i64; 6]) -> Result<(), Error> {
     Ok(())
 }
 
-/// Hides the rows that a record erases or replaces, and returns its row for the table `erasures`. It may have been done before.
+/// Hides the rows that a record erases or replaces, and returns its row for the table `erasures`.
+/// It may have been done before.
 fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
     let run = |sql: &str, values: &[i64]| {
         connection
@@ -322,7 +327,8 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
         }
         Change::Expire(content, time) => {
             let (content, time) = (content_key(content), signed(time));
-            // It hides all that these hide. One that has begun goes on, or a long purge would never reach the last collections.
+            // It hides all that these hide. One that has begun goes on, or a long purge would never
+            // reach the last collections.
             run(
                 "DELETE FROM pending_times WHERE content = ?1 AND time <= ?2 AND position = ?1",
                 &[content, time],

@@ -25,7 +25,8 @@ const WORDS: [&str; 16] = [
     "a",
 ];
 
-/// Rows are added, imported, replaced and erased while the migration and the index advance by single steps.
+/// Rows are added, imported, replaced and erased while the migration and the index advance by
+/// single steps.
 pub(super) fn indexed_queries_equal_the_model(seed: u64, database: &dyn Database) {
     let (mut random, mut model) = (Rng::with_seed(seed), Model::default());
     let (mut now, mut known) = (1000, vec![RowId::default()]);

@@ -1,4 +1,5 @@
-//! Repairs or removes a detail that other servers accept and this one does not, so that the rest of its record is imported.
+//! Repairs or removes a detail that other servers accept and this one does not, so that the rest of
+//! its record is imported.
 //!
 //! No repair grants access: a room with an invalid password is still refused.
 
@@ -83,7 +84,8 @@ pub(super) fn record(data: &mut RecordData, omissions: &mut Omissions<'_>) {
     }
 }
 
-/// An address of which only the resourcepart is invalid. Prosody and ejabberd follow RFC 6122, which allows more characters.
+/// An address of which only the resourcepart is invalid. Prosody and ejabberd follow RFC 6122,
+/// which allows more characters.
 pub(super) fn address(parse: &Parse, text: &str) -> Option<Jid> {
     match text.split_once('/')? {
         (bare, "") => parse(bare).ok(),
@@ -91,7 +93,8 @@ pub(super) fn address(parse: &Parse, text: &str) -> Option<Jid> {
     }
 }
 
-/// A valid resourcepart that resembles the given one. A middle dot becomes a hyphen, and other invalid characters are removed.
+/// A valid resourcepart that resembles the given one. A middle dot becomes a hyphen, and other
+/// invalid characters are removed.
 fn resource(given: &str) -> String {
     let is_valid = |text: &str| Jid::resourcepart(text).is_ok();
     if is_valid(given) {
@@ -111,7 +114,8 @@ fn resource(given: &str) -> String {
     }
 }
 
-/// Removes the characters that XML does not allow, and what exceeds `most` bytes. Returns whether there were any.
+/// Removes the characters that XML does not allow, and what exceeds `most` bytes. Returns whether
+/// there were any.
 fn shorten(text: &mut String, most: usize) -> bool {
     let before = text.len();
     text.retain(xml::allows);

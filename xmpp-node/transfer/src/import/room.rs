@@ -78,7 +78,8 @@ pub(super) fn extras(
     extras
 }
 
-/// Owners may use all characters of XML, also the control characters that admin requests refuse. `repair` has checked the other texts.
+/// Owners may use all characters of XML, also the control characters that admin requests refuse.
+/// `repair` has checked the other texts.
 fn check(settings: &RoomSettings) -> Result<(), String> {
     let mut rest = settings.clone();
     (rest.title, rest.description) = (None, None);

@@ -1,4 +1,5 @@
-//! Checks the XML of an import by the rules of a stream and the limits of stored data, so that clients can read all that is stored.
+//! Checks the XML of an import by the rules of a stream and the limits of stored data, so that
+//! clients can read all that is stored.
 
 use xmpp_core::framer::{Element, Frame, Framer, Limits};
 use xmpp_core::jid::{Jid, JidError};
@@ -29,7 +30,8 @@ pub(super) fn element(text: &str) -> Result<Element, String> {
     }
 }
 
-/// The same as a text. The declaration of `stream` that an export has added is removed, so the text is stored as it was before.
+/// The same as a text. The declaration of `stream` that an export has added is removed, so the text
+/// is stored as it was before.
 pub(super) fn checked(text: &str) -> Result<String, String> {
     element(text)?;
     let (text, added) = (text.trim(), format!(" xmlns:stream='{}'", ns::STREAMS));
@@ -37,7 +39,8 @@ pub(super) fn checked(text: &str) -> Result<String, String> {
     Ok([name, rest.strip_prefix(&added).unwrap_or(rest)].concat())
 }
 
-/// A stanza of this kind, without the `<stanza-id/>`s in the name of `ids_of`. Invalid resourceparts are repaired.
+/// A stanza of this kind, without the `<stanza-id/>`s in the name of `ids_of`. Invalid
+/// resourceparts are repaired.
 pub(super) fn stanza(
     parse: &Parse,
     text: &str,

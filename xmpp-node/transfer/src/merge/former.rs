@@ -1,4 +1,5 @@
-//! Keeps former users and rooms from returning, and their rights from the next holders of their names.
+//! Keeps former users and rooms from returning, and their rights from the next holders of their
+//! names.
 
 use std::collections::BTreeSet;
 
@@ -72,8 +73,9 @@ pub fn hold_retirements(
     });
 }
 
-/// Handles the users whose names were freed here since an earlier import of the source. If a name belongs to somebody else now, its steps
-/// are dropped. Returns the other users, who must be disabled once they are added.
+/// Handles the users whose names were freed here since an earlier import of the source. If a name
+/// belongs to somebody else now, its steps are dropped. Returns the other users, who must be
+/// disabled once they are added.
 pub fn take_freed(
     router: &Router,
     request: &Merge,
@@ -102,8 +104,8 @@ pub fn take_freed(
     removed
 }
 
-/// Removes the new contacts and affiliations that the source has for a former user whose name belongs to somebody else now, or
-/// to nobody. Bans stay.
+/// Removes the new contacts and affiliations that the source has for a former user whose name
+/// belongs to somebody else now, or to nobody. Bans stay.
 pub fn spare_reused(router: &Router, request: &Merge, command: &mut Command, done: &mut Merged) {
     let (Command::Merge(merge) | Command::MergeWith(merge, _)) = &mut *command else {
         return;

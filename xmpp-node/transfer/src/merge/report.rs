@@ -8,7 +8,8 @@ use xmpp_core::modules::origins::{Change, Plan, Topic, Verdict};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::merge::{Differences, MAX_NAMES, MergeOutcome, Merged};
 
-/// Adds the plan of a command to a result. If the command has failed, `remaining` is its plan afterwards; otherwise it is empty.
+/// Adds the plan of a command to a result. If the command has failed, `remaining` is its plan
+/// afterwards; otherwise it is empty.
 pub fn report(router: &Router, owner: &Jid, mut plan: Plan, remaining: &Plan, done: &mut Merged) {
     report_locked(router, owner, &mut plan, done);
 
@@ -40,7 +41,8 @@ pub fn report(router: &Router, owner: &Jid, mut plan: Plan, remaining: &Plan, do
     }
 }
 
-/// Neither a password nor the end of the import's own reason lets a user in whom the directory has disabled.
+/// Neither a password nor the end of the import's own reason lets a user in whom the directory has
+/// disabled.
 fn report_locked(router: &Router, owner: &Jid, plan: &mut Plan, done: &mut Merged) {
     let follows = |it: &Change, topic| it.verdict == Verdict::Follows && it.topic == topic;
     let enables = |it: &Change| follows(it, Topic::Accounts) && it.source.is_none();

@@ -1,4 +1,5 @@
-//! Sums up a message that would flood the log, such as that of a port while the process has no file descriptors left.
+//! Sums up a message that would flood the log, such as that of a port while the process has no file
+//! descriptors left.
 
 use std::time::Duration;
 

@@ -93,7 +93,8 @@ impl Account {
 }
 
 impl Passwords {
-    /// Calls `overrides` before each use of the file, for changes that are in force although the file does not have them.
+    /// Calls `overrides` before each use of the file, for changes that are in force although the
+    /// file does not have them.
     #[must_use]
     pub fn with_overrides(
         self,

@@ -10,7 +10,8 @@ use crate::settings::erasure::{self, Method};
 const LONGEST: u32 = 36_500;
 
 impl Run<'_> {
-    /// Schedules the erasure of what `wanted` keeps for a shorter time than `held`. Returns the settings that may be sent now.
+    /// Schedules the erasure of what `wanted` keeps for a shorter time than `held`. Returns the
+    /// settings that may be sent now.
     pub(super) async fn shorten(&mut self, wanted: &Chat, held: &Chat) -> Result<Chat, Fault> {
         let mut allowed = wanted.clone();
         if self.leader.store.is_none() {
@@ -32,7 +33,8 @@ impl Run<'_> {
         Ok(allowed)
     }
 
-    /// Cancels the pending erasures of the kind that `is_dropped` selects: the spec no longer has a retention for it.
+    /// Cancels the pending erasures of the kind that `is_dropped` selects: the spec no longer has a
+    /// retention for it.
     pub(super) async fn keep(
         &mut self,
         is_dropped: fn(&ErasureTarget) -> bool,
@@ -57,7 +59,8 @@ impl Run<'_> {
         }
     }
 
-    /// The days for which the cluster may keep its files; `None` if it has none to lose. It does not show them while upload is off.
+    /// The days for which the cluster may keep its files; `None` if it has none to lose. It does
+    /// not show them while upload is off.
     async fn file_days(&self, held: &Chat) -> Result<Option<u32>, Fault> {
         if let Some(upload) = &held.upload {
             return Ok(Some(upload.days));

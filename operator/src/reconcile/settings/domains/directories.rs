@@ -1,6 +1,8 @@
-//! Tries the settings of directories before they replace working ones, and reports directories that fail.
+//! Tries the settings of directories before they replace working ones, and reports directories that
+//! fail.
 //!
-//! Bound: a failed trial is repeated after [`RETRY`] at the earliest, since a directory may lock an account after some failed binds.
+//! Bound: a failed trial is repeated after [`RETRY`] at the earliest, since a directory may lock an
+//! account after some failed binds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -27,7 +29,8 @@ const NOTE: &str = "directoryPorts";
 pub(in crate::reconcile) type Trials = BTreeMap<u64, (Instant, Option<DirectoryFault>)>;
 
 impl Reconciler {
-    /// *Reads.* Gives each entry whose directory fails its trial a fault, and a request that leaves the directory in force as it is.
+    /// *Reads.* Gives each entry whose directory fails its trial a fault, and a request that leaves
+    /// the directory in force as it is.
     pub(super) async fn try_directories(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -42,7 +45,8 @@ impl Reconciler {
         Ok(())
     }
 
-    /// *Writes.* Notes the ports of the spec's directories and those that Jitsi's chart names, once these are all in force.
+    /// *Writes.* Notes the ports of the spec's directories and those that Jitsi's chart names, once
+    /// these are all in force.
     pub(super) async fn note_directory_ports(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
         let urls = ctx.cluster.spec.directory_urls();
         let ports: BTreeSet<u16> = urls
@@ -57,7 +61,8 @@ impl Reconciler {
     }
 }
 
-/// *Pure.* The ports that members need although the spec may not name them: for the settings in force, and for Jitsi's chart.
+/// *Pure.* The ports that members need although the spec may not name them: for the settings in
+/// force, and for Jitsi's chart.
 pub(in crate::reconcile) fn outgoing_ports(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
     &ports_in_force(ctx) | &ports_of_chart(ctx)
 }
@@ -134,7 +139,8 @@ struct Trial<'a> {
 }
 
 impl Trial<'_> {
-    /// What a member finds wrong with these settings, or with those in force. Settings that have passed are not tried again.
+    /// What a member finds wrong with these settings, or with those in force. Settings that have
+    /// passed are not tried again.
     async fn run(
         &mut self,
         pod: &str,

@@ -1,13 +1,16 @@
-//! Holds the request for Jitsi back when it would change a running installation in a way that nobody has asked for.
+//! Holds the request for Jitsi back when it would change a running installation in a way that
+//! nobody has asked for.
 //!
-//! A note in the cluster's record lists the objects of the chart that the operator has read. It prevents two such changes:
+//! A note in the cluster's record lists the objects of the chart that the operator has read. It
+//! prevents two such changes:
 //!
-//! - Release 0.3.0 wrote no note, and ignored most of the chart. An upgrade of the operator must neither admit nor exclude anybody, so
-//!   settings that only the chart has wait for an annotation.
+//! - Release 0.3.0 wrote no note, and ignored most of the chart. An upgrade of the operator must
+//!   neither admit nor exclude anybody, so settings that only the chart has wait for an annotation.
 //! - When an object of the chart is deleted, its rules must not vanish with it.
 //!
-//! An installation of release 0.3.0 runs as its spec says even if the chart is not applied. So a second note keeps the faults of the
-//! chart out of `Ready`, until they are fixed or the owner changes `spec.jitsi`.
+//! An installation of release 0.3.0 runs as its spec says even if the chart is not applied. So a
+//! second note keeps the faults of the chart out of `Ready`, until they are fixed or the owner
+//! changes `spec.jitsi`.
 
 use std::collections::BTreeSet;
 
@@ -24,12 +27,14 @@ use crate::settings::domains::{self, Fault, Kind, Origin, Wanted, field_of};
 
 /// Key of the cluster's record: the objects of Jitsi's chart that were found.
 const NOTE: &str = "jitsiChart";
-/// Key of the cluster's record: the hash of `spec.jitsi` when the operator found an installation of release 0.3.0 with a fault.
+/// Key of the cluster's record: the hash of `spec.jitsi` when the operator found an installation of
+/// release 0.3.0 with a fault.
 const INHERITED: &str = "jitsiInherited";
 
 impl Reconciler {
-    /// *Writes.* Replaces the request for Jitsi by a fault if it must wait, and keeps the notes up to date. Returns whether the
-    /// installation is one of release 0.3.0 whose spec is unchanged.
+    /// *Writes.* Replaces the request for Jitsi by a fault if it must wait, and keeps the notes up
+    /// to date. Returns whether the installation is one of release 0.3.0 whose spec is
+    /// unchanged.
     pub(super) async fn vet_jitsi(
         &self,
         ctx: &ReconcileContext<'_>,

@@ -1,4 +1,5 @@
-//! Removes the domains, room services and Jitsi that the operator has made and the spec no longer names, and puts back what it names again.
+//! Removes the domains, room services and Jitsi that the operator has made and the spec no longer
+//! names, and puts back what it names again.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +15,8 @@ use crate::settings::erasure::{self, Method};
 use crate::settings::users::domain_of;
 
 impl Progress {
-    /// Notes of each thing that the spec names for the first time, or again, whether it is there already.
+    /// Notes of each thing that the spec names for the first time, or again, whether it is there
+    /// already.
     pub(super) async fn note_new(
         &mut self,
         run: &Run<'_>,
@@ -40,7 +42,8 @@ impl Progress {
         Ok(())
     }
 
-    /// Forgets the removal of things that are in service nevertheless. They belong to the administrator who has put them back.
+    /// Forgets the removal of things that are in service nevertheless. They belong to the
+    /// administrator who has put them back.
     pub(super) async fn forget_returned(&mut self, run: &Run<'_>) -> Result<()> {
         let removed: Vec<&Thing> = self.record.removed().collect();
         let held = in_service(run, &removed).await?;
@@ -77,7 +80,8 @@ impl Progress {
         Ok(())
     }
 
-    /// Removes what the operator has made and the spec no longer names, and forgets what is not the operator's.
+    /// Removes what the operator has made and the spec no longer names, and forgets what is not the
+    /// operator's.
     pub(super) async fn remove(&mut self, run: &mut Run<'_>, wanted: &[Wanted]) -> Result<()> {
         let taken = domains::taken(&run.ctx.cluster.spec);
         let of_jitsi = run.leader.jitsi.as_ref();
@@ -168,7 +172,8 @@ impl Progress {
         Ok(true)
     }
 
-    /// Why a request must not be sent, if it would [erase persistent rooms](domains::endangered) without their grace period.
+    /// Why a request must not be sent, if it would [erase persistent rooms](domains::endangered)
+    /// without their grace period.
     pub(super) async fn spare_rooms(
         &mut self,
         run: &Run<'_>,

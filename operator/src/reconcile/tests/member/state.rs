@@ -1,4 +1,5 @@
-//! The replicated state of the member of these tests. Requests change it as they do that of a node, and it notes what they erase.
+//! The replicated state of the member of these tests. Requests change it as they do that of a node,
+//! and it notes what they erase.
 
 mod applications;
 mod federation;
@@ -245,7 +246,8 @@ impl State {
         }
     }
 
-    /// A shorter retention erases at once, unless it is pending. A longer one ends a pending erasure.
+    /// A shorter retention erases at once, unless it is pending. A longer one ends a pending
+    /// erasure.
     fn set_chat(&mut self, new: &Value) {
         let old = self.settings.chat.replace(new.clone());
         for (kind, field) in [("archive", "/archive_days"), ("files", "/upload/days")] {

@@ -6,7 +6,8 @@
 //! | sets it | does not | the spec's value |
 //! | sets it | sets another value | the spec's value, and the contradiction is reported |
 //!
-//! Relays and the connection to a directory decide nobody's access, so the spec replaces them without a report.
+//! Relays and the connection to a directory decide nobody's access, so the spec replaces them
+//! without a report.
 
 use std::collections::BTreeSet;
 
@@ -98,7 +99,8 @@ impl Merge<'_> {
         }
     }
 
-    /// The same for a list whose order does not matter, and which the spec omits by leaving it empty.
+    /// The same for a list whose order does not matter, and which the spec omits by leaving it
+    /// empty.
     fn take_list(
         &mut self,
         field: &str,

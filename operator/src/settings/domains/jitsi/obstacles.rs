@@ -1,4 +1,5 @@
-//! Finds what keeps the operator from applying Jitsi's chart at all. Anything else would drop an access rule, or cut Jitsi's pods off.
+//! Finds what keeps the operator from applying Jitsi's chart at all. Anything else would drop an
+//! access rule, or cut Jitsi's pods off.
 
 use xmpp_jitsi::{Place, Reading, Refusal};
 use xmpp_node_api::admin::{Jitsi, JitsiLogin};
@@ -118,7 +119,8 @@ fn same_domains(chart: &Chart, own: &Jitsi) -> Result<(), Fault> {
 fn login(asked: &JitsiSpec, chart: &Chart, own: &Jitsi, theirs: &JitsiLogin) -> Result<(), Fault> {
     let fix = match (&own.login, theirs) {
         (_, JitsiLogin::Anonymous) => return Ok(()),
-        // jicofo takes every address at the domain for logged in, and would make everybody a moderator.
+        // jicofo takes every address at the domain for logged in, and would make everybody a
+        // moderator.
         (JitsiLogin::Anonymous, _) if asked.login.is_some() => {
             "remove the field, or set it to Passwords, Directory or Tokens; otherwise Jitsi treats every participant as authenticated"
         }

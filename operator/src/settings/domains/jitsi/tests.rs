@@ -21,7 +21,8 @@ fn data(variables: &str) -> Data {
         .collect()
 }
 
-/// The settings for a release `j` whose Prosody has this container, among these ConfigMaps and Secrets.
+/// The settings for a release `j` whose Prosody has this container, among these ConfigMaps and
+/// Secrets.
 fn merged_from(
     fields: &Value,
     container: Option<Value>,

@@ -1,6 +1,7 @@
 //! The client of one person, with the stanzas that it has yet to receive.
 //!
-//! To keep the load generator cheap, a stanza is recognised by its start tag and a text search, and is never parsed into a tree.
+//! To keep the load generator cheap, a stanza is recognised by its start tag and a text search, and
+//! is never parsed into a tree.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -52,7 +53,8 @@ struct Expected {
     count: Option<u32>,
 }
 
-/// Waits for stanzas to any number of clients. It is complete when the last of them has dropped its reference.
+/// Waits for stanzas to any number of clients. It is complete when the last of them has dropped its
+/// reference.
 pub(super) struct Step(Arc<oneshot::Sender<()>>, oneshot::Receiver<()>);
 
 /// What all clients have received.
@@ -137,7 +139,8 @@ impl Step {
 }
 
 impl Counts {
-    /// Returns and resets the number of received stanzas, and that of the messages that were not due.
+    /// Returns and resets the number of received stanzas, and that of the messages that were not
+    /// due.
     pub(super) fn take(&self) -> (u64, u64) {
         let take = |count: &AtomicU64| count.swap(0, Ordering::Relaxed);
         (take(&self.stanzas), take(&self.surplus))
@@ -182,7 +185,8 @@ impl Reader {
         };
         let Some(due) = due else { return };
         let Some(expected) = lock(&self.due).remove(&due) else {
-            // Servers may repeat presences and PEP notifications. ejabberd notifies a publisher twice.
+            // Servers may repeat presences and PEP notifications. ejabberd notifies a publisher
+            // twice.
             let is_surplus = match due {
                 Due::Message(_) => !text.contains(MARKERS),
                 Due::Result(_) => true,

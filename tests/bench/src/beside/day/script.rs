@@ -1,7 +1,8 @@
 //! What people do during the day. It is the same for each server.
 //!
-//! A fixed number of logins or conversations run at a time. Each step begins when the stanzas of the previous one have arrived.
-//! A person writes on the first device. Further ones log in alike, and receive all messages and read markers.
+//! A fixed number of logins or conversations run at a time. Each step begins when the stanzas of
+//! the previous one have arrived. A person writes on the first device. Further ones log in alike,
+//! and receive all messages and read markers.
 
 mod login;
 
@@ -68,7 +69,8 @@ impl<'a> Day<'a> {
         }
     }
 
-    /// Lets the server learn the capabilities of the clients, which it would know from earlier days.
+    /// Lets the server learn the capabilities of the clients, which it would know from earlier
+    /// days.
     pub(super) async fn warm_up(&self) -> Result<()> {
         (self.say)("warming up");
         let (person, counts, step) = (self.people.len() - 1, Arc::default(), Step::new());
@@ -244,7 +246,8 @@ impl<'a> Day<'a> {
         (id, message)
     }
 
-    /// Returns the request that publishes a read marker (XEP-0490). All devices expect its notification.
+    /// Returns the request that publishes a read marker (XEP-0490). All devices expect its
+    /// notification.
     fn mark_read(&self, person: usize, step: &Step, with: &str, by: &str) -> Result<String> {
         let serial = self.next_serial();
         for desk in self.desks_of(person) {

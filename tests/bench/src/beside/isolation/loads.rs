@@ -1,4 +1,5 @@
-//! The most expensive requests that we know for each module, within the default limits. `§` stands for a number.
+//! The most expensive requests that we know for each module, within the default limits. `§` stands
+//! for a number.
 
 pub(super) const ROOMS: &str = "conference.example.test";
 const GREEDY: &str = "user0@example.test";

@@ -1,4 +1,5 @@
-//! Gives ejabberd a company: all its data in PostgreSQL, and the modules for the features that our chat services have.
+//! Gives ejabberd a company: all its data in PostgreSQL, and the modules for the features that our
+//! chat services have.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};

@@ -1,6 +1,7 @@
 //! Gives Prosody a company, and the modules for the features that our chat services have.
 //!
-//! Messages and PEP items are in SQLite with a write-ahead log. All else is in Lua files, which Prosody reads faster than JSON in a table.
+//! Messages and PEP items are in SQLite with a write-ahead log. All else is in Lua files, which
+//! Prosody reads faster than JSON in a table.
 
 use std::fmt::Write as _;
 use std::fs;

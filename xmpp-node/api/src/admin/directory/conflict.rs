@@ -5,7 +5,8 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A person of the directory who cannot log in, because the person's name and id do not lead to the same account.
+/// A person of the directory who cannot log in, because the person's name and id do not lead to the
+/// same account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DirectoryConflict {
     /// The address of the existing account.

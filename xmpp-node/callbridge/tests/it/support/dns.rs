@@ -32,7 +32,8 @@ impl Dns {
         let socket = UdpSocket::bind("127.0.0.1:0").await.expect("a port");
         let address = socket.local_addr().expect("an address");
         server.register_socket(socket);
-        // Without it a truncated answer could not be asked for again; another test may hold the port by chance.
+        // Without it a truncated answer could not be asked for again; another test may hold the
+        // port by chance.
         if let Ok(listener) = TcpListener::bind(address).await {
             server.register_listener(listener, Duration::from_secs(5), 128);
         }

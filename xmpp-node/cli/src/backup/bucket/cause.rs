@@ -1,5 +1,6 @@
-//! Why a store did not do what it was asked, and what helps. Each cause has its own text: credentials, rights, bucket,
-//! region, clock, certificate, address. The store's own status, code and message follow it.
+//! Why a store did not do what it was asked, and what helps. Each cause has its own text:
+//! credentials, rights, bucket, region, clock, certificate, address. The store's own status, code
+//! and message follow it.
 
 use jiff::SignedDuration;
 use xmpp_node::s3::{Answer, Error, LastRequest};

@@ -1,14 +1,16 @@
 //! Where the credentials for a bucket come from.
 //!
-//! If it is given none, the library asks the metadata service of a cloud. Outside of that cloud, anybody on the link may have
-//! that address. So the library is left without credentials only if the administrator has said so.
+//! If it is given none, the library asks the metadata service of a cloud. Outside of that cloud,
+//! anybody on the link may have that address. So the library is left without credentials only if
+//! the administrator has said so.
 
 use object_store::aws::AmazonS3Builder;
 
 use super::{set, with_variables};
 use crate::Failure;
 
-/// The sources in the order of the SDKs of AWS: the variables that each needs, and further ones that it takes.
+/// The sources in the order of the SDKs of AWS: the variables that each needs, and further ones
+/// that it takes.
 const SOURCES: [(&[&str], &[&str]); 3] = [
     (
         &["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"],
@@ -27,7 +29,8 @@ const SOURCES: [(&[&str], &[&str]); 3] = [
     ),
 ];
 
-/// Gives the library the first source whose variables are set, or else the metadata service if `from_instance` allows it.
+/// Gives the library the first source whose variables are set, or else the metadata service if
+/// `from_instance` allows it.
 pub(super) fn choose(
     builder: AmazonS3Builder,
     from_instance: bool,

@@ -1,7 +1,7 @@
 //! Reads an object as a stream, without a copy on disk. The calls block.
 //!
-//! A store closes the connection of a reader that pauses, for example at a prompt. So a download that breaks off continues with a
-//! request for the rest.
+//! A store closes the connection of a reader that pauses, for example at a prompt. So a download
+//! that breaks off continues with a request for the rest.
 //!
 //! Bounds: one piece in memory; [`RETRIES`] requests in a row that bring no data.
 

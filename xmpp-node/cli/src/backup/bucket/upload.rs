@@ -40,7 +40,8 @@ struct Upload<'a> {
 }
 
 impl Bucket {
-    /// Stores a file. The object appears when it is complete. Returns false if another object has taken the name.
+    /// Stores a file. The object appears when it is complete. Returns false if another object has
+    /// taken the name.
     pub(in crate::backup) async fn put(
         &self,
         folder: &str,

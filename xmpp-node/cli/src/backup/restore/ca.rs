@@ -1,4 +1,5 @@
-//! What a restore has done with the CA that clients and bridges trust. It is judged by the certificate that the node then presents.
+//! What a restore has done with the CA that clients and bridges trust. It is judged by the
+//! certificate that the node then presents.
 
 use serde::Serialize;
 use xmpp_files::{pem, watched};

@@ -61,7 +61,8 @@ impl Ready {
         })
     }
 
-    /// Sends `lines`, and then all that follows the first line of the backup. Returns the length of the state.
+    /// Sends `lines`, and then all that follows the first line of the backup. Returns the length of
+    /// the state.
     pub(super) async fn send(
         self,
         lines: Vec<u8>,
@@ -124,7 +125,8 @@ fn incomplete(chosen: &Chosen, broken: &Broken) -> Failure {
     )
 }
 
-/// Holds the last bytes back until it is flushed, so that a node never gets the end of a backup that has failed a check.
+/// Holds the last bytes back until it is flushed, so that a node never gets the end of a backup
+/// that has failed a check.
 struct Outgoing {
     buffer: Vec<u8>,
     sender: mpsc::Sender<Bytes>,

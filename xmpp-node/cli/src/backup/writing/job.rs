@@ -1,4 +1,5 @@
-//! One run of `xmpp backup`, wherever its file goes: the chain that it continues, the request to the node, and what it reports.
+//! One run of `xmpp backup`, wherever its file goes: the chain that it continues, the request to
+//! the node, and what it reports.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -75,7 +76,8 @@ impl<'a> Job<'a> {
         Ok(self)
     }
 
-    /// Asks the node for a backup, and writes it. A file of a chain is complete only by [`Self::write_file`].
+    /// Asks the node for a backup, and writes it. A file of a chain is complete only by
+    /// [`Self::write_file`].
     pub(super) async fn write(&self, out: impl Write) -> Result<Written, Unwritten> {
         let previous = self.previous();
         let after = self
@@ -231,7 +233,8 @@ impl Stored {
                     .to_owned(),
             });
         }
-        // The first failure ends it: the rest may be needed by that file, and what protects it most likely protects them too.
+        // The first failure ends it: the rest may be needed by that file, and what protects it most
+        // likely protects them too.
         for name in others.surplus {
             location.remove(name).await?;
             self.shown.removed.push(name.to_owned());

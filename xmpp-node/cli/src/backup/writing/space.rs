@@ -1,7 +1,8 @@
 //! Frees space in a folder that cannot take one more backup.
 //!
-//! Only those backups go early that `--keep` would remove after the new one, and only while a newer one stays that can be
-//! restored. So a backup that then fails never leaves the folder without one. A chain goes only if no backup that stays needs it.
+//! Only those backups go early that `--keep` would remove after the new one, and only while a newer
+//! one stays that can be restored. So a backup that then fails never leaves the folder without one.
+//! A chain goes only if no backup that stays needs it.
 
 use std::fs;
 use std::io;
@@ -88,7 +89,8 @@ impl Folder<'_> {
             .is_some_and(|(newest, free)| free < newest)
     }
 
-    /// Removes the backups that may go before the new one is complete, and adds their names to `removed`.
+    /// Removes the backups that may go before the new one is complete, and adds their names to
+    /// `removed`.
     fn free(&self, removed: &mut Vec<String>) -> Result<(), Failure> {
         let names = files(self.path).map_err(|error| local(self.path, &error))?;
         let own = dated::made_by(&names, self.cluster, Timestamp::now());

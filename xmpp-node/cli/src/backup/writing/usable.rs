@@ -1,4 +1,5 @@
-//! Finds the backups that cannot be restored, so that `--keep` does not count them. The calls block.
+//! Finds the backups that cannot be restored, so that `--keep` does not count them. The calls
+//! block.
 //!
 //! Nothing is remembered between runs: each run that would delete a backup first reads those that
 //! stay. It needs no key, so of a file without a checksum it sees only the beginning.
@@ -14,7 +15,8 @@ use crate::backup::location::Location;
 use crate::backup::progress::Meter;
 
 /// The most that one run downloads of backups outside chains. A bucket guards its objects and
-/// charges for downloads, and these backups are pruned in every run, whereas a chain is pruned once.
+/// charges for downloads, and these backups are pruned in every run, whereas a chain is pruned
+/// once.
 const DOWNLOAD_BYTES: u64 = 256 << 20;
 
 /// The unusable ones among `backups`, up to the point at which `wanted` usable ones are found.

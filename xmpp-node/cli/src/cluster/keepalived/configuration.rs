@@ -1,7 +1,8 @@
 //! The text of `keepalived.conf` for one host.
 //!
-//! VRRP uses multicast here, so the file names no other member and stays valid when members come and go. With a list of peers, a host that
-//! is missing from one list would hear no advertisement, and take the address too.
+//! VRRP uses multicast here, so the file names no other member and stays valid when members come
+//! and go. With a list of peers, a host that is missing from one list would hear no advertisement,
+//! and take the address too.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -109,8 +110,9 @@ vrrp_instance xmpp_{name} {{
         number(self.address) % 255 + 1
     }
 
-    /// 105 to 254. The priority decides who takes over first, so those of neighbouring hosts are far apart. Their order depends on the
-    /// floating address, which spreads several of them over the hosts.
+    /// 105 to 254. The priority decides who takes over first, so those of neighbouring hosts are
+    /// far apart. Their order depends on the floating address, which spreads several of them
+    /// over the hosts.
     fn priority(&self) -> u128 {
         let position = number(self.own) % 150 + number(self.address) % 150;
         105 + position * 53 % 150

@@ -1,4 +1,5 @@
-//! Lists that consist of rows: plain text, CSV with or without a header, hosts files, and the entries of a list from YAML or Lua.
+//! Lists that consist of rows: plain text, CSV with or without a header, hosts files, and the
+//! entries of a list from YAML or Lua.
 
 use std::net::IpAddr;
 
@@ -161,7 +162,8 @@ fn hosts(names: &str, domains: &mut Vec<String>) -> Result<Option<String>, Strin
     Ok((!local.is_empty()).then(|| format!("{} is a host name without a dot", local.join(" "))))
 }
 
-/// The cells of the record of CSV (RFC 4180) with which a text begins, and its length without the end of the line.
+/// The cells of the record of CSV (RFC 4180) with which a text begins, and its length without the
+/// end of the line.
 fn record(text: &str, delimiter: char) -> (Vec<String>, usize) {
     let (mut cells, mut rest) = (Vec::new(), text);
     loop {
@@ -177,7 +179,8 @@ fn record(text: &str, delimiter: char) -> (Vec<String>, usize) {
     }
 }
 
-/// A cell in quotes and the text after it. A stray quote is ordinary text, so that it cannot swallow the next rows.
+/// A cell in quotes and the text after it. A stray quote is ordinary text, so that it cannot
+/// swallow the next rows.
 fn quoted(text: &str, delimiter: char) -> Option<(String, &str)> {
     let (mut cell, mut rest) = (String::new(), text.strip_prefix('"')?);
     loop {
@@ -216,7 +219,8 @@ fn unquoted(text: &str) -> &str {
     text.trim().trim_matches(['"', '\''])
 }
 
-/// Whether a word is meant as a domain, even if it is mistyped. Dates, numbers, abbreviations, URLs and addresses are not.
+/// Whether a word is meant as a domain, even if it is mistyped. Dates, numbers, abbreviations, URLs
+/// and addresses are not.
 fn is_like_domain(word: &str) -> bool {
     let top = word.trim_end_matches('.').rsplit_once('.');
     !word.contains(['@', '/', ' '])

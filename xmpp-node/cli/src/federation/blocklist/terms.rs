@@ -1,4 +1,5 @@
-//! Lists in braces: Prosody's `s2s_blacklist = { ... }`, and the terms of `ejabberd.cfg`. Only constants are read, and nothing is run.
+//! Lists in braces: Prosody's `s2s_blacklist = { ... }`, and the terms of `ejabberd.cfg`. Only
+//! constants are read, and nothing is run.
 
 use super::{List, entry, means_blocked};
 

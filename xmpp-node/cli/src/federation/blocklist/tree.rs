@@ -1,4 +1,5 @@
-//! Lists in YAML or JSON: the `acl` and `access_rules` of ejabberd, and the output of `xmpp federation blocked`.
+//! Lists in YAML or JSON: the `acl` and `access_rules` of ejabberd, and the output of `xmpp
+//! federation blocked`.
 
 use std::collections::BTreeSet;
 
@@ -95,7 +96,8 @@ fn document(value: &Value, domains: &mut Vec<String>) -> Result<(), Fault> {
     Ok(())
 }
 
-/// Collects the ACLs and the domains that a rule denies. It must allow all others, because a block list has no exceptions.
+/// Collects the ACLs and the domains that a rule denies. It must allow all others, because a block
+/// list has no exceptions.
 fn access_rule<'a>(
     rule: &'a Value,
     denied: &mut BTreeSet<&'a str>,
@@ -146,7 +148,8 @@ fn servers(value: &Value, domains: &mut Vec<String>) -> Result<(), Fault> {
     Ok(())
 }
 
-/// The keys and values of a map, which ejabberd also accepts as a list of maps. A word alone is a key without a value.
+/// The keys and values of a map, which ejabberd also accepts as a list of maps. A word alone is a
+/// key without a value.
 fn pairs(value: &Value) -> Vec<(&str, &Value)> {
     match value {
         Value::Object(map) => map.iter().map(|(key, it)| (key.as_str(), it)).collect(),

@@ -1,4 +1,5 @@
-//! Rejects options that would succeed without the effect that they name. A mistyped entry must not leave the right one in force.
+//! Rejects options that would succeed without the effect that they name. A mistyped entry must not
+//! leave the right one in force.
 
 use std::collections::BTreeSet;
 

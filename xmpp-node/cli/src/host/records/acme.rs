@@ -7,7 +7,8 @@ use xmpp_node_api::admin::AcmeStatus;
 use super::{Member, Records, TTL, for_browsers};
 
 impl Records {
-    /// Adds the names that have no address record yet. A domain may belong to a web server, so its records are only suggested.
+    /// Adds the names that have no address record yet. A domain may belong to a web server, so its
+    /// records are only suggested.
     pub(super) fn with_acme(
         mut self,
         acme: Option<&AcmeStatus>,

@@ -40,8 +40,8 @@ impl<'a> Placed<'a> {
         self.parsed.subject().as_raw() == other.parsed.issuer().as_raw()
     }
 
-    /// Whether this certificate signed the other. Unknown algorithms and weak keys count as yes, since webpki checks
-    /// them later.
+    /// Whether this certificate signed the other. Unknown algorithms and weak keys count as yes,
+    /// since webpki checks them later.
     pub(super) fn signed(&self, other: &Self) -> bool {
         if let Ok(PublicKey::RSA(key)) = self.parsed.public_key().parsed()
             && key.key_size() < 2048
@@ -77,14 +77,16 @@ impl<'a> Placed<'a> {
         (!usable.contains(&kind.as_str())).then(named)
     }
 
-    /// Whether it is signed with a digest that no TLS client accepts any more. Nobody checks the signature of a root.
+    /// Whether it is signed with a digest that no TLS client accepts any more. Nobody checks the
+    /// signature of a root.
     pub(super) fn is_weakly_signed(&self) -> bool {
         let algorithm = self.parsed.signature_algorithm.algorithm.to_id_string();
         !self.is_last() && WEAK_SIGNATURES.contains(&algorithm.as_str())
     }
 
     pub(super) fn may_issue(&self) -> bool {
-        // A root of version 1 has no extension that could say so, and is trusted by its presence alone.
+        // A root of version 1 has no extension that could say so, and is trusted by its presence
+        // alone.
         if self.is_last() && self.parsed.version() == X509Version::V1 {
             return true;
         }

@@ -1,5 +1,5 @@
-//! Lines of a list of users that are very likely not meant as they are read. They are imported all the same, since a
-//! password can be any text.
+//! Lines of a list of users that are very likely not meant as they are read. They are imported all
+//! the same, since a password can be any text.
 
 /// Words in the first line of a table, beside those that are refused.
 const HEADINGS: [[&str; 8]; 2] = [
@@ -57,7 +57,8 @@ pub(super) fn doubt(name: &str, password: &str, is_first: bool) -> Option<&'stat
     }
 }
 
-/// Whether a text has the form of crypt(3), of LDAP and htpasswd, of Django, of htdigest, of MySQL, or of ejabberd's SCRAM keys.
+/// Whether a text has the form of crypt(3), of LDAP and htpasswd, of Django, of htdigest, of MySQL,
+/// or of ejabberd's SCRAM keys.
 fn is_hash(text: &str) -> bool {
     let schemes = [
         "$1$",

@@ -1,7 +1,8 @@
 //! Marks the local accounts that a directory must not take over by name.
 //!
-//! An account that exists beside a directory, such as that of a bot or of an imported former employee, does not belong to a person who
-//! gets its name in the directory later. Nodes set the mark and evaluate it.
+//! An account that exists beside a directory, such as that of a bot or of an imported former
+//! employee, does not belong to a person who gets its name in the directory later. Nodes set the
+//! mark and evaluate it.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,10 +19,12 @@ pub enum Mark {
     Unmarked,
     /// Nobody without an administrator's confirmation.
     Local,
-    /// The person with this [subject](super::Account::subject), who had the name but was not allowed to log in.
+    /// The person with this [subject](super::Account::subject), who had the name but was not
+    /// allowed to log in.
     Reserved(Box<str>),
-    /// A person whose entry was last modified before this time, in seconds since 1970. Such a person already had the name, and was not
-    /// found because of wrong settings or an incomplete replica.
+    /// A person whose entry was last modified before this time, in seconds since 1970. Such a
+    /// person already had the name, and was not found because of wrong settings or an
+    /// incomplete replica.
     Before(u64),
 }
 

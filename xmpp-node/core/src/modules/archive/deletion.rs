@@ -1,7 +1,8 @@
 //! Administrators find and delete single messages, in an archive and in the history of a room.
 //!
-//! In the archive a tombstone (XEP-0424) takes the id of the message, since clients page after the last id that they have seen.
-//! A room announces the deletion like the retraction of a moderator, in its own name.
+//! In the archive a tombstone (XEP-0424) takes the id of the message, since clients page after the
+//! last id that they have seen. A room announces the deletion like the retraction of a moderator,
+//! in its own name.
 
 use serde::{Deserialize, Serialize};
 
@@ -57,7 +58,8 @@ impl FoundMessage {
         Self::read(id_of(row), row, Some(collection))
     }
 
-    /// The subject and the messages in the history of a room that fit a query. Its collection and its ids are ignored.
+    /// The subject and the messages in the history of a room that fit a query. Its collection and
+    /// its ids are ignored.
     #[must_use]
     pub fn in_history(router: &Router, room: BareJid<'_>, query: &Query) -> Vec<Self> {
         let query = Query {
@@ -112,7 +114,8 @@ impl FoundMessage {
     }
 }
 
-/// Deletes a message of a user or a room, and returns whether it existed. It works while the journal is full, too.
+/// Deletes a message of a user or a room, and returns whether it existed. It works while the
+/// journal is full, too.
 pub(in crate::modules) fn delete(
     cx: &mut Effects<'_>,
     owner: BareJid<'_>,

@@ -33,7 +33,8 @@ impl MessageId {
         store::claim(cx, message.bytes.len(), Priority::Normal).map(|()| Self { collection, id })
     }
 
-    /// The entry for a message that a user sends to `peer` or gets from it, if it is to be archived.
+    /// The entry for a message that a user sends to `peer` or gets from it, if it is to be
+    /// archived.
     ///
     /// # Errors
     /// The journal is full, or the quota of the sender is used up.
@@ -50,8 +51,8 @@ impl MessageId {
         Self::new(cx, collection, message).map(Some)
     }
 
-    /// The same for a message to all occupants of a room. Each gets a time of its own, because below
-    /// [`Level::TOMBSTONES_IN_PLACE`] a tombstone follows all rows of the same time.
+    /// The same for a message to all occupants of a room. Each gets a time of its own, because
+    /// below [`Level::TOMBSTONES_IN_PLACE`] a tombstone follows all rows of the same time.
     pub(super) fn of_room(
         cx: &mut Effects<'_>,
         room: BareJid<'_>,
@@ -163,7 +164,8 @@ pub(super) fn keep_received(cx: &mut Effects<'_>, message: Message<'_>, id: Mess
     id.keep(cx, &format!("{to}/{nick}"), stanza, &sender);
 }
 
-/// The element with the id under which the message that is being applied was archived for its sender, if it was.
+/// The element with the id under which the message that is being applied was archived for its
+/// sender, if it was.
 pub(super) fn id_of_sent(
     cx: &Effects<'_>,
     user: BareJid<'_>,
@@ -183,8 +185,9 @@ pub(super) fn id_of_sent(
     Some(stanza_id(id, user))
 }
 
-/// The JID in whose name a stanza for a client gets the id of its place in the log; `None` if it has an id of the user's archive or of
-/// its room. Some clients read only the first id, and others only the last.
+/// The JID in whose name a stanza for a client gets the id of its place in the log; `None` if it
+/// has an id of the user's archive or of its room. Some clients read only the first id, and others
+/// only the last.
 #[must_use]
 pub fn issuer<'a>(router: &Router, client: &'a Session, stanza: &RoutedStanza) -> Option<&'a str> {
     let user = client.name.bare_str();
@@ -202,7 +205,8 @@ pub fn issuer<'a>(router: &Router, client: &'a Session, stanza: &RoutedStanza) -
     }
 }
 
-/// Whether any child of a message is an id of its room, or of the user's archive, as in an imported message.
+/// Whether any child of a message is an id of its room, or of the user's archive, as in an imported
+/// message.
 fn has_own_id(router: &Router, user: &str, stanza: &RoutedStanza) -> bool {
     if stanza.kind != Kind::Message || !stanza.has_child("stanza-id", ns::STANZA_ID) {
         return false;
@@ -219,8 +223,8 @@ fn has_own_id(router: &Router, user: &str, stanza: &RoutedStanza) -> bool {
     })
 }
 
-/// Counts a message towards the quota of its sender, and refuses it beyond that if anybody could archive it. From level 6 on, the store
-/// counts rows instead.
+/// Counts a message towards the quota of its sender, and refuses it beyond that if anybody could
+/// archive it. From level 6 on, the store counts rows instead.
 pub(super) fn charge(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
     if cx.level() >= Level::ARCHIVE_ROW_QUOTA {
         return None;

@@ -1,7 +1,9 @@
-//! Moderators retract messages of a room (XEP-0425). The message leaves the history, and the room tells all occupants. In the archive a
-//! *tombstone* takes its id, since clients page after the last message that they have seen.
+//! Moderators retract messages of a room (XEP-0425). The message leaves the history, and the room
+//! tells all occupants. In the archive a *tombstone* takes its id, since clients page after the
+//! last message that they have seen.
 //!
-//! Clients know version 0.2 or 0.3 of the XEP. Both requests are taken, and the announcement has both forms.
+//! Clients know version 0.2 or 0.3 of the XEP. Both requests are taken, and the announcement has
+//! both forms.
 
 use super::{of_room, query};
 use crate::error::StanzaCondition;

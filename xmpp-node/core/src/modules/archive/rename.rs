@@ -1,4 +1,5 @@
-//! Shows the messages of a renamed user under the present JID. Clients tell sent messages from received ones by that JID.
+//! Shows the messages of a renamed user under the present JID. Clients tell sent messages from
+//! received ones by that JID.
 
 use crate::jid::BareJid;
 use crate::modules::store::{Data, Row};

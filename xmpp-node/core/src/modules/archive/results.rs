@@ -21,7 +21,8 @@ use crate::xml::{Xml, element};
 /// The payload of a deferred request for one row.
 const ROW: &str = "row";
 
-/// Takes a request to an archive that its sender may read. An archive without a collection is empty.
+/// Takes a request to an archive that its sender may read. An archive without a collection is
+/// empty.
 pub(super) fn begin(
     cx: &mut Effects<'_>,
     sender: SessionId,
@@ -114,7 +115,8 @@ pub(super) fn is_for_page(lookup: &Lookup) -> bool {
         && lookup.request().payload().is_some_and(is_query)
 }
 
-/// The page with only the ids of its rows. An imported message keeps the element with its original id.
+/// The page with only the ids of its rows. An imported message keeps the element with its original
+/// id.
 pub(super) fn outline(lookup: &Lookup, page: &Page) -> Option<Page> {
     let outline = |row: &Row| {
         let foreign = Some(id_of(row)).filter(|id| *id != row.id.to_string());

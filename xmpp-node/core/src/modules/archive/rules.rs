@@ -3,8 +3,8 @@
 use crate::ns;
 use crate::stanza::RoutedStanza;
 
-/// Elements that belong to a conversation also without a body: encrypted content, reactions, corrections, retractions, receipts,
-/// markers, calls and invitations.
+/// Elements that belong to a conversation also without a body: encrypted content, reactions,
+/// corrections, retractions, receipts, markers, calls and invitations.
 const CONTENT: [&str; 10] = [
     "urn:xmpp:openpgp:0",
     "urn:xmpp:eme:0",

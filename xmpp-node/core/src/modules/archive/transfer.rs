@@ -1,7 +1,7 @@
 //! Imports and exports archives.
 //!
-//! Clients page after the last id that they have seen, so an imported message keeps its id. The tag of its row is the hash of that id,
-//! and its text has the id as a `<stanza-id/>`.
+//! Clients page after the last id that they have seen, so an imported message keeps its id. The tag
+//! of its row is the hash of that id, and its text has the id as a `<stanza-id/>`.
 
 use serde::{Deserialize, Serialize};
 
@@ -71,7 +71,8 @@ impl Message {
         (self.id.len() + self.text.0.len()) as u64 + 2 * OVERHEAD
     }
 
-    /// The id of its row in an archive. A message that a cluster like this one has exported gets the one that it had.
+    /// The id of its row in an archive. A message that a cluster like this one has exported gets
+    /// the one that it had.
     #[must_use]
     pub fn row_id(&self) -> RowId {
         let own = self

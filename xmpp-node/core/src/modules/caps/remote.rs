@@ -1,8 +1,10 @@
-//! The capabilities of clients at other servers. They come with the presence that a contact sends to a user, whether or not the user is
-//! available. The user's bare JID asks for those that the table lacks.
+//! The capabilities of clients at other servers. They come with the presence that a contact sends
+//! to a user, whether or not the user is available. The user's bare JID asks for those that the
+//! table lacks.
 //!
-//! Bounds: [`CLIENTS`] for each contact with a subscription. A further one replaces the oldest, since a server that fails sends no
-//! unavailable presence. They count towards the share of the user, and leave a quarter of the budget to local clients.
+//! Bounds: [`CLIENTS`] for each contact with a subscription. A further one replaces the oldest,
+//! since a server that fails sends no unavailable presence. They count towards the share of the
+//! user, and leave a quarter of the budget to local clients.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -105,7 +107,8 @@ pub(super) fn see_presence(
                 put(cx, user, &jid, None);
             }
         }
-        // A client that is known for long has logged in again, and its unavailable presence was lost.
+        // A client that is known for long has logged in again, and its unavailable presence was
+        // lost.
         Some("probe") => {
             let time = cx.now();
             let old = client(cx, user, &from).filter(|it| it.time + TIMEOUT <= time)?;
@@ -137,7 +140,8 @@ pub(super) fn take_answer(
     let Some((text, interests)) = read_answer(stanza) else {
         return Some(Outcome::Handled);
     };
-    // An answer with another hash is kept under its true one, so it serves only the clients that name that.
+    // An answer with another hash is kept under its true one, so it serves only the clients that
+    // name that.
     let key = match has_hash(&text, &new.named) {
         true => new.named.clone(),
         false => {
@@ -173,7 +177,8 @@ pub(super) fn release(cx: &mut Effects<'_>, contacts: &Contacts) {
     }
 }
 
-/// A contact may send its presence before it asks for that of the user, so a subscription in either direction suffices.
+/// A contact may send its presence before it asks for that of the user, so a subscription in either
+/// direction suffices.
 fn arrive(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -220,7 +225,8 @@ fn arrive(
     Some(())
 }
 
-/// Gives a client the interests of a key, which are these unless the table has it, and announces those that it did not have.
+/// Gives a client the interests of a key, which are these unless the table has it, and announces
+/// those that it did not have.
 fn adopt(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,

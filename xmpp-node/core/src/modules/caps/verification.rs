@@ -1,4 +1,5 @@
-//! The verification string of an answer in service discovery, and its hash (XEP-0115, 5). Has no side effects.
+//! The verification string of an answer in service discovery, and its hash (XEP-0115, 5). Has no
+//! side effects.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;

@@ -1,4 +1,5 @@
-//! What pending targets hold, so that cancelling can give it back. The module that takes a hold also releases it.
+//! What pending targets hold, so that cancelling can give it back. The module that takes a hold
+//! also releases it.
 //!
 //! Bound: the rooms that the clients of pending users were in.
 
@@ -8,7 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::router::{checksum, checksum_numbers};
 
-/// Pairs of a holder, which is the address of a pending user or room service, and the name of what it holds.
+/// Pairs of a holder, which is the address of a pending user or room service, and the name of what
+/// it holds.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Pairs", into = "Pairs")]
 pub(in crate::modules) struct Holds {

@@ -80,7 +80,8 @@ impl Schedule {
         Some(period)
     }
 
-    /// Removes the pending retentions of a content whose days are `chosen`, and returns their periods.
+    /// Removes the pending retentions of a content whose days are `chosen`, and returns their
+    /// periods.
     pub(super) fn remove_retentions(
         &mut self,
         content: Content,

@@ -111,7 +111,8 @@ impl Feed {
     }
 }
 
-/// Sets the events of an application. `None` switches them off, but keeps the feed until it expires.
+/// Sets the events of an application. `None` switches them off, but keeps the feed until it
+/// expires.
 pub(in crate::modules) fn put(
     cx: &mut Effects<'_>,
     name: &str,

@@ -72,8 +72,9 @@ pub fn access(router: &Router, local: &str, remote: &str) -> Access {
     }
 }
 
-/// Whether a room service may still tell the occupants at a remote domain that they have left. Nothing else passes. Either the pair was
-/// just closed, or the service was, and the domain above it still federates with that server.
+/// Whether a room service may still tell the occupants at a remote domain that they have left.
+/// Nothing else passes. Either the pair was just closed, or the service was, and the domain above
+/// it still federates with that server.
 #[must_use]
 pub fn is_closing(router: &Router, local: &str, remote: &str) -> bool {
     let state = router.state(THIS);
@@ -83,7 +84,8 @@ pub fn is_closing(router: &Router, local: &str, remote: &str) -> bool {
             && access(router, router.domain_above(local), remote) == Access::Full
 }
 
-/// The error and its text for an ordinary stanza of a pair; `None` if the pair has [`Access::Full`].
+/// The error and its text for an ordinary stanza of a pair; `None` if the pair has
+/// [`Access::Full`].
 #[must_use]
 pub fn refusal(
     router: &Router,
@@ -121,9 +123,11 @@ pub fn party_name(remote: &str) -> String {
     ["*.", registered_domain(remote)].concat()
 }
 
-/// The part of a domain that somebody had to register. Subdomains cost nothing, so shares count by this part.
+/// The part of a domain that somebody had to register. Subdomains cost nothing, so shares count by
+/// this part.
 ///
-/// The Public Suffix List would be more exact, but all members must get the same result in every release.
+/// The Public Suffix List would be more exact, but all members must get the same result in every
+/// release.
 pub(crate) fn registered_domain(domain: &str) -> &str {
     let mut labels = domain.rsplit('.');
     let is_country = labels.next().is_some_and(|it| it.len() == 2);
@@ -132,7 +136,8 @@ pub(crate) fn registered_domain(domain: &str) -> &str {
     dot.map_or(domain, |(at, _)| &domain[at + 1..])
 }
 
-/// Whether this is the domain of a room service that can be opened. Those of conferences and of tenants cannot.
+/// Whether this is the domain of a room service that can be opened. Those of conferences and of
+/// tenants cannot.
 pub(super) fn is_room_service(router: &Router, name: &str) -> bool {
     first!(router, M => M::service_of(router, name)) == Some(name)
         && !router.holds(Fact::Conferences(name))

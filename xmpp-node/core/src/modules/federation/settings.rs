@@ -31,7 +31,8 @@ pub struct Settings {
     pub networks: BTreeSet<String>,
     /// The addresses that replace DNS, by remote domain.
     pub addresses: BTreeMap<String, Address>,
-    /// The certificates and CAs that are trusted only for one remote domain and its subdomains, in PEM.
+    /// The certificates and CAs that are trusted only for one remote domain and its subdomains, in
+    /// PEM.
     pub trusted: Added<{ Level::DOMAIN_TRUST.0 }, BTreeMap<String, String>>,
 }
 
@@ -46,7 +47,8 @@ pub struct Policy {
     pub push: bool,
     /// Whether users get no messages from remote strangers.
     pub refuses_strangers: bool,
-    /// While the mode is off, the mode before that. Enabling the domain again must not widen it by accident.
+    /// While the mode is off, the mode before that. Enabling the domain again must not widen it by
+    /// accident.
     pub former_mode: Mode,
 }
 

@@ -1,4 +1,5 @@
-//! Unwraps the stanzas that a gateway sends for a user, and wraps their answers (XEP-0356, 5.3, 6.3).
+//! Unwraps the stanzas that a gateway sends for a user, and wraps their answers (XEP-0356, 5.3,
+//! 6.3).
 
 use super::is_gateway;
 use crate::error::StanzaCondition;

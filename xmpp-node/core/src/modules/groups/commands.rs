@@ -15,9 +15,9 @@ use crate::router::{ConfigureError, Effects, Router};
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Creates or changes a group, wholly or not at all. It fails with [`ConfigureError::Exists`] if
-    /// another group has all users, and with [`ConfigureError::Unknown`] unless each new room
-    /// [is suitable](is_suitable).
+    /// Creates or changes a group, wholly or not at all. It fails with [`ConfigureError::Exists`]
+    /// if another group has all users, and with [`ConfigureError::Unknown`] unless each new
+    /// room [is suitable](is_suitable).
     Put(Change),
     /// Removes the settings of a group. Members who were added by name stay in it.
     Remove {

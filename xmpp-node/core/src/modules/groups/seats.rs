@@ -1,8 +1,8 @@
 //! A *seat* is what one user was given for one room.
 //!
 //! A user has a bookmark while in a group of the room, or while a member of a room that gives
-//! bookmarks. It is added once: the user may change or delete it. A bookmark that the user had before
-//! is never touched.
+//! bookmarks. It is added once: the user may change or delete it. A bookmark that the user had
+//! before is never touched.
 //!
 //! Bounds: a user has [`WITHDRAWN`] former seats, each with a bookmark of [`WITHDRAWN_BYTES`].
 

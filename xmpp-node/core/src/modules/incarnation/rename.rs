@@ -19,13 +19,15 @@ use crate::router::{ConfigureError, Effects, Level, Router, User, each, first};
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Ends the sessions of a user, and gives it a new name. It fails if there is a [`rename_obstacle`].
+    /// Ends the sessions of a user, and gives it a new name. It fails if there is a
+    /// [`rename_obstacle`].
     Rename {
         /// The bare JID of the user.
         user: Jid,
         /// Its new bare JID.
         new: Jid,
-        /// The present generation of its credentials, or else the command fails with [`ConfigureError::Changed`].
+        /// The present generation of its credentials, or else the command fails with
+        /// [`ConfigureError::Changed`].
         expected: u32,
         /// These credentials, sealed for the new JID.
         sealed: Vec<u8>,

@@ -1,7 +1,9 @@
-//! The ad-hoc commands (XEP-0050) by which users create invitations (XEP-0401). Both complete in one step, as in Prosody.
+//! The ad-hoc commands (XEP-0050) by which users create invitations (XEP-0401). Both complete in
+//! one step, as in Prosody.
 //!
-//! The reply passes through a replicated queue, which must not contain the token. So the client's node draws a nonce, derives the token
-//! from it with a key, and [puts the nonce and the hash](crate::stanza::Stanza::put_invitation_ticket) into the request. The queued reply
+//! The reply passes through a replicated queue, which must not contain the token. So the client's
+//! node draws a nonce, derives the token from it with a key, and [puts the nonce and the
+//! hash](crate::stanza::Stanza::put_invitation_ticket) into the request. The queued reply
 //! has a placeholder, and the node that delivers it derives the token again ([`with_token`]).
 
 use jiff::Timestamp;
@@ -126,7 +128,8 @@ fn placeholder(nonce: &str) -> String {
     format!("token-of-{nonce}")
 }
 
-/// If this stanza of the server is the reply to one of these commands, returns it with the token that `derive` makes of its nonce.
+/// If this stanza of the server is the reply to one of these commands, returns it with the token
+/// that `derive` makes of its nonce.
 #[must_use]
 pub fn with_token(
     reply: &RoutedStanza,

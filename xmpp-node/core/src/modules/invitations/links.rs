@@ -1,4 +1,5 @@
-//! The hash of a token, and the two links that contain the token: the `xmpp:` URI (XEP-0401), and the URL of the landing page.
+//! The hash of a token, and the two links that contain the token: the `xmpp:` URI (XEP-0401), and
+//! the URL of the landing page.
 //!
 //! The sender's node replaces the token in a `<preauth/>` with its hash, so an unspent token stays
 //! out of the log. A link in the text of a message is logged like any other text.
@@ -20,7 +21,8 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'_')
     .remove(b'~');
 
-/// The first half of a token's SHA-256. A token has 128 random bits, so it needs neither a salt nor a slow hash function.
+/// The first half of a token's SHA-256. A token has 128 random bits, so it needs neither a salt nor
+/// a slow hash function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct TokenHash(pub u128);
 
@@ -42,7 +44,8 @@ impl TokenHash {
         Some(Self::of(leading_token(rest)))
     }
 
-    /// The name of the invitation in lists and logs: 12 hexadecimal digits, which reveal nothing of the token.
+    /// The name of the invitation in lists and logs: 12 hexadecimal digits, which reveal nothing of
+    /// the token.
     #[must_use]
     pub fn id(self) -> String {
         format!("{:012x}", self.0 >> 80)

@@ -1,8 +1,9 @@
 //! The pending invitations, by the hashes of their tokens.
 //!
-//! Bounds: administrators have [`OF_ADMINISTRATORS`] invitations, and all users together [`OF_USERS`], so users cannot block an
-//! administrator. A user has [`OF_USER`]. Some apps request an invitation whenever they show the user's QR code, so a further one
-//! replaces the user's oldest.
+//! Bounds: administrators have [`OF_ADMINISTRATORS`] invitations, and all users together
+//! [`OF_USERS`], so users cannot block an administrator. A user has [`OF_USER`]. Some apps request
+//! an invitation whenever they show the user's QR code, so a further one replaces the user's
+//! oldest.
 
 use std::collections::BTreeSet;
 
@@ -44,7 +45,8 @@ pub enum Kind {
 pub struct Invitation {
     /// What it permits.
     pub kind: Kind,
-    /// The address in its link: the user, the inviter, or the domain if the invitee chooses a name.
+    /// The address in its link: the user, the inviter, or the domain if the invitee chooses a
+    /// name.
     pub address: Jid,
     /// The user who has created it; `None` for an administrator.
     pub creator: Option<Jid>,

@@ -1,6 +1,8 @@
-//! Lobbies that the server opens when a conference starts or when a token asks for one, and the tokens that bypass a lobby.
+//! Lobbies that the server opens when a conference starts or when a token asks for one, and the
+//! tokens that bypass a lobby.
 //!
-//! Such a lobby keeps its conference while somebody waits in it, because the focus leaves a conference that nobody enters.
+//! Such a lobby keeps its conference while somebody waits in it, because the focus leaves a
+//! conference that nobody enters.
 
 use super::rules::{claims, rules};
 use super::state::standing;
@@ -51,7 +53,8 @@ fn open(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>) {
     breakout::settle(cx, site, room);
 }
 
-/// Whether the conference still has the lobby with which it was created. No token closes one that a moderator has opened later.
+/// Whether the conference still has the lobby with which it was created. No token closes one that a
+/// moderator has opened later.
 fn has_first_lobby(cx: &Effects<'_>, room: BareJid<'_>) -> bool {
     let created = |room: BareJid<'_>| Some(muc::find_room(cx, room)?.created);
     let lobby = lobby::lobby_of(cx, room);

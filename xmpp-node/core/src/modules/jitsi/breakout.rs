@@ -1,5 +1,5 @@
-//! Breakout rooms. A moderator reserves one, and it exists while the focus or anybody else is in it. It has the affiliations of its conference,
-//! which stays meanwhile, also if it is empty.
+//! Breakout rooms. A moderator reserves one, and it exists while the focus or anybody else is in
+//! it. It has the affiliations of its conference, which stays meanwhile, also if it is empty.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,8 @@ const MOVE: &str = "features/breakout-rooms/move-to-room";
 /// The most breakout rooms of a conference, and the most bytes of a name.
 const ROOMS: usize = 200;
 const NAME_BYTES: usize = 256;
-/// How long a conference with breakout rooms, and one whose lobby the server has opened, outlasts its last participant, in milliseconds.
+/// How long a conference with breakout rooms, and one whose lobby the server has opened, outlasts
+/// its last participant, in milliseconds.
 const EMPTY: (u64, u64) = (5_000, 60_000);
 /// The stanzas after which one tick leaves the other conferences to the next.
 const BATCH_SIZE: usize = 4096;
@@ -144,7 +145,8 @@ pub(super) fn create(cx: &mut Effects<'_>, request: &Request<'_>, room: BareJid<
     outcome
 }
 
-/// Whether the sender has been in the conference, and could enter it again. The focus checks no log-in for breakout rooms.
+/// Whether the sender has been in the conference, and could enter it again. The focus checks no
+/// log-in for breakout rooms.
 pub(super) fn may_enter(router: &Router, request: &Request<'_>, main: BareJid<'_>) -> bool {
     let seat = standing(router, request.sender).and_then(|it| it.seat.as_ref());
     let has_attended = seat
@@ -212,7 +214,8 @@ pub(super) fn all_rooms<'a>(
     std::iter::once(main).chain(breakouts.filter_map(|it| BareJid::of(it)))
 }
 
-/// Keeps the room of a conference while people are in its other rooms, and sets the time at which it ends without any.
+/// Keeps the room of a conference while people are in its other rooms, and sets the time at which
+/// it ends without any.
 pub(super) fn settle(cx: &mut Effects<'_>, site: &Site, main: BareJid<'_>) {
     let (Some(found), Some(room)) = (conference(cx, main), muc::find_room(cx, main)) else {
         return;

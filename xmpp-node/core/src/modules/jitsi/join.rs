@@ -1,4 +1,5 @@
-//! Who may enter a conference, its lobby or one of its breakout rooms, and with which affiliation. `muc` then checks bans, password and nick.
+//! Who may enter a conference, its lobby or one of its breakout rooms, and with which affiliation.
+//! `muc` then checks bans, password and nick.
 
 use super::notice::Rejection;
 use super::rules::{claims, rules};
@@ -45,7 +46,8 @@ pub(super) fn missing() -> Rejection {
     Rejection::not_allowed("Room creation is restricted", Some("room-does-not-exist"))
 }
 
-/// Whether somebody has shown a token, also as a guest who resumed with one, or the password of a participant.
+/// Whether somebody has shown a token, also as a guest who resumed with one, or the password of a
+/// participant.
 pub(super) fn is_host(router: &Router, site: &Site, session: SessionId, jid: &Jid) -> bool {
     standing(router, session).is_some_and(|it| it.token.is_some())
         || jid.domain() == site.domain && !router.is_temporary(session)
@@ -209,7 +211,8 @@ pub(super) fn fits_token(
         && !has_forbidden_wildcard(router, sender, from)
 }
 
-/// Whether the sender's token is valid for all rooms or all tenants, although the rules forbid that.
+/// Whether the sender's token is valid for all rooms or all tenants, although the rules forbid
+/// that.
 fn has_forbidden_wildcard(router: &Router, sender: SessionId, from: &Jid) -> bool {
     let token = standing(router, sender).and_then(|it| it.token.as_ref());
     let room = || {

@@ -1,7 +1,8 @@
 //! Answers a program that leaves a room which it is not in.
 //!
-//! After its session has expired, jicofo leaves its rooms before it joins them again, and Smack waits 15 s for each confirmation.
-//! XEP-0045 defines no answer for this case. An error would make the following join fail.
+//! After its session has expired, jicofo leaves its rooms before it joins them again, and Smack
+//! waits 15 s for each confirmation. XEP-0045 defines no answer for this case. An error would make
+//! the following join fail.
 
 use super::Site;
 use crate::module::{Envelope, Outcome};

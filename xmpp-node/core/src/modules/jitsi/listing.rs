@@ -1,7 +1,7 @@
 //! The notice that tells everybody in a conference who is in which of its breakout rooms.
 //!
-//! That costs participants times participants in bytes. So changes share one notice, for longer in a large conference, and it goes out in
-//! steps, between which the nodes serve other conferences.
+//! That costs participants times participants in bytes. So changes share one notice, for longer in
+//! a large conference, and it goes out in steps, between which the nodes serve other conferences.
 
 use std::collections::BTreeMap;
 
@@ -16,9 +16,11 @@ use crate::jid::{BareJid, Jid};
 use crate::modules::muc::{self, Occupant};
 use crate::router::Effects;
 
-/// How long a notice waits for further changes, and how much longer for each participant, in milliseconds.
+/// How long a notice waits for further changes, and how much longer for each participant, in
+/// milliseconds.
 const DELAY: (u64, u64) = (300, 2);
-/// The bytes that one step sends to all its recipients together, and the milliseconds until the next one.
+/// The bytes that one step sends to all its recipients together, and the milliseconds until the
+/// next one.
 const STEP: (usize, u64) = (1 << 20, 40);
 
 #[derive(Serialize)]

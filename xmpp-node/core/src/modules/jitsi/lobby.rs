@@ -1,6 +1,8 @@
-//! The lobby: an isolated room in which newcomers wait until a moderator admits them. It exists while the conference is members-only.
+//! The lobby: an isolated room in which newcomers wait until a moderator admits them. It exists
+//! while the conference is members-only.
 //!
-//! With `wait_for_host`, the server opens it by itself for guests who come before any host, and closes it when one has come.
+//! With `wait_for_host`, the server opens it by itself for guests who come before any host, and
+//! closes it when one has come.
 
 use serde::Serialize;
 
@@ -46,7 +48,8 @@ pub(super) fn name_required() -> Rejection {
     refusal
 }
 
-/// Opens the lobby for a guest who has come before any host, and returns the error that sends it there.
+/// Opens the lobby for a guest who has come before any host, and returns the error that sends it
+/// there.
 pub(super) fn wait_for_host(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>) -> Rejection {
     if muc::find_room(cx, room).is_none() {
         return join::missing();
@@ -103,8 +106,8 @@ pub(super) fn ended(cx: &mut Effects<'_>, site: &Site, main: BareJid<'_>, lobby:
     }
 }
 
-/// Admits those in the lobby whom a moderator invites, however many they are. The moderator may be in a breakout room. `None` if the
-/// message invites nobody who waits.
+/// Admits those in the lobby whom a moderator invites, however many they are. The moderator may be
+/// in a breakout room. `None` if the message invites nobody who waits.
 pub(super) fn admit(
     cx: &mut Effects<'_>,
     request: &Request<'_>,
@@ -179,8 +182,9 @@ pub(super) fn denied(
     );
 }
 
-/// Handles the request by which a moderator makes all participants members before it opens the lobby, if they are too many for `muc`. Nobody
-/// is told: that would be a presence of each for each, and changes no role.
+/// Handles the request by which a moderator makes all participants members before it opens the
+/// lobby, if they are too many for `muc`. Nobody is told: that would be a presence of each for
+/// each, and changes no role.
 pub(super) fn make_members(
     cx: &mut Effects<'_>,
     request: &Request<'_>,
@@ -239,7 +243,8 @@ pub(super) fn open(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>) -> bool
     true
 }
 
-/// Makes all attendees members. Those who have entered since a moderator did that, or are in breakout rooms, would be locked out.
+/// Makes all attendees members. Those who have entered since a moderator did that, or are in
+/// breakout rooms, would be locked out.
 pub(super) fn keep_attendees(cx: &mut Effects<'_>, room: BareJid<'_>) {
     let attendees = conference(cx, room)
         .into_iter()

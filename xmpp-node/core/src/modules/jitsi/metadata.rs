@@ -1,4 +1,5 @@
-//! The metadata of a room: one JSON object, whose keys moderators set. All occupants get all of it after each change, the focus too.
+//! The metadata of a room: one JSON object, whose keys moderators set. All occupants get all of it
+//! after each change, the focus too.
 //!
 //! Bound: [`BYTES`] for a room.
 

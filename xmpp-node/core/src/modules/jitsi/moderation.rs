@@ -1,4 +1,5 @@
-//! Moderation of microphones, cameras and screens. The server only keeps a list of who may unmute, for each *medium*; the focus mutes the others.
+//! Moderation of microphones, cameras and screens. The server only keeps a list of who may unmute,
+//! for each *medium*; the focus mutes the others.
 
 use std::collections::BTreeMap;
 
@@ -173,7 +174,8 @@ impl Medium<'_> {
         conference(router, self.room).is_some_and(|it| it.head.moderation.contains_key(self.name))
     }
 
-    /// While a medium is moderated, newcomers start muted. Only they learn of that change of the metadata.
+    /// While a medium is moderated, newcomers start muted. Only they learn of that change of the
+    /// metadata.
     fn switch(self, cx: &mut Effects<'_>, on: bool, actor: &str) {
         let Self { site, room, name } = self;
         let Some(found) = conference(cx, room).filter(|_| self.is_on(cx) != on) else {

@@ -1,4 +1,5 @@
-//! Display names that a token fixes: by the feature `name-readonly`, or with the rule `token_names`.
+//! Display names that a token fixes: by the feature `name-readonly`, or with the rule
+//! `token_names`.
 
 use super::Request;
 use super::rules::{claims, rules};
@@ -8,8 +9,8 @@ use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, Children};
 use crate::xml::element;
 
-/// The sender's presence with the name in its token, or without a name if the token has none; or its message without a name of its
-/// own. `None` if the stanza may stay as it is.
+/// The sender's presence with the name in its token, or without a name if the token has none; or
+/// its message without a name of its own. `None` if the stanza may stay as it is.
 pub(super) fn enforce(router: &Router, request: &Request<'_>) -> Option<RoutedStanza> {
     let stanza = request.stanza;
     let is_readonly = claims(router, request.sender).name_is_readonly;

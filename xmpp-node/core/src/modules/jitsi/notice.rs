@@ -1,7 +1,7 @@
 //! Notices, and the errors that Jitsi's clients understand.
 //!
-//! JSON is written from types with a fixed order of fields, and values that clients have sent stay the text that they were. So all
-//! nodes write the same bytes.
+//! JSON is written from types with a fixed order of fields, and values that clients have sent stay
+//! the text that they were. So all nodes write the same bytes.
 
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -22,7 +22,8 @@ struct Typed<'a, T> {
     content: T,
 }
 
-/// JSON text that XML can carry. A client can name the two noncharacters by escapes, which only stand in strings.
+/// JSON text that XML can carry. A client can name the two noncharacters by escapes, which only
+/// stand in strings.
 pub(super) fn json(value: &impl Serialize) -> String {
     let text = serde_json::to_string(value).unwrap_or_default();
     text.replace('\u{fffe}', "\\ufffe")

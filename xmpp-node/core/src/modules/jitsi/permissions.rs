@@ -1,5 +1,6 @@
-//! The *features* of a participant: what it may do, such as recording. Its token names them. Otherwise it gets them when it becomes a
-//! moderator: those of the participant who made it one, or else [`DEFAULTS`].
+//! The *features* of a participant: what it may do, such as recording. Its token names them.
+//! Otherwise it gets them when it becomes a moderator: those of the participant who made it one, or
+//! else [`DEFAULTS`].
 
 use std::collections::BTreeMap;
 
@@ -42,7 +43,8 @@ pub(super) fn take_token(
             .clone()
             .or_else(|| it.features.take().filter(|_| it.is_moderator));
     });
-    // A client that resumes with the token for another conference stays in its room, where that token must allow nothing.
+    // A client that resumes with the token for another conference stays in its room, where that
+    // token must allow nothing.
     let is_elsewhere = cx.jid_of(session).is_some_and(|jid| {
         let mut rooms = muc::places(cx, &jid).map(|(room, _)| main_room(cx, room));
         rooms.any(|it| {

@@ -1,7 +1,7 @@
 //! Requests to the focus, which clients send to `focus.<domain>`.
 //!
-//! The focus gets a request from `focus.<domain>/<full JID of the sender>`, and decides by that JID who is logged in. Its answer takes the same
-//! way back, so the proxy has no state.
+//! The focus gets a request from `focus.<domain>/<full JID of the sender>`, and decides by that JID
+//! who is logged in. Its answer takes the same way back, so the proxy has no state.
 
 use super::site::{Service, is_health_check};
 use super::{REFUSED, Request, Site, THIS};
@@ -13,8 +13,9 @@ use crate::stanza::{Kind, RoutedStanza};
 
 const FOCUS: &str = "http://jitsi.org/protocol/focus";
 
-/// Refuses a request for a conference in a room that is none, on whichever way it goes to the focus. The focus would enter any room and
-/// leave it again, also the one in which it learns of the videobridges.
+/// Refuses a request for a conference in a room that is none, on whichever way it goes to the
+/// focus. The focus would enter any room and leave it again, also the one in which it learns of the
+/// videobridges.
 pub(super) fn guard(router: &Router, site: &Site, stanza: &RoutedStanza) -> Option<Outcome> {
     if stanza.kind != Kind::Iq
         || !stanza.answerable

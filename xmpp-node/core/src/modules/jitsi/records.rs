@@ -1,4 +1,5 @@
-//! Maps that know their size and their checksum, so that a change of a conference reads nothing else of it.
+//! Maps that know their size and their checksum, so that a change of a conference reads nothing
+//! else of it.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;

@@ -1,4 +1,5 @@
-//! The rules of conferences, lobbies and breakout rooms for those who are in them, and what follows from the events of these rooms.
+//! The rules of conferences, lobbies and breakout rooms for those who are in them, and what follows
+//! from the events of these rooms.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -113,7 +114,8 @@ fn groupchat(cx: &mut Effects<'_>, request: &Request<'_>, room: BareJid<'_>) -> 
             .as_ref()
             .ok()
             .and_then(|it| serde_json::from_str::<String>(it.get("type")?.get()).ok());
-        // Half of a surrogate pair in a key would hide the type from the check above, but not from a browser.
+        // Half of a surrogate pair in a key would hide the type from the check above, but not from
+        // a browser.
         let is_json = fields.is_ok()
             || !text.trim_start().starts_with('{') && super::notice::raw(&text).is_some();
         is_json && (is_transcriber || kind.as_deref() != Some("transcription-result"))

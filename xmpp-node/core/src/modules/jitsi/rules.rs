@@ -1,4 +1,5 @@
-//! The settings and token claims by which applications that embed Jitsi Meet control lobby and display names.
+//! The settings and token claims by which applications that embed Jitsi Meet control lobby and
+//! display names.
 
 use serde::{Deserialize, Serialize};
 

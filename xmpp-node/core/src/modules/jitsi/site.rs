@@ -8,7 +8,8 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Outcome};
 use crate::router::{ConfigureError, Effects, Router, Shared};
 
-/// The rooms by which the focus checks its own health. They have none of the features of conferences.
+/// The rooms by which the focus checks its own health. They have none of the features of
+/// conferences.
 const HEALTH_CHECK: &str = "__jicofo-health-check";
 
 /// An installation. Its domains of users and its room services are made by commands of their own.
@@ -18,7 +19,8 @@ pub struct Site {
     pub domain: String,
     /// The domain of guests, if there are any.
     pub guests: Option<String>,
-    /// The domain of recorder and transcriber, who pass lobby, password and the limit of participants.
+    /// The domain of recorder and transcriber, who pass lobby, password and the limit of
+    /// participants.
     pub hidden: String,
     /// The room service of conferences. Those who own all its rooms are Jitsi's *admins*.
     pub conferences: String,
@@ -187,8 +189,9 @@ impl Site {
             .tenant(room.domain())
     }
 
-    /// Refuses a stanza of an anonymous participant to a domain that is not Jitsi's. Anybody can become one by opening a web page, and
-    /// must not reach the other users, rooms and bridges of the cluster by that. Of Jitsi's programs, it needs only the focus.
+    /// Refuses a stanza of an anonymous participant to a domain that is not Jitsi's. Anybody can
+    /// become one by opening a web page, and must not reach the other users, rooms and bridges
+    /// of the cluster by that. Of Jitsi's programs, it needs only the focus.
     pub(super) fn confine(&self, router: &Router, envelope: &Envelope<'_>) -> Option<Outcome> {
         let home = router
             .session(envelope.sender)

@@ -1,7 +1,8 @@
-//! Speaker statistics: how long each participant was the dominant speaker, and its last facial expressions. Clients count for themselves, so
-//! only a newcomer is told.
+//! Speaker statistics: how long each participant was the dominant speaker, and its last facial
+//! expressions. Clients count for themselves, so only a newcomer is told.
 //!
-//! Bounds: entries outlive their occupants, and have [`BYTES`] in a room. Beyond that, only the times of known speakers grow.
+//! Bounds: entries outlive their occupants, and have [`BYTES`] in a room. Beyond that, only the
+//! times of known speakers grow.
 
 use std::collections::BTreeMap;
 

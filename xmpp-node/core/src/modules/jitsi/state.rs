@@ -1,10 +1,11 @@
 //! What is kept of conferences and participants. A conference is forgotten when its room ends.
 //!
 //! # Bounds
-//! The polls, files and statistics of a room have [`CONTENT`], which grows with its participants, so that one of them cannot take much. Once
-//! half of the module's budget is used they have [`SMALL`], so that a few conferences cannot take the space of all others. What only
-//! moderators add has bounds of its own, so that no participant can use its space up. The last quarter is a reserve for conferences
-//! that have less than [`MINIMAL`] in all.
+//! The polls, files and statistics of a room have [`CONTENT`], which grows with its participants,
+//! so that one of them cannot take much. Once half of the module's budget is used they have
+//! [`SMALL`], so that a few conferences cannot take the space of all others. What only moderators
+//! add has bounds of its own, so that no participant can use its space up. The last quarter is a
+//! reserve for conferences that have less than [`MINIMAL`] in all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -38,7 +39,8 @@ const NAME_CHARACTERS: usize = 100;
 pub(crate) struct Conferences {
     pub(super) site: Option<Shared<Site>>,
     pub(crate) rules: Merged<Rules>,
-    /// Whether participants are known to log in with tokens. The settings of their domain are sealed.
+    /// Whether participants are known to log in with tokens. The settings of their domain are
+    /// sealed.
     pub(super) has_tokens: Added<{ Level::TOKEN_MODERATORS.0 }, bool>,
     /// The conference of each lobby and of each breakout room, also of one that is only reserved.
     pub(super) parents: Records<Jid>,

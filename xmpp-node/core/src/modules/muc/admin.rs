@@ -1,5 +1,5 @@
-//! Occupants read and change roles and affiliations (XEP-0045, 8, 9 and 10.3 to 10.8): they kick and ban, and they choose
-//! members, moderators, admins and owners.
+//! Occupants read and change roles and affiliations (XEP-0045, 8, 9 and 10.3 to 10.8): they kick
+//! and ban, and they choose members, moderators, admins and owners.
 //!
 //! A request changes either all that it names or nothing.
 
@@ -57,8 +57,8 @@ pub(super) fn handle_admin_get(
             .iter()
             .map(|(nick, owner)| (owner, nick))
             .collect();
-        // Who may enter a members-only room is no secret among its members, unless it hides real addresses from them
-        // (XEP-0045, 9.5).
+        // Who may enter a members-only room is no secret among its members, unless it hides real
+        // addresses from them (XEP-0045, 9.5).
         let open = room.settings.members_only
             && wanted >= Affiliation::Member
             && (room.settings.shows_addresses || router.level() < Level::PRIVATE_MEMBER_LISTS);
@@ -335,8 +335,9 @@ pub(in crate::modules) fn change_affiliation(
     }
 }
 
-/// Announces a new affiliation to the occupants who see real JIDs, unless a presence does so (XEP-0045, 9.3). Clients learn from it for
-/// whom they must encrypt. Jitsi's clients keep no lists of members.
+/// Announces a new affiliation to the occupants who see real JIDs, unless a presence does so
+/// (XEP-0045, 9.3). Clients learn from it for whom they must encrypt. Jitsi's clients keep no lists
+/// of members.
 pub(super) fn announce_affiliation(
     cx: &mut Effects<'_>,
     name: BareJid<'_>,

@@ -1,7 +1,8 @@
 //! Blocklists (XEP-0191) in what rooms send, from [`Level::ROOM_BLOCKLISTS`] on.
 //!
-//! A user who blocks an occupant sees it leave, and gets nothing more from it. A user who blocks a room, or the domain of the rooms,
-//! leaves. A real JID never matches here: a user could otherwise find out who is behind a nick.
+//! A user who blocks an occupant sees it leave, and gets nothing more from it. A user who blocks a
+//! room, or the domain of the rooms, leaves. A real JID never matches here: a user could otherwise
+//! find out who is behind a nick.
 
 use super::THIS;
 use super::broadcast::{Notice, absent};

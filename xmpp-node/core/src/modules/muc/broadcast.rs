@@ -1,7 +1,7 @@
 //! What the occupants of a room are told, and who is removed.
 //!
-//! Everybody gets the same event as one stanza, of which there are at most three forms: one with the real address of its
-//! occupant, one without, and the occupant's own with the code 110.
+//! Everybody gets the same event as one stanza, of which there are at most three forms: one with
+//! the real address of its occupant, one without, and the occupant's own with the code 110.
 //!
 //! An occupant whose queue has no space leaves the room with the code 333. The presence that tells
 //! it so uses the space that queues reserve for replies.
@@ -141,7 +141,8 @@ pub(super) fn statuses<'a>(codes: impl IntoIterator<Item = &'a u16>) -> Xml {
         .collect()
 }
 
-/// Queues a stanza for a recipient. Clients and remote users share it by its `position`. Returns false if there is no space for it.
+/// Queues a stanza for a recipient. Clients and remote users share it by its `position`. Returns
+/// false if there is no space for it.
 pub(super) fn broadcast(
     cx: &mut Effects<'_>,
     to: Recipient<'_>,
@@ -191,7 +192,8 @@ pub(super) fn send_final(cx: &mut Effects<'_>, to: Recipient<'_>, stanza: &Route
     }
 }
 
-/// Tells everybody the presence of an occupant. Returns the real addresses of those who have no space for it.
+/// Tells everybody the presence of an occupant. Returns the real addresses of those who have no
+/// space for it.
 #[must_use]
 pub(super) fn broadcast_presence(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) -> Vec<Jid> {
     let Some(occupant) = find_occupant(cx, room, nick).cloned() else {
@@ -245,8 +247,8 @@ pub(super) fn broadcast_notice(
     })
 }
 
-/// Tells each occupant what `choose` returns for it, if anything: one of several texts, with its number below
-/// [`FORMS`]. Returns the real addresses of those who have no space for it.
+/// Tells each occupant what `choose` returns for it, if anything: one of several texts, with its
+/// number below [`FORMS`]. Returns the real addresses of those who have no space for it.
 #[must_use]
 pub(super) fn broadcast_each(
     cx: &mut Effects<'_>,
@@ -293,8 +295,8 @@ pub(super) fn broadcast_filtered(
     full
 }
 
-/// Tells all occupants the present state of one of them. If its role is one whose presences others do not get, they see
-/// it leave.
+/// Tells all occupants the present state of one of them. If its role is one whose presences others
+/// do not get, they see it leave.
 pub(super) fn broadcast_occupant(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
@@ -348,8 +350,8 @@ pub(super) fn put_occupant(
     shares::change_seat(cx, room, nick, |room| room.occupants.insert(nick, occupant));
 }
 
-/// The element that tells occupants apart who use the same nick one after the other (XEP-0421). Nobody can compute
-/// the address from it.
+/// The element that tells occupants apart who use the same nick one after the other (XEP-0421).
+/// Nobody can compute the address from it.
 pub(crate) fn occupant_id(router: &Router, room: BareJid<'_>, bare: &str) -> Xml {
     let salt = router
         .state(THIS)

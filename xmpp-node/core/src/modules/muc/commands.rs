@@ -40,7 +40,8 @@ pub enum Command {
         /// What the room gets.
         change: RoomChange,
     },
-    /// Adds a service, or changes the one that has this domain. Rooms of tenants end if the wildcard changes.
+    /// Adds a service, or changes the one that has this domain. Rooms of tenants end if the
+    /// wildcard changes.
     PutService(Box<RoomService>, ServicePolicy),
     /// Ends a service and all of its rooms.
     RemoveService(String),
@@ -53,7 +54,8 @@ pub enum Command {
         /// What it gets in addition.
         extras: RoomExtras,
     },
-    /// [`Self::PutService`], which also sets whether new rooms are archived, from the same level on.
+    /// [`Self::PutService`], which also sets whether new rooms are archived, from the same level
+    /// on.
     PutServiceWithArchive(Box<RoomService>, ServicePolicy, bool),
     /// [`Self::PutWithExtras`] with one more setting, from [`Level::GROUP_ROOMS`] on.
     PutWithBookmark {
@@ -107,7 +109,8 @@ pub(crate) fn serve(
     Ok(())
 }
 
-/// Makes another service the default one, with its rooms, if there is no default or that service is out of service.
+/// Makes another service the default one, with its rooms, if there is no default or that service is
+/// out of service.
 fn make_default(cx: &mut Effects<'_>, domain: &str) {
     let rooms = cx.state(THIS);
     let is_free = rooms.service.is_none() || erasure::is_suspended(cx, domain);

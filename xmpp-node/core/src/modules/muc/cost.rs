@@ -1,7 +1,9 @@
-//! What rooms cost: their limits, and the *fan-out* of a command, which is the number of stanzas that rooms queue for it.
+//! What rooms cost: their limits, and the *fan-out* of a command, which is the number of stanzas
+//! that rooms queue for it.
 //!
-//! The size of a command says nothing about the time that it takes in a large room. So a node estimates the fan-out before it
-//! proposes the command. No decision of `apply` depends on these estimates.
+//! The size of a command says nothing about the time that it takes in a large room. So a node
+//! estimates the fan-out before it proposes the command. No decision of `apply` depends on these
+//! estimates.
 
 use super::admin::CHANGES;
 use super::history::{HISTORY, HISTORY_BYTES};
@@ -39,7 +41,8 @@ impl Router {
         self.state(THIS).service_at(domain)
     }
 
-    /// The JID of the room with this name, whether or not it exists; `None` if no service has its domain.
+    /// The JID of the room with this name, whether or not it exists; `None` if no service has its
+    /// domain.
     #[must_use]
     pub fn room_jid(&self, name: &str) -> Option<Jid> {
         self.state(THIS).jid_named(name)
@@ -51,7 +54,8 @@ impl Router {
         self.state(THIS).service.as_ref()
     }
 
-    /// All rooms by their names, in order: localparts in the default service, and bare JIDs in others.
+    /// All rooms by their names, in order: localparts in the default service, and bare JIDs in
+    /// others.
     pub fn rooms(&self) -> impl Iterator<Item = (&str, &Room)> {
         self.state(THIS)
             .iter()
@@ -70,8 +74,8 @@ impl Router {
             .get(self.state(THIS).jid_named(name)?.entity()?)
     }
 
-    /// The existing room that prevents the creation of one with this name or JID, because apps cannot
-    /// tell the two apart.
+    /// The existing room that prevents the creation of one with this name or JID, because apps
+    /// cannot tell the two apart.
     #[must_use]
     pub fn confusable_room(&self, name: &str) -> Option<Jid> {
         let jid = self
@@ -100,8 +104,8 @@ impl Router {
         self.state(THIS).departed.len()
     }
 
-    /// The limits at which rooms refuse newcomers: the name of each, how much of it is used, and the limit. Empty if no rooms
-    /// are offered.
+    /// The limits at which rooms refuse newcomers: the name of each, how much of it is used, and
+    /// the limit. Empty if no rooms are offered.
     #[must_use]
     pub fn room_usage(&self) -> Vec<(&'static str, u64, u64)> {
         if self.room_services().next().is_none() {
@@ -156,8 +160,8 @@ impl Router {
         }
     }
 
-    /// A room that is empty now may be full when the newcomer enters. If it admits only those on its
-    /// list, that is unlikely to be more than two devices of each.
+    /// A room that is empty now may be full when the newcomer enters. If it admits only those on
+    /// its list, that is unlikely to be more than two devices of each.
     fn fan_out_of_joining(&self, room: BareJid<'_>, from: &Jid) -> usize {
         let (rooms, full) = (self.state(THIS), OCCUPANTS as usize);
         let is_listed =
@@ -183,7 +187,8 @@ impl Router {
             .sum()
     }
 
-    /// Whether a stanza is a message to a service itself, which may then write to all who are in a room with its sender.
+    /// Whether a stanza is a message to a service itself, which may then write to all who are in a
+    /// room with its sender.
     fn commands_service(&self, stanza: &Stanza) -> bool {
         stanza.kind == Kind::Message
             && stanza
@@ -192,7 +197,8 @@ impl Router {
                 .is_some_and(|to| to.local().is_none() && self.is_service(to.domain()))
     }
 
-    /// The JID of the room to all of whose occupants a stanza may go, unless its sender owns all rooms.
+    /// The JID of the room to all of whose occupants a stanza may go, unless its sender owns all
+    /// rooms.
     #[must_use]
     pub fn audience<'a>(&'a self, stanza: &'a Stanza) -> Option<&'a str> {
         let (rooms, from, to) = (self.state(THIS), stanza.from.as_ref()?, stanza.to.as_ref()?);
@@ -217,9 +223,10 @@ impl Router {
         parent.map_or(room, Jid::as_str)
     }
 
-    /// How far the slowest reader of a room is behind, as a part of the limits of its queue. At 1.5 it must leave. The
-    /// session `except` does not count. One that waits to be resumed counts for less than 1, or a sleeping phone would slow a bridge
-    /// to a crawl. Remote occupants do not count: another server must not slow a room.
+    /// How far the slowest reader of a room is behind, as a part of the limits of its queue. At 1.5
+    /// it must leave. The session `except` does not count. One that waits to be resumed counts
+    /// for less than 1, or a sleeping phone would slow a bridge to a crawl. Remote occupants do
+    /// not count: another server must not slow a room.
     #[must_use]
     pub fn backlog(&self, room: &str, except: SessionId) -> f64 {
         let occupants = self

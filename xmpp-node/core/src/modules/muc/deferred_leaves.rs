@@ -1,9 +1,9 @@
 //! Departures of which a room is told later.
 //!
 //! One command may remove thousands of occupants: a node dies, the last session of a bridge ends, a
-//! room becomes members-only. They all leave at once. But once the command has queued [`BATCH_SIZE`]
-//! stanzas about departures, the remaining announcements are postponed. The leader proposes
-//! [`TellDepartures`](crate::router::Command::TellDepartures) until nothing is left.
+//! room becomes members-only. They all leave at once. But once the command has queued
+//! [`BATCH_SIZE`] stanzas about departures, the remaining announcements are postponed. The leader
+//! proposes [`TellDepartures`](crate::router::Command::TellDepartures) until nothing is left.
 //!
 //! A postponed departure is announced before anybody else takes that occupant's nick. Occupants who
 //! have entered meanwhile get the announcement too. Postponed announcements count towards the byte

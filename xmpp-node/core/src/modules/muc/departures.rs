@@ -50,8 +50,8 @@ struct Gone {
     stays: bool,
 }
 
-/// An address leaves all rooms, because it is not available any more. `said` is the presence that says so; without
-/// one, its session is over.
+/// An address leaves all rooms, because it is not available any more. `said` is the presence that
+/// says so; without one, its session is over.
 pub(super) fn leave_rooms(cx: &mut Effects<'_>, address: &Jid, said: Option<&RoutedStanza>) {
     let places: Vec<_> = cx
         .state(THIS)
@@ -72,9 +72,10 @@ pub(super) fn leave_rooms(cx: &mut Effects<'_>, address: &Jid, said: Option<&Rou
     }
 }
 
-/// Addresses leave the rooms that `is_chosen` accepts for them: those of a bridge whose last session is over, or of another server.
-/// All clients of a nick must be chosen alike. They are told only if there is a `reason`, also if the policy has just closed their
-/// pair. Others do not get the reason, because it would reveal who is at another server.
+/// Addresses leave the rooms that `is_chosen` accepts for them: those of a bridge whose last
+/// session is over, or of another server. All clients of a nick must be chosen alike. They are told
+/// only if there is a `reason`, also if the policy has just closed their pair. Others do not get
+/// the reason, because it would reveal who is at another server.
 pub(super) fn leave_rooms_together(
     cx: &mut Effects<'_>,
     (code, reason): (Option<u16>, Option<&str>),
@@ -129,8 +130,8 @@ fn overflowed(router: &Router, room: BareJid<'_>, full: Vec<Jid>) -> Vec<Departu
     full.into_iter().filter_map(departure).collect()
 }
 
-/// Removes occupants, and tells them and all who stay. Whoever has no space for that leaves too. The room ends with
-/// its last occupant, unless it is persistent.
+/// Removes occupants, and tells them and all who stay. Whoever has no space for that leaves too.
+/// The room ends with its last occupant, unless it is persistent.
 pub(super) fn remove_occupants(cx: &mut Effects<'_>, room: BareJid<'_>, leaving: Vec<Departure>) {
     let mut gone = take_occupants(cx, room, leaving);
     while let Some(next) = gone.pop_front() {
@@ -167,8 +168,8 @@ pub(super) fn end_if_empty(cx: &mut Effects<'_>, room: BareJid<'_>) {
     }
 }
 
-/// Tells an occupant that it has left a room, and all others who are in it, now or later. Returns the real addresses of those who
-/// have no space for that.
+/// Tells an occupant that it has left a room, and all others who are in it, now or later. Returns
+/// the real addresses of those who have no space for that.
 fn broadcast_leave(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<Jid> {
     let Gone {
         departure,

@@ -1,8 +1,10 @@
-//! Remembers destroyed persistent rooms, so that the bookmark of an absent member does not create them again with default settings.
+//! Remembers destroyed persistent rooms, so that the bookmark of an absent member does not create
+//! them again with default settings.
 //!
 //! It keeps only a hash of each room's JID.
 //!
-//! Bounds: [`MAX_TOMBSTONES`], each for [`LIFETIME`]. Beyond that, the party that has destroyed the most rooms loses its oldest tombstone.
+//! Bounds: [`MAX_TOMBSTONES`], each for [`LIFETIME`]. Beyond that, the party that has destroyed the
+//! most rooms loses its oldest tombstone.
 
 use std::collections::BTreeMap;
 

@@ -236,8 +236,8 @@ pub(super) fn known_room<'a>(
     room.ok_or(StanzaCondition::ItemNotFound)
 }
 
-/// The part of a sorted list that a request asks for, and the element that says which part that is (XEP-0059). There is no
-/// such element if the whole list answers a plain request.
+/// The part of a sorted list that a request asks for, and the element that says which part that is
+/// (XEP-0059). There is no such element if the whole list answers a plain request.
 fn page(names: &[&str], request: &RoutedStanza) -> Result<(Range<usize>, Xml), StanzaCondition> {
     let query = request.children().next();
     let set = query.and_then(|query| query.children().find(|it| it.is("set", ns::RESULT_SET)));

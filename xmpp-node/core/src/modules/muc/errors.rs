@@ -1,10 +1,12 @@
 //! Errors with which occupants answer messages and presences.
 //!
-//! An occupant at a bridge stays in its rooms when the bridge restarts. If the bridge no longer knows that address, it answers
-//! with a delivery error, and the occupant is removed (XEP-0045, "Ghost Users"). From [`Level::GHOST_CLIENTS`] on, so is a
-//! client that answers like that, or by an error without a condition. Other errors to a nick reach that occupant like a private message.
+//! An occupant at a bridge stays in its rooms when the bridge restarts. If the bridge no longer
+//! knows that address, it answers with a delivery error, and the occupant is removed (XEP-0045,
+//! "Ghost Users"). From [`Level::GHOST_CLIENTS`] on, so is a client that answers like that, or by
+//! an error without a condition. Other errors to a nick reach that occupant like a private message.
 //!
-//! A remote server answers `service-unavailable` for a client that it does not know (RFC 6121, 8.5.3.2.1), so that removes a remote occupant too.
+//! A remote server answers `service-unavailable` for a client that it does not know (RFC 6121,
+//! 8.5.3.2.1), so that removes a remote occupant too.
 
 use super::departures::{Departure, remove_occupants};
 use super::messages::pass_on;

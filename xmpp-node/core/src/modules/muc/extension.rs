@@ -1,8 +1,10 @@
 //! What other modules may do with rooms, and what they learn of them.
 //!
-//! A module that stands before this one in the list sees each stanza to a room first. It can answer the stanza itself, or pass it on by
-//! [`route`](super::route) with an [`Admission`]. It learns of what follows by a [`RoomEvent`], and adds to presences and forms by the
-//! hooks `own_presence`, `room_fields` and `describe`. Messages pass the `message_` hooks, and unknown requests go to `room_iq`.
+//! A module that stands before this one in the list sees each stanza to a room first. It can answer
+//! the stanza itself, or pass it on by [`route`](super::route) with an [`Admission`]. It learns of
+//! what follows by a [`RoomEvent`], and adds to presences and forms by the hooks `own_presence`,
+//! `room_fields` and `describe`. Messages pass the `message_` hooks, and unknown requests go to
+//! `room_iq`.
 
 use std::collections::BTreeSet;
 
@@ -30,9 +32,11 @@ use crate::xml::element;
 /// What another module has decided about a room.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Traits {
-    /// The room whose affiliations this one shares, and with which it ends. That room has no parent itself.
+    /// The room whose affiliations this one shares, and with which it ends. That room has no
+    /// parent itself.
     pub parent: Option<Jid>,
-    /// Whether occupants are kept from each other. Admins and owners see and hear all others, who only hear them and see them leave.
+    /// Whether occupants are kept from each other. Admins and owners see and hear all others, who
+    /// only hear them and see them leave.
     pub isolated: bool,
     /// Whether it stays when it is empty, whatever its owners have set.
     pub pinned: bool,
@@ -41,7 +45,8 @@ pub struct Traits {
 /// What a newcomer is granted, if it passes all other checks.
 #[derive(Debug, Clone, Copy, Default)]
 pub(in crate::modules) struct Admission {
-    /// Its affiliation from now on, unless it has a higher one. It passes a members-only room by that, but needs the password.
+    /// Its affiliation from now on, unless it has a higher one. It passes a members-only room by
+    /// that, but needs the password.
     pub(in crate::modules) affiliation: Affiliation,
     /// It needs no password.
     pub(in crate::modules) without_password: bool,
@@ -68,7 +73,8 @@ pub(crate) enum RoomEvent<'a> {
         occupant: &'a Occupant,
         kicked_by: Option<&'a str>,
     },
-    /// The room has new settings, by the occupant of this nick or by nobody's. If it has become members-only, strangers are removed next.
+    /// The room has new settings, by the occupant of this nick or by nobody's. If it has become
+    /// members-only, strangers are removed next.
     Configured { actor: &'a str },
     /// The room does not exist any more. Its last occupants cause no [`Self::Left`].
     Ended,
@@ -110,7 +116,8 @@ pub(in crate::modules) fn affiliation_of(
     router.state(THIS).affiliation(room, bare)
 }
 
-/// Creates an empty room, which is open at once. It must be pinned or entered in the same command, or else [`set_pinned`] ends it.
+/// Creates an empty room, which is open at once. It must be pinned or entered in the same command,
+/// or else [`set_pinned`] ends it.
 pub(in crate::modules) fn create(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
@@ -154,7 +161,8 @@ pub(in crate::modules) fn configure(
     }
 }
 
-/// Sets an affiliation without a word, so it must not be one that changes an occupant's role. Returns whether there was space.
+/// Sets an affiliation without a word, so it must not be one that changes an occupant's role.
+/// Returns whether there was space.
 pub(in crate::modules) fn affiliate(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
@@ -197,7 +205,8 @@ pub(in crate::modules) fn renew_presence(
     }
 }
 
-/// Sends a stanza without `to` to the occupants that `chosen` accepts. Those who have no space for it leave.
+/// Sends a stanza without `to` to the occupants that `chosen` accepts. Those who have no space for
+/// it leave.
 pub(in crate::modules) fn send_to_each(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
@@ -222,7 +231,8 @@ pub(in crate::modules) fn send_to_one(
     }
 }
 
-/// Checks that somebody may read what was said in a room: it is in the room, or could enter it without a password.
+/// Checks that somebody may read what was said in a room: it is in the room, or could enter it
+/// without a password.
 pub(in crate::modules) fn may_read(
     router: &Router,
     from: &Jid,

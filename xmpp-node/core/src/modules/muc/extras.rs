@@ -1,7 +1,8 @@
 //! What a room stores besides the types that released commands carry: its archive switch, the
 //! reasons of its bans, the members that await a review, and what `granted` needs.
 //!
-//! Bounds: the reasons of a room have [`ALL_REASONS_BYTES`]. A further ban takes effect without one.
+//! Bounds: the reasons of a room have [`ALL_REASONS_BYTES`]. A further ban takes effect without
+//! one.
 
 use std::collections::BTreeMap;
 

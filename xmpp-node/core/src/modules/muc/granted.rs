@@ -1,7 +1,7 @@
 //! Members whom a group or an administrator has added.
 //!
-//! A membership that a group has given is marked, and only a marked one ends with the group. Setting
-//! the affiliation in any other way removes the mark.
+//! A membership that a group has given is marked, and only a marked one ends with the group.
+//! Setting the affiliation in any other way removes the mark.
 
 use super::admin::{change_affiliation, check_space_for_affiliation};
 use super::guards::is_banned;

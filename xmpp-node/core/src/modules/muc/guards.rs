@@ -17,15 +17,16 @@ use crate::router::{Effects, Level, Router, SessionId};
 pub(super) const REASON_BYTES: usize = 1023;
 /// The most stanzas that one request to change lists may cause.
 pub(super) const TOLD: usize = 128 * 1024;
-/// Somebody outside of a room may fill this part of an occupant's queue: a full one would push the occupant out.
+/// Somebody outside of a room may fill this part of an occupant's queue: a full one would push the
+/// occupant out.
 const OUTSIDERS_PART: u64 = 16;
 
 pub(super) fn has_guards(router: &Router) -> bool {
     router.level() >= Level::GUARDS
 }
 
-/// Whether a room exists for an address. An anonymous user may have been admitted for one room only, which a web app
-/// may spell with percent signs.
+/// Whether a room exists for an address. An anonymous user may have been admitted for one room
+/// only, which a web app may spell with percent signs.
 pub(in crate::modules) fn may_know(router: &Router, from: &Jid, room: BareJid<'_>) -> bool {
     let user = BareJid::of(from.bare_str()).and_then(|it| router.account(it));
     let only = user.and_then(|user| user.temporary.as_ref()?.room.as_deref());
@@ -36,7 +37,8 @@ pub(in crate::modules) fn may_know(router: &Router, from: &Jid, room: BareJid<'_
         })
 }
 
-/// Whether an address is banned: itself, or its domain if it has no affiliation of its own (XEP-0045, 9.2).
+/// Whether an address is banned: itself, or its domain if it has no affiliation of its own
+/// (XEP-0045, 9.2).
 pub(in crate::modules) fn is_banned(router: &Router, room: BareJid<'_>, address: &Jid) -> bool {
     let own = match router.state(THIS).affiliation(room, address.bare_str()) {
         Affiliation::None if is_banned_as_another(router, room, address) => Affiliation::Outcast,
@@ -63,7 +65,8 @@ fn is_banned_as_another(router: &Router, room: BareJid<'_>, address: &Jid) -> bo
     })
 }
 
-/// The domains whose bans cover an address, nearest first. Another server can have any number of subdomains.
+/// The domains whose bans cover an address, nearest first. Another server can have any number of
+/// subdomains.
 pub(super) fn domains_of<'a>(
     router: &Router,
     address: &'a Jid,
@@ -74,8 +77,8 @@ pub(super) fn domains_of<'a>(
     })
 }
 
-/// The affiliation that decides whether an address may enter, speak and read. A registered user without one of its own counts as a
-/// member if its domain is at least that (XEP-0045, 9.3).
+/// The affiliation that decides whether an address may enter, speak and read. A registered user
+/// without one of its own counts as a member if its domain is at least that (XEP-0045, 9.3).
 pub(super) fn admitted_as(router: &Router, room: BareJid<'_>, address: &Jid) -> Affiliation {
     let affiliation = |jid: &str| router.state(THIS).affiliation(room, jid);
     match affiliation(address.bare_str()) {
@@ -90,7 +93,8 @@ pub(super) fn admitted_as(router: &Router, room: BareJid<'_>, address: &Jid) -> 
     }
 }
 
-/// Whether the membership of this address stands for users. That of a bridge's domain is the bridge's own.
+/// Whether the membership of this address stands for users. That of a bridge's domain is the
+/// bridge's own.
 pub(super) fn is_user_domain(router: &Router, address: &str) -> bool {
     router.level() >= Level::MEMBER_DOMAINS
         && (router.is_local(address) || !address.contains('@') && router.is_remote(address))
@@ -195,7 +199,8 @@ fn has_owner_after(room: &Room, changes: &[Change]) -> bool {
     !owners.is_empty()
 }
 
-/// One address can have many occupants, and everybody is told of each. Bans do not count, since departures can be put off.
+/// One address can have many occupants, and everybody is told of each. Bans do not count, since
+/// departures can be put off.
 fn fan_out(room: &Room, changes: &[Change]) -> usize {
     let changed = changes.iter().map(|change| match change {
         Change::Role(..) => 1,

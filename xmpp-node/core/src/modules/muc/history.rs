@@ -1,4 +1,5 @@
-//! The last messages of a room, and which of them a newcomer wants to read (XEP-0045, 7.2.13 and 7.2.14).
+//! The last messages of a room, and which of them a newcomer wants to read (XEP-0045, 7.2.13 and
+//! 7.2.14).
 
 use std::collections::VecDeque;
 
@@ -144,8 +145,8 @@ impl From<(usize, usize, u64)> for Wanted {
 }
 
 impl Wanted {
-    /// Reads `<x xmlns='http://jabber.org/protocol/muc'/>`. Without a request, or where one cannot be read, the newcomer
-    /// gets all that is in service.
+    /// Reads `<x xmlns='http://jabber.org/protocol/muc'/>`. Without a request, or where one cannot
+    /// be read, the newcomer gets all that is in service.
     pub(super) fn read(x: &Child<'_>, cx: &Effects<'_>) -> Self {
         let now = cx.now();
         let asked = x.child("history");

@@ -1,4 +1,5 @@
-//! Messages to a room itself: invitations (XEP-0045, 7.8.2), and requests for the right to speak (XEP-0045, 7.13 and 8.6).
+//! Messages to a room itself: invitations (XEP-0045, 7.8.2), and requests for the right to speak
+//! (XEP-0045, 7.13 and 8.6).
 
 use super::admin::{change_affiliation, change_role, check_space_for_affiliation};
 use super::broadcast::{broadcast_each, send_final_to_all};
@@ -22,7 +23,8 @@ use crate::xml::{Xml, element};
 
 /// The most invitations in one message.
 pub(super) const INVITATIONS: usize = 20;
-/// The most bytes of its start tag and further content that one message has copied into its second and later invitations.
+/// The most bytes of its start tag and further content that one message has copied into its second
+/// and later invitations.
 const COPIED_BYTES: usize = 32 << 10;
 
 /// Handles a message to the room itself.
@@ -51,7 +53,8 @@ pub(super) fn handle_normal_message(
     }
 }
 
-/// Sends invitations in the name of the room. A user who is invited to a members-only room becomes a member.
+/// Sends invitations in the name of the room. A user who is invited to a members-only room becomes
+/// a member.
 fn invite(
     cx: &mut Effects<'_>,
     request: &RoomRequest<'_>,
@@ -85,7 +88,8 @@ fn invite(
     let address = request.room;
     let inviter = format!("{address}/{nick}");
     let payload = |(invite, to): (&Child<'_>, &Jid)| {
-        // Clients look the inviter up in the roster. A room that hides real JIDs reveals one only to a future moderator.
+        // Clients look the inviter up in the roster. A room that hides real JIDs reveals one only
+        // to a future moderator.
         let sees_real_jid = settings.shows_addresses
             || cx.state(THIS).affiliation(address, to.bare_str()) >= Affiliation::Admin;
         let from = match sees_real_jid && cx.level() >= Level::NAMED_INVITERS {
@@ -146,7 +150,8 @@ fn invite(
     Ok(cx.reroute(request.sender, stanzas))
 }
 
-/// A direct invitation (XEP-0249) and a body, for clients that do not know mediated invitations. The sender's own take precedence.
+/// A direct invitation (XEP-0249) and a body, for clients that do not know mediated invitations.
+/// The sender's own take precedence.
 fn fallbacks(router: &Router, request: &RoomRequest<'_>, inviter: &str, password: &str) -> Xml {
     let mut added = Xml::default();
     if router.level() < Level::NAMED_INVITERS {
@@ -166,13 +171,15 @@ fn fallbacks(router: &Router, request: &RoomRequest<'_>, inviter: &str, password
     added
 }
 
-/// Whether the sender or the recipient has blocked the other (XEP-0191). The address of the room would hide that.
+/// Whether the sender or the recipient has blocked the other (XEP-0191). The address of the room
+/// would hide that.
 fn keeps_apart(router: &Router, request: &RoomRequest<'_>, recipient: &Jid) -> bool {
     router.level() >= Level::CONFORMANCE
         && blocklists::are_apart(router, request.from.as_str(), recipient.as_str())
 }
 
-/// Where an invitation goes: to the client that it names, if that is there, and else to the bare address.
+/// Where an invitation goes: to the client that it names, if that is there, and else to the bare
+/// address.
 fn invitee(router: &Router, to: &str) -> Option<Jid> {
     let bare = bare_address(to)?;
     let user = BareJid::of(bare.as_str()).and_then(|it| router.account(it));

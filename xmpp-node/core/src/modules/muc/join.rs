@@ -1,9 +1,10 @@
 //! Occupants enter a room (XEP-0045, 7.1 and 7.2).
 //!
-//! A client may ask for a nick that another client of the same user has: see `shared_nicks`. Two addresses at a bridge
-//! cannot share a nick, so the second one gets a nick with a number, and the code 210. Below level 5 a client
-//! does too, unless the other one waits to be resumed and gives the nick up. An owner of all rooms always gets its nick,
-//! because clients know a program such as Jitsi's focus by it.
+//! A client may ask for a nick that another client of the same user has: see `shared_nicks`. Two
+//! addresses at a bridge cannot share a nick, so the second one gets a nick with a number, and the
+//! code 210. Below level 5 a client does too, unless the other one waits to be resumed and gives
+//! the nick up. An owner of all rooms always gets its nick, because clients know a program such as
+//! Jitsi's focus by it.
 
 use super::admin::removed;
 use super::blocking::is_blocked_by;
@@ -268,7 +269,8 @@ pub(super) fn put_new_room(
     emit(cx, name, RoomEvent::Created);
 }
 
-/// The nick that a newcomer gets: the wanted one, or one with a number if another client of the same user has it.
+/// The nick that a newcomer gets: the wanted one, or one with a number if another client of the
+/// same user has it.
 fn free_nick(
     cx: &mut Effects<'_>,
     request: &RoomRequest<'_>,
@@ -297,7 +299,8 @@ fn free_nick(
     others.find(free).ok_or(StanzaCondition::Conflict)
 }
 
-/// Takes an occupant out of a room whose place another client of the same user gets. Only the old client is told.
+/// Takes an occupant out of a room whose place another client of the same user gets. Only the old
+/// client is told.
 fn replace_occupant(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
     let Some(old) = take_occupant(cx, room, nick) else {
         return;
@@ -317,8 +320,9 @@ fn replace_occupant(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
     send_final_to_all(cx, &old, &notice.seen(false, true));
 }
 
-/// Tells a newcomer who is there, all others that it has come, and the newcomer what was said: in this order
-/// (XEP-0045, 7.1). Of several clients under the nick, the newcomer is the one that sent its presence last.
+/// Tells a newcomer who is there, all others that it has come, and the newcomer what was said: in
+/// this order (XEP-0045, 7.1). Of several clients under the nick, the newcomer is the one that sent
+/// its presence last.
 pub(super) fn introduce(
     cx: &mut Effects<'_>,
     name: BareJid<'_>,
@@ -359,7 +363,8 @@ pub(super) fn introduce(
     remove_full(cx, name, full);
 }
 
-/// Sends a newcomer these messages of the history, and the subject. Returns false if there is no space for them.
+/// Sends a newcomer these messages of the history, and the subject. Returns false if there is no
+/// space for them.
 pub(super) fn send_history<'a>(
     cx: &mut Effects<'_>,
     name: BareJid<'_>,

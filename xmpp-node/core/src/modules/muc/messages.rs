@@ -1,4 +1,5 @@
-//! Messages to all occupants, and messages and requests that pass through a room to one of them (XEP-0045, 7.4 and 7.5).
+//! Messages to all occupants, and messages and requests that pass through a room to one of them
+//! (XEP-0045, 7.4 and 7.5).
 //!
 //! A request reaches its recipient from the sender's address in the room, so the answer returns
 //! through the room like any other stanza.
@@ -201,7 +202,8 @@ pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
     }
 }
 
-/// Whether the child of a message says what only a room may say: that a moderator has retracted something.
+/// Whether the child of a message says what only a room may say: that a moderator has retracted
+/// something.
 fn claims_moderation(child: &Child<'_>) -> bool {
     let is_claim = |it: &Child<'_>| ns::MODERATE.iter().any(|ns| it.is("moderated", ns));
     is_claim(child)
@@ -305,8 +307,8 @@ pub(super) fn pass_on(
     Ok(Outcome::Queued)
 }
 
-/// Queues a stanza for one client of an occupant, if possible for one with a stream. The others get copies of a
-/// message, and of an answer, since the room does not know which of them has asked.
+/// Queues a stanza for one client of an occupant, if possible for one with a stream. The others get
+/// copies of a message, and of an answer, since the room does not know which of them has asked.
 fn queue_passed(
     cx: &mut Effects<'_>,
     target: &Occupant,
@@ -340,7 +342,8 @@ fn queue_passed(
     Ok(())
 }
 
-/// Brings an error back to the occupant that sent what it answers. Returns false if that is not in the room any more.
+/// Brings an error back to the occupant that sent what it answers. Returns false if that is not in
+/// the room any more.
 pub(super) fn return_to_occupant(cx: &mut Effects<'_>, error: &RoutedStanza) -> bool {
     let Some((from, to)) = error.parties() else {
         return false;
@@ -352,7 +355,8 @@ pub(super) fn return_to_occupant(cx: &mut Effects<'_>, error: &RoutedStanza) -> 
     let Some(asker) = found.and_then(|room| room.occupants.get(nick)).cloned() else {
         return false;
     };
-    // An address at a bridge or at another server stands in its queue as it is. Others must not learn it.
+    // An address at a bridge or at another server stands in its queue as it is. Others must not
+    // learn it.
     let from = acting_address(cx, room, from, error);
     let error = match is_remote(cx, &from) && !cx.state(THIS).serves(from.domain()) {
         true => error.passed_on(from.as_str(), None, &anonymous_error(error), |_| true),

@@ -193,12 +193,14 @@ pub(super) fn announce_settings(cx: &mut Effects<'_>, name: BareJid<'_>, codes: 
     remove_full(cx, name, full);
 }
 
-/// Destroys a room, and tells each occupant. `destroy` is the element that says why (XEP-0045, 10.9).
+/// Destroys a room, and tells each occupant. `destroy` is the element that says why (XEP-0045,
+/// 10.9).
 pub(in crate::modules) fn destroy_room(cx: &mut Effects<'_>, name: BareJid<'_>, destroy: Xml) {
     end_room(cx, name, Some(&destroy), &[]);
 }
 
-/// Destroys a room for its owner or an administrator. A persistent room leaves a tombstone, except in Jitsi, which reuses names.
+/// Destroys a room for its owner or an administrator. A persistent room leaves a tombstone, except
+/// in Jitsi, which reuses names.
 pub(super) fn destroy_on_request(
     cx: &mut Effects<'_>,
     name: BareJid<'_>,

@@ -1,4 +1,5 @@
-//! Presences to a room: occupants leave, and change their presence or nick (XEP-0045, 7.6, 7.7 and 7.14).
+//! Presences to a room: occupants leave, and change their presence or nick (XEP-0045, 7.6, 7.7 and
+//! 7.14).
 
 use bytes::Bytes;
 
@@ -28,8 +29,8 @@ use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::Xml;
 
-/// Whether only the server may write this child of a stanza. A `stanza-id` comes from the room, or from the account of the
-/// recipient (XEP-0359, 3).
+/// Whether only the server may write this child of a stanza. A `stanza-id` comes from the room, or
+/// from the account of the recipient (XEP-0359, 3).
 pub(super) fn is_ours(router: &Router, child: &Child<'_>) -> bool {
     match child.namespace() {
         Some(ns::STANZA_ID) => child.name == "stanza-id" || router.level() < Level::CONFORMANCE,
@@ -103,8 +104,8 @@ pub(super) fn presence_in_room(
     let visitor = BareJid::of(request.bare()).and_then(|it| router.account(it));
     let visitor = visitor.and_then(|user| user.temporary.as_ref());
     let identity = Xml::checked(visitor.map_or("", |it| &it.identity));
-    // Nobody may say that it is somebody else, or somebody at all if its token does not. Jitsi's clients read the last
-    // element of this name, whatever its namespace.
+    // Nobody may say that it is somebody else, or somebody at all if its token does not. Jitsi's
+    // clients read the last element of this name, whatever its namespace.
     let ours = |child: &Child<'_>| {
         is_forged(router, child) || visitor.is_some() && child.name == "identity"
     };

@@ -88,7 +88,8 @@ impl Submission<'_> {
             .map(|(name, _)| name))
     }
 
-    /// What to do instead, if a field of XEP-0045, Prosody or ejabberd asks for an unmet protection.
+    /// What to do instead, if a field of XEP-0045, Prosody or ejabberd asks for an unmet
+    /// protection.
     fn alternative_to(&self, var: &str, value: &str) -> Option<&'static str> {
         let (new, is_off) = (self.new, matches!(value, "0" | "false"));
         let is_open = !new.members_only && new.password.is_empty();

@@ -1,6 +1,7 @@
 //! Affiliations and roles (XEP-0045, 5), and who may change them.
 //!
-//! An *affiliation* belongs to a bare address and stays. A *role* belongs to an occupant and ends when it leaves.
+//! An *affiliation* belongs to a bare address and stays. A *role* belongs to an occupant and ends
+//! when it leaves.
 
 use serde::{Deserialize, Serialize};
 
@@ -72,7 +73,8 @@ impl Affiliation {
         }
     }
 
-    /// Whether `self` may give somebody who has the affiliation `old` the affiliation `new` (XEP-0045, 9 and 10).
+    /// Whether `self` may give somebody who has the affiliation `old` the affiliation `new`
+    /// (XEP-0045, 9 and 10).
     pub(crate) fn may_change(self, old: Self, new: Self) -> Result<(), StanzaCondition> {
         match self {
             Self::Owner => Ok(()),
@@ -83,8 +85,8 @@ impl Affiliation {
         }
     }
 
-    /// Whether a moderator of this affiliation may give an occupant the role `new` (XEP-0045, 8 and 9). `target` is the
-    /// affiliation of the occupant, and `old` its role.
+    /// Whether a moderator of this affiliation may give an occupant the role `new` (XEP-0045, 8 and
+    /// 9). `target` is the affiliation of the occupant, and `old` its role.
     pub(crate) fn may_change_role(
         self,
         target: Self,

@@ -27,7 +27,8 @@ pub(super) fn refuse(
     }
 }
 
-/// The error for a stanza to a room that has a tombstone. An owner of all rooms may create the room again.
+/// The error for a stanza to a room that has a tombstone. An owner of all rooms may create the room
+/// again.
 pub(super) fn refuse_if_destroyed(router: &Router, request: &RoomRequest<'_>) -> Option<Outcome> {
     let tombstone = destroyed_rooms::tombstone(router, request.room)?;
     if request.owns_all(router)
@@ -93,8 +94,8 @@ pub(super) fn refusal_text(
     }
 }
 
-/// Whether a nick is refused because nobody could read it (XEP-0045, 17.1). Normalisation has made U+0020 of all other
-/// spaces, and has refused what is invisible, except for the blank of Braille.
+/// Whether a nick is refused because nobody could read it (XEP-0045, 17.1). Normalisation has made
+/// U+0020 of all other spaces, and has refused what is invisible, except for the blank of Braille.
 pub(super) fn is_blank(router: &Router, nick: &str) -> bool {
     router.level() >= Level::BLANK_NICK_CHECK
         && nick.chars().all(|it| matches!(it, ' ' | '\u{2800}'))
@@ -102,8 +103,9 @@ pub(super) fn is_blank(router: &Router, nick: &str) -> bool {
 
 /// The nick that somebody gets who asks for this one; `None` if the room refuses it.
 ///
-/// Most servers follow RFC 6122. They refuse what an occupant says whose nick that standard does not allow, and take two nicks that it
-/// maps to one for the same occupant. So the rooms of an open service have only nicks that it leaves as they are.
+/// Most servers follow RFC 6122. They refuse what an occupant says whose nick that standard does
+/// not allow, and take two nicks that it maps to one for the same occupant. So the rooms of an open
+/// service have only nicks that it leaves as they are.
 pub(super) fn readable<'a>(
     router: &Router,
     room: BareJid<'_>,

@@ -1,10 +1,12 @@
 //! Users register with a room and reserve a nick there (XEP-0045, 7.10 and 7.12; XEP-0077).
 //!
-//! Nobody else can use a reserved nick. Only members, admins and owners can register, and a nick stays
-//! reserved as long as the affiliation lasts. Anonymous users reserve none. Below
-//! [`Level::REGISTRATION_FOR_MEMBERS`], anybody can register with an open room, and becomes a member.
+//! Nobody else can use a reserved nick. Only members, admins and owners can register, and a nick
+//! stays reserved as long as the affiliation lasts. Anonymous users reserve none. Below
+//! [`Level::REGISTRATION_FOR_MEMBERS`], anybody can register with an open room, and becomes a
+//! member.
 //!
-//! A member who removes the registration ceases to be one. Admins and owners only release their nicks.
+//! A member who removes the registration ceases to be one. Admins and owners only release their
+//! nicks.
 
 use super::admin::{change_affiliation, check_space_for_affiliation};
 use super::discovery::known_room;

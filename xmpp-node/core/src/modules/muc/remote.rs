@@ -1,11 +1,14 @@
 //! What differs for users of other servers.
 //!
-//! A remote occupant belongs to no session, so an idle or moving link changes nothing. It leaves when its server answers with a
-//! delivery error, when its route gives up or is full, and when the policy closes. Remote users create no rooms.
+//! A remote occupant belongs to no session, so an idle or moving link changes nothing. It leaves
+//! when its server answers with a delivery error, when its route gives up or is full, and when the
+//! policy closes. Remote users create no rooms.
 //!
 //! # Bounds
-//! New names cost a remote server nothing. So its clients may take half of the places of a room, and those of all servers three
-//! quarters. For a member, only the places of members count. The users of one server may give themselves a quarter of the affiliations, and those of all servers half.
+//! New names cost a remote server nothing. So its clients may take half of the places of a room,
+//! and those of all servers three quarters. For a member, only the places of members count. The
+//! users of one server may give themselves a quarter of the affiliations, and those of all servers
+//! half.
 
 use super::departures::leave_rooms_together;
 use super::{AFFILIATION_BYTES, AFFILIATIONS, Affiliation, OCCUPANTS, Occupant, RoomRequest};
@@ -50,7 +53,8 @@ pub(super) fn remove_unreachable(cx: &mut Effects<'_>, service: Option<&str>, re
     }
 }
 
-/// Removes the occupants that the policy no longer admits. They are told while their service is [closing](federation::is_closing).
+/// Removes the occupants that the policy no longer admits. They are told while their service is
+/// [closing](federation::is_closing).
 pub(super) fn remove_shut_out(cx: &mut Effects<'_>) {
     let reason = "This room is now closed to your server";
     leave_rooms_together(cx, (Some(333), Some(reason)), |router, address, room| {
@@ -66,7 +70,8 @@ pub(super) fn claim_place(
     let Some(room) = find_room(cx, request.room).filter(|_| is_remote(cx, &request.from)) else {
         return Ok(());
     };
-    // Joins cause a quadratic number of presences, and a room that exceeds its share of a route loses its occupants there.
+    // Joins cause a quadratic number of presences, and a room that exceeds its share of a route
+    // loses its occupants there.
     if !cx.has_space_for_occupant(request.room, request.from.domain()) {
         return Err(cx.exceeds("Too much room traffic waits for your server. Try again later"));
     }
@@ -116,7 +121,8 @@ pub(super) fn claim_affiliation(
     }
 }
 
-/// Adds up amounts by their domains: those of the server of `sender`, and those of all remote servers.
+/// Adds up amounts by their domains: those of the server of `sender`, and those of all remote
+/// servers.
 fn count<'a>(
     router: &Router,
     sender: &Jid,
@@ -151,8 +157,8 @@ pub(super) fn refuse_invitation(
     Some(Outcome::Explained(StanzaCondition::NotAllowed, text))
 }
 
-/// Whether a request for a remote occupant goes to its account, which has the vCard and the avatar. The answer must show from which nick
-/// it comes, so the user must have only one.
+/// Whether a request for a remote occupant goes to its account, which has the vCard and the avatar.
+/// The answer must show from which nick it comes, so the user must have only one.
 pub(super) fn asks_account(
     router: &Router,
     room: BareJid<'_>,
@@ -171,7 +177,8 @@ pub(super) fn asks_account(
         && sole_occupant(router, room, target.address.bare_str()).is_some()
 }
 
-/// The address in whose name a stanza reaches a room. The account of a remote user answers a request in the name of its occupant.
+/// The address in whose name a stanza reaches a room. The account of a remote user answers a
+/// request in the name of its occupant.
 pub(super) fn acting_address(
     router: &Router,
     room: BareJid<'_>,
@@ -191,7 +198,8 @@ fn sole_occupant<'a>(router: &'a Router, room: BareJid<'_>, user: &str) -> Optio
     own.next().filter(|_| own.next().is_none())
 }
 
-/// The `<error/>` of a stanza with only its condition. Its text and its `by` could reveal the server of an occupant.
+/// The `<error/>` of a stanza with only its condition. Its text and its `by` could reveal the
+/// server of an occupant.
 pub(super) fn anonymous_error(stanza: &RoutedStanza) -> Xml {
     if stanza.stanza_type().as_deref() != Some("error") {
         return Xml::default();

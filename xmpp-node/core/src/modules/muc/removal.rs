@@ -181,8 +181,8 @@ pub(super) fn release_nicks(cx: &mut Effects<'_>, old: &RoomService, new: &RoomS
     }
 }
 
-/// Whether `domain`, which may just have been removed, is the nearest domain of users above the chat
-/// rooms `at` another one.
+/// Whether `domain`, which may just have been removed, is the nearest domain of users above the
+/// chat rooms `at` another one.
 fn belongs_to(router: &Router, at: &str, domain: &str) -> bool {
     let mut above = at.match_indices('.').map(|(dot, _)| &at[dot + 1..]);
     router.level() >= Level::ROOM_SERVICE_CLEANUP

@@ -9,7 +9,8 @@ use crate::jid::{BareJid, Jid};
 use crate::module::RenameObstacle;
 use crate::router::{Effects, Router};
 
-/// The settings of a service do not follow a rename: an operator would restore the old name, and a newcomer would get its privileges.
+/// The settings of a service do not follow a rename: an operator would restore the old name, and a
+/// newcomer would get its privileges.
 pub(super) fn obstacle(router: &Router, user: BareJid<'_>) -> Option<RenameObstacle> {
     let names_user = |it: &&RoomService| it.listed().any(|it| it == user.as_str());
     let service = router.state(THIS).services().find(names_user)?;
@@ -41,7 +42,8 @@ fn move_creator(cx: &mut Effects<'_>, room: BareJid<'_>, old: BareJid<'_>, new: 
     }
 }
 
-/// If the new JID already has an affiliation, the higher one counts. A ban of the user always stays.
+/// If the new JID already has an affiliation, the higher one counts. A ban of the user always
+/// stays.
 fn move_affiliation(cx: &mut Effects<'_>, room: BareJid<'_>, old: &str, new: &str) {
     let Some(found) = find_room(cx, room) else {
         return;

@@ -12,8 +12,8 @@ use crate::router::{
 };
 use crate::stanza::RoutedStanza;
 
-/// A room opens with its default settings if its creator has not configured it within this time, in milliseconds. Some
-/// clients never do.
+/// A room opens with its default settings if its creator has not configured it within this time, in
+/// milliseconds. Some clients never do.
 pub(super) const LOCKED_MS: u64 = 60_000;
 /// Admins and owners who may enter beyond the most occupants.
 const RESERVED: usize = 20;
@@ -25,8 +25,8 @@ const ROOM_OVERHEAD: u64 = 512;
 pub struct Room {
     /// What owners can change.
     pub settings: RoomSettings,
-    /// Whether its creator has not configured it yet. Only owners may enter until then (XEP-0045, 10.1), but see
-    /// [`Self::is_locked`].
+    /// Whether its creator has not configured it yet. Only owners may enter until then (XEP-0045,
+    /// 10.1), but see [`Self::is_locked`].
     pub locked: bool,
     /// When it was created, in milliseconds since 1970.
     pub created: u64,
@@ -43,17 +43,19 @@ pub struct Room {
     pub(crate) extras: Extras,
 }
 
-/// Somebody who is in a room. Of several clients that share the nick, `address`, `session` and `presence` are those of
-/// the one that sent its presence last.
+/// Somebody who is in a room. Of several clients that share the nick, `address`, `session` and
+/// `presence` are those of the one that sent its presence last.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Occupant {
     /// The real address.
     pub address: Jid,
-    /// The session of the client. `None` for an address at a bridge or at another server, whose sessions come and go.
+    /// The session of the client. `None` for an address at a bridge or at another server, whose
+    /// sessions come and go.
     pub session: Option<SessionId>,
     /// What it may do.
     pub role: Role,
-    /// Whether the others were told of it. If not, its role is one whose presences they do not get.
+    /// Whether the others were told of it. If not, its role is one whose presences they do not
+    /// get.
     pub shown: bool,
     /// Its last presence: from its address in the room, to nobody, without extended information.
     pub(crate) presence: Checksummed<RoutedStanza>,
@@ -64,11 +66,13 @@ pub struct Occupant {
 
 /// What newcomers are told of an occupant.
 ///
-/// Its two texts follow from the occupant, and exist only while they wait in a queue. Newcomers share
-/// them by their places. Otherwise a thousand occupants who enter at once would need a million texts.
+/// Its two texts follow from the occupant, and exist only while they wait in a queue. Newcomers
+/// share them by their places. Otherwise a thousand occupants who enter at once would need a
+/// million texts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Introduction {
-    /// The place in the log of the text without the real address. The next place is that of the text with it.
+    /// The place in the log of the text without the real address. The next place is that of the
+    /// text with it.
     pub(crate) place: (u64, u32),
     /// The affiliation that everybody was told.
     pub(crate) affiliation: Affiliation,
@@ -230,7 +234,8 @@ impl Room {
         }
     }
 
-    /// Whether somebody may enter who has this affiliation and says this password (XEP-0045, 7.2.5 to 7.2.10).
+    /// Whether somebody may enter who has this affiliation and says this password (XEP-0045, 7.2.5
+    /// to 7.2.10).
     pub(super) fn admits(
         &self,
         affiliation: Affiliation,
@@ -248,7 +253,8 @@ impl Room {
         if settings.members_only && affiliation.max(admission.affiliation) < Affiliation::Member {
             return Err(StanzaCondition::RegistrationRequired);
         }
-        // An owner can read the password, so asking for it would only keep a program out that has just started again.
+        // An owner can read the password, so asking for it would only keep a program out that has
+        // just started again.
         let known = settings.password.is_empty() || password == Some(&settings.password);
         if !known && !admission.without_password && affiliation < Affiliation::Owner {
             return Err(StanzaCondition::NotAuthorized);
@@ -266,7 +272,8 @@ impl Room {
         self.occupants.len() < most
     }
 
-    /// Whether an occupant gets the presence of another one, who has this affiliation and may be leaving.
+    /// Whether an occupant gets the presence of another one, who has this affiliation and may be
+    /// leaving.
     pub(super) fn shows_to(&self, recipient: Role, other: Affiliation, is_leaving: bool) -> bool {
         !self.traits.isolated
             || if other >= Affiliation::Admin {

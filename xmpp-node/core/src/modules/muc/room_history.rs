@@ -1,7 +1,8 @@
-//! The state of `stored_history`: the archive rows that make up the history of idle rooms, and the newcomers who wait for them.
+//! The state of `stored_history`: the archive rows that make up the history of idle rooms, and the
+//! newcomers who wait for them.
 //!
-//! Bounds: a room has at most as many ids as its history has messages. Each newcomer has begun a lookup, and waits for seconds. All of
-//! them together have at most [`HELD_BYTES`] of messages.
+//! Bounds: a room has at most as many ids as its history has messages. Each newcomer has begun a
+//! lookup, and waits for seconds. All of them together have at most [`HELD_BYTES`] of messages.
 
 use std::collections::BTreeMap;
 

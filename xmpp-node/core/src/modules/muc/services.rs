@@ -1,7 +1,8 @@
-//! Room services: the domains at which rooms are, and the rules that hold for all rooms at one of them.
+//! Room services: the domains at which rooms are, and the rules that hold for all rooms at one of
+//! them.
 //!
-//! One service may be the *default* one, which is the only one below level 5. Commands, snapshots and the admin API name its rooms by
-//! their localparts, and all other rooms by their bare JIDs.
+//! One service may be the *default* one, which is the only one below level 5. Commands, snapshots
+//! and the admin API name its rooms by their localparts, and all other rooms by their bare JIDs.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,7 +23,8 @@ pub struct RoomService {
     pub domain: String,
     /// Keeps others from computing real addresses out of occupant ids (XEP-0421).
     pub(super) salt: u128,
-    /// The bare addresses, and the domains of users, that may create rooms. If there is none, all but remote users may.
+    /// The bare addresses, and the domains of users, that may create rooms. If there is none, all
+    /// but remote users may.
     pub creators: Vec<String>,
     /// The bare addresses that own all rooms.
     pub owners: Vec<String>,
@@ -45,8 +47,8 @@ pub struct ServicePolicy {
     pub fixed: Vec<String>,
     /// The domains and bare addresses that may use the service. If there is none, everybody may.
     pub senders: Vec<String>,
-    /// Further domains of the service, in which `*` stands for the label of a tenant: `conference.*.example.test`. Each tenant has rooms of
-    /// its own.
+    /// Further domains of the service, in which `*` stands for the label of a tenant:
+    /// `conference.*.example.test`. Each tenant has rooms of its own.
     pub wildcard: Option<String>,
 }
 
@@ -108,9 +110,11 @@ impl RoomService {
     }
 }
 
-/// The service that a domain lists in service discovery if it has none of its own. Without one, clients cannot create rooms.
+/// The service that a domain lists in service discovery if it has none of its own. Without one,
+/// clients cannot create rooms.
 ///
-/// That is a service that names the domain in its senders or creators, or else the default one or one of the first domain.
+/// That is a service that names the domain in its senders or creators, or else the default one or
+/// one of the first domain.
 pub(super) fn shared_service<'a>(router: &'a Router, domain: &str) -> Option<&'a RoomService> {
     let all = || {
         let all = router.room_services();

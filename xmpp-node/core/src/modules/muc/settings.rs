@@ -47,8 +47,8 @@ pub struct RoomSettings {
     pub logged: bool,
     /// The lowest role that may send private messages through the room; `None` if nobody may.
     pub private_messages: Option<Role>,
-    /// The roles whose presences other occupants do not get, in order. In a room of many visitors, these cause most of the
-    /// traffic.
+    /// The roles whose presences other occupants do not get, in order. In a room of many visitors,
+    /// these cause most of the traffic.
     pub silent_roles: Vec<Role>,
 }
 
@@ -236,7 +236,8 @@ impl RoomSettings {
         }
     }
 
-    /// The settings after an owner submitted a form. What the form leaves out stays, and so do the `fixed` fields.
+    /// The settings after an owner submitted a form. What the form leaves out stays, and so do the
+    /// `fixed` fields.
     ///
     /// # Errors
     /// `not-acceptable` for a value that is not possible.

@@ -1,7 +1,8 @@
 //! Several clients of one user under one nick (XEP-0045, 7.2.8), from [`Level::SHARED_NICKS`] on.
 //!
-//! Others see one occupant, with the presence of the client that sent one last. Each client gets all that the occupant is
-//! told. A client enters, leaves and changes its nick by itself, while a kick or a ban removes all of them.
+//! Others see one occupant, with the presence of the client that sent one last. Each client gets
+//! all that the occupant is told. A client enters, leaves and changes its nick by itself, while a
+//! kick or a ban removes all of them.
 
 use super::join::own_occupant;
 use super::presence::{change_occupant, presence_in_room};
@@ -14,7 +15,8 @@ use crate::router::{
 };
 use crate::stanza::{Kind, RoutedStanza};
 
-/// A client whose presence others do not see, because another client of its occupant sent one later.
+/// A client whose presence others do not see, because another client of its occupant sent one
+/// later.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Client {
     pub(crate) address: Jid,
@@ -135,7 +137,8 @@ pub(super) fn put_client(cx: &mut Effects<'_>, request: &RoomRequest<'_>, nick: 
     });
 }
 
-/// Takes one of several clients of a nick out of a room without a word. `None` if the nick has no other client.
+/// Takes one of several clients of a nick out of a room without a word. `None` if the nick has no
+/// other client.
 pub(super) fn take_client(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
@@ -149,8 +152,9 @@ pub(super) fn take_client(
     Some(leaving)
 }
 
-/// Gives a private message that an ended session of a user has not confirmed to a client that still has the nick. Otherwise its
-/// sender would get an error, although that client has a copy. Returns whether there is such a client.
+/// Gives a private message that an ended session of a user has not confirmed to a client that still
+/// has the nick. Otherwise its sender would get an error, although that client has a copy. Returns
+/// whether there is such a client.
 pub(super) fn hand_over(cx: &mut Effects<'_>, user: BareJid<'_>, item: &Item) -> bool {
     let heir = item.stanza.to().and_then(|to| {
         let occupant = find_room(cx, BareJid::of(&to)?)?

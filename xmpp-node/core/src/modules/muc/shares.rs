@@ -1,4 +1,5 @@
-//! Who is charged for rooms: each occupant for its presence, and the creator for the room and all else in it.
+//! Who is charged for rooms: each occupant for its presence, and the creator for the room and all
+//! else in it.
 //!
 //! The creator stays the same when the owners change, or when its user is removed.
 
@@ -18,8 +19,9 @@ const USUAL_PRESENCE: usize = 4 << 10;
 const USUAL_LISTS: u64 = 16 << 10;
 
 impl Router {
-    /// The rooms of a creator: a bare JID, also of a removed user, the domain of a bridge, or [`GUESTS`](crate::router::GUESTS).
-    /// A room from before level 6 belongs to its owner, if it has only one. It visits all rooms.
+    /// The rooms of a creator: a bare JID, also of a removed user, the domain of a bridge, or
+    /// [`GUESTS`](crate::router::GUESTS). A room from before level 6 belongs to its owner, if
+    /// it has only one. It visits all rooms.
     #[must_use]
     pub fn rooms_created_by(&self, name: &str) -> Vec<Jid> {
         let is_theirs = |room: &BareJid<'_>| match self.level() >= Level::ROOM_CREATORS {
@@ -208,7 +210,8 @@ pub(super) fn claim_kept(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), Stan
     cx.claim(THIS, creator(cx, room), 1, priority(cx, room))
 }
 
-/// Checks that a room may keep a further ban, which matters most when its creator's share is used up.
+/// Checks that a room may keep a further ban, which matters most when its creator's share is used
+/// up.
 pub(super) fn claim_ban(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), StanzaCondition> {
     cx.claim(
         THIS,
@@ -218,7 +221,8 @@ pub(super) fn claim_ban(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), Stanz
     )
 }
 
-/// Checks that the sender of a request may add a member. One who is no admin must leave space for the owner's own changes.
+/// Checks that the sender of a request may add a member. One who is no admin must leave space for
+/// the owner's own changes.
 pub(super) fn claim_member(
     cx: &Effects<'_>,
     request: &RoomRequest<'_>,
@@ -239,7 +243,8 @@ pub(super) fn claim_member(
     cx.claim(THIS, creator(cx, root), 1, Priority::Optional)
 }
 
-/// Whether the history of a room may grow. Histories do not age, so they must never take the space that occupants need.
+/// Whether the history of a room may grow. Histories do not age, so they must never take the space
+/// that occupants need.
 pub(super) fn may_grow_history(cx: &Effects<'_>, room: BareJid<'_>) -> bool {
     let Budget { used, limit } = cx.budget(THIS);
     (cx.level() < Level::CONFORMANCE || used < limit / 2)
@@ -255,7 +260,8 @@ pub(super) fn claim_seat(
 ) -> Result<(), StanzaCondition> {
     let is_usual = request.stanza.bytes.len() <= USUAL_PRESENCE;
     let is_conference = cx.holds(Fact::Conferences(request.room.domain()));
-    // A remote member holds its seat together with the strangers at its server, so it needs a larger share than they have.
+    // A remote member holds its seat together with the strangers at its server, so it needs a
+    // larger share than they have.
     let is_preferred = is_conference || matches!(cx.payer(), Party::Contact(_));
     let priority = match (is_preferred, is_usual) {
         (true, true) => Priority::Conference,

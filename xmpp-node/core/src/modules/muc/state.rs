@@ -53,7 +53,8 @@ impl Rooms {
         self.map.get(room).map(|it| &**it)
     }
 
-    /// A room as it is now, whatever happens to it later. A change copies the room as long as the handle exists.
+    /// A room as it is now, whatever happens to it later. A change copies the room as long as the
+    /// handle exists.
     pub(super) fn handle(&self, room: BareJid<'_>) -> Option<Arc<Room>> {
         self.map.get(room).cloned()
     }
@@ -173,7 +174,8 @@ impl Rooms {
         }
     }
 
-    /// Makes a further service the default one. The keys of its departures follow the new names of its rooms.
+    /// Makes a further service the default one. The keys of its departures follow the new names of
+    /// its rooms.
     pub(super) fn make_default(&mut self, domain: &str) {
         self.service = self.further.remove(domain);
         let renamed = |key: &String| {

@@ -1,7 +1,9 @@
-//! The history of an idle room leaves memory as far as the archive has it. Only the ids of the rows remain, in `room_history`.
+//! The history of an idle room leaves memory as far as the archive has it. Only the ids of the rows
+//! remain, in `room_history`.
 //!
-//! A newcomer who wants such messages enters at once, and gets the history and the subject when a lookup has brought the rows. Messages
-//! of the room wait behind them (XEP-0045, 7.1). If no store answers in time, the newcomer gets only the history that memory has.
+//! A newcomer who wants such messages enters at once, and gets the history and the subject when a
+//! lookup has brought the rows. Messages of the room wait behind them (XEP-0045, 7.1). If no store
+//! answers in time, the newcomer gets only the history that memory has.
 
 use super::broadcast::broadcast;
 use super::departures::remove_full;
@@ -20,7 +22,8 @@ use crate::tag::{checked, first_tag, parsed};
 
 /// Milliseconds without a message after which a room is idle.
 pub(in crate::modules) const IDLE: u64 = 900_000;
-/// Milliseconds for which a newcomer waits at most. Its session may have ended or lost its node, and with it the lookup.
+/// Milliseconds for which a newcomer waits at most. Its session may have ended or lost its node,
+/// and with it the lookup.
 const TIMEOUT: u64 = 12_000;
 /// The time in the id of a row is ahead of the time of its message by less than this.
 const MAX_LEAD: u64 = 60_000;
@@ -91,7 +94,8 @@ pub(super) fn fetch(
     true
 }
 
-/// As [`broadcast`] for a message of a room whose newcomers wait. For them, it is kept until they have the history.
+/// As [`broadcast`] for a message of a room whose newcomers wait. For them, it is kept until they
+/// have the history.
 pub(super) fn hold_or_send(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
@@ -157,7 +161,8 @@ pub(super) fn leave(cx: &mut Effects<'_>, room: BareJid<'_>, address: &Jid) {
     }
 }
 
-/// Sends a waiting newcomer this history or that in memory, the subject, and the held messages. Returns false if there is no space.
+/// Sends a waiting newcomer this history or that in memory, the subject, and the held messages.
+/// Returns false if there is no space.
 fn welcome(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
@@ -276,7 +281,8 @@ fn merged(router: &Router, room: BareJid<'_>, answer: &Answer) -> Option<History
     Some(history)
 }
 
-/// The row of the archive that has a message. The id of any other message is made from its position in the log.
+/// The row of the archive that has a message. The id of any other message is made from its position
+/// in the log.
 fn row_of(said: &HistoryEntry, room: BareJid<'_>) -> Option<RowId> {
     let first = said.stanza.children().next()?;
     let is_of_room = first.is("stanza-id", ns::STANZA_ID) && first.value("by")? == room.as_str();

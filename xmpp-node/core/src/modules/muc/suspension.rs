@@ -1,5 +1,6 @@
-//! A room service whose [erasure] is pending: it keeps its rooms, and nobody is in them. A user whose erasure is
-//! pending holds the rooms that it was in, so these do not end when they become empty.
+//! A room service whose [erasure] is pending: it keeps its rooms, and nobody is in them. A user
+//! whose erasure is pending holds the rooms that it was in, so these do not end when they become
+//! empty.
 
 use super::commands::remove_service;
 use super::departures::end_if_empty;
@@ -13,7 +14,8 @@ use crate::router::{Effects, Level};
 pub(super) fn take_step(cx: &mut Effects<'_>, target: &Target, step: Step) {
     match (target, step) {
         (Target::RoomService(domain), Step::Suspend) => suspend(cx, domain),
-        // It stays a further service, which is how the operator moves a domain to `spec.roomServices`.
+        // It stays a further service, which is how the operator moves a domain to
+        // `spec.roomServices`.
         (Target::RoomService(domain), Step::Resume) => drop(release(cx, domain)),
         // The schedule names only services that exist.
         (Target::RoomService(domain), Step::Erase) => drop(remove_service(cx, domain)),

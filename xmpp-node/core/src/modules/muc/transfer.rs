@@ -106,7 +106,8 @@ pub(in crate::modules) fn update(
 ) -> Result<(), ConfigureError> {
     let done = put_room(cx, room.as_str(), &change);
     if done.is_err() {
-        // A lack of space must not keep a right from being revoked. New bans need space too, so they are tried separately.
+        // A lack of space must not keep a right from being revoked. New bans need space too, so
+        // they are tried separately.
         let known = find_room(cx, room).map(|it| &it.affiliations);
         let (old, mut new): (Vec<_>, Vec<_>) = std::mem::take(&mut change.affiliations)
             .into_iter()
@@ -132,7 +133,8 @@ pub(in crate::modules) fn update(
     done
 }
 
-/// Lets newcomers see the last of these messages, each of which has its time, as far as the history has no later ones.
+/// Lets newcomers see the last of these messages, each of which has its time, as far as the history
+/// has no later ones.
 pub(in crate::modules) fn import_history(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,

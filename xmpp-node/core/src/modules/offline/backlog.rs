@@ -1,8 +1,10 @@
-//! What memory keeps of the offline messages that are in the store, and the format of their rows. Has no side effects.
+//! What memory keeps of the offline messages that are in the store, and the format of their rows.
+//! Has no side effects.
 //!
-//! The rows of a user are in the order of the log. All have one time, so that one record erases a whole page; only rows that are put in
-//! front of others get a lower time. The tag of a row is the number of its record. So memory knows which rows still wait ([`Runs`]), also
-//! if a gap of the store has lost the erasure of the others.
+//! The rows of a user are in the order of the log. All have one time, so that one record erases a
+//! whole page; only rows that are put in front of others get a lower time. The tag of a row is the
+//! number of its record. So memory knows which rows still wait ([`Runs`]), also if a gap of the
+//! store has lost the erasure of the others.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -24,7 +26,8 @@ pub(super) const BACK: u64 = 1 << 32;
 const ADDRESSES: usize = 1024;
 /// The key of all further senders.
 const OTHERS: u64 = 0;
-/// The maximum number of full JIDs in `to` that are counted, since a sender can invent them. Messages for others wait for presence.
+/// The maximum number of full JIDs in `to` that are counted, since a sender can invent them.
+/// Messages for others wait for presence.
 const RECIPIENTS: usize = 16;
 /// The maximum length of [`Backlog::held`].
 const HELD_RECIPIENTS: usize = 32;
@@ -38,7 +41,8 @@ pub struct Backlog {
     pub(super) collection: u64,
     /// `None` while the collection is empty.
     pub(super) summary: Option<Shared<Summary>>,
-    /// The clients for which messages wait behind stored ones, each with the position from which it was chosen.
+    /// The clients for which messages wait behind stored ones, each with the position from which
+    /// it was chosen.
     pub(super) held: Vec<(Position, SessionId)>,
 }
 
@@ -57,11 +61,13 @@ pub(super) struct Summary {
     /// Whether the last attempt to fetch rows has failed.
     pub(super) is_stalled: bool,
     pub(super) runs: Runs,
-    /// The totals by the hash of an address: of the sender's bare JID, of the party that was charged, and of a full JID in `to`.
+    /// The totals by the hash of an address: of the sender's bare JID, of the party that was
+    /// charged, and of a full JID in `to`.
     addresses: BTreeMap<u64, (u64, u64)>,
 }
 
-/// The rows that have not been fetched: for each of their times, the lowest tag. Each time had at least one message.
+/// The rows that have not been fetched: for each of their times, the lowest tag. Each time had at
+/// least one message.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Runs(BTreeMap<u64, u64>);
 
@@ -113,7 +119,8 @@ impl Backlog {
         StoredItem::decode(row).map(|it| it.item)
     }
 
-    /// A row without the content of its message. That suffices for an error, and keeps erased text out of the log.
+    /// A row without the content of its message. That suffices for an error, and keeps erased text
+    /// out of the log.
     #[must_use]
     pub fn head(row: &Row) -> Row {
         let content = Self::item(row).map_or(row.data.0.len(), |it| {
@@ -141,7 +148,8 @@ impl Backlog {
         found.map(|(_, client)| *client)
     }
 
-    /// Whether the message in a row still waits. After a gap, the store can have rows that were fetched before.
+    /// Whether the message in a row still waits. After a gap, the store can have rows that were
+    /// fetched before.
     pub(in crate::modules) fn holds(&self, row: &Row) -> bool {
         let summary = self.summary.as_ref();
         summary.is_some_and(|it| it.runs.contains(row.id))
@@ -163,7 +171,8 @@ impl Backlog {
         self.sum(|it| it.total)
     }
 
-    /// The messages from the sender of a stanza. With very many senders, it includes messages from others.
+    /// The messages from the sender of a stanza. With very many senders, it includes messages from
+    /// others.
     pub(crate) fn of_sender(&self, stanza: &RoutedStanza) -> Load {
         self.sum(|it| {
             let (own, others) = (it.of(sender_key(stanza)), it.of(OTHERS));
@@ -240,7 +249,8 @@ impl Summary {
         Data([&head[..], &item.stanza.bytes].concat().into())
     }
 
-    /// Stops counting a message. Returns false if none was counted: a recovery or a gap can leave rows that the state does not know.
+    /// Stops counting a message. Returns false if none was counted: a recovery or a gap can leave
+    /// rows that the state does not know.
     pub(super) fn remove(&mut self, StoredItem { cost, keys, .. }: &StoredItem) -> bool {
         let count = |sum: &mut (u64, u64)| {
             *sum = (sum.0.saturating_sub(1), sum.1.saturating_sub(*cost));

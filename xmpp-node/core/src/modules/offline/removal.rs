@@ -1,6 +1,7 @@
 //! Returns the stored offline messages of a removed user to their senders, and then erases them.
 //!
-//! No session waits for these rows, so the leader reads them, page by page, and proposes their [heads](Backlog::head).
+//! No session waits for these rows, so the leader reads them, page by page, and proposes their
+//! [heads](Backlog::head).
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Addresses offline messages to the present JID of a renamed user: those in memory at once, and stored ones when they are read.
+//! Addresses offline messages to the present JID of a renamed user: those in memory at once, and
+//! stored ones when they are read.
 
 use super::is_archived;
 use crate::jid::BareJid;
@@ -10,7 +11,8 @@ pub(super) fn readdress_queue(cx: &mut Effects<'_>, user: BareJid<'_>) {
     cx.restore_offline(user, items.map(|it| readdressed(it, user)).collect());
 }
 
-/// An offline message of a user, with the present bare JID in `to` and in the id of the archive. Clients ignore the ids of other JIDs.
+/// An offline message of a user, with the present bare JID in `to` and in the id of the archive.
+/// Clients ignore the ids of other JIDs.
 pub(in crate::modules) fn readdressed(mut item: Item, user: BareJid<'_>) -> Item {
     if let Some(message) = with_new_jid(&item.stanza, user) {
         item.stanza = message;
@@ -24,7 +26,8 @@ fn with_new_jid(message: &RoutedStanza, user: BareJid<'_>) -> Option<RoutedStanz
     // A user can also write to their own JID.
     let own = message.from().filter(|it| BareJid::of(it) == Some(old));
     let own = own.map(|from| message.readdressed(&user.with_resource_of(&from), &to));
-    // The summary of stored messages knows only the old full JIDs, so a message for a resource could overtake them.
+    // The summary of stored messages knows only the old full JIDs, so a message for a resource
+    // could overtake them.
     let (message, to) = (own.as_ref().unwrap_or(message), user.as_str());
     let Some(id) = message
         .children()

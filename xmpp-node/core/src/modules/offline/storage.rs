@@ -1,8 +1,9 @@
 //! Moves offline messages from the queue of a user to the store, and back.
 //!
-//! A message is either in the queue or in the store, and the ledger counts both as queued. One command moves it and writes or erases its
-//! row. If the store cannot be read, the messages stay there, and the lookup is repeated. If an administrator has accepted the loss of
-//! rows, their recipient is told.
+//! A message is either in the queue or in the store, and the ledger counts both as queued. One
+//! command moves it and writes or erases its row. If the store cannot be read, the messages stay
+//! there, and the lookup is repeated. If an administrator has accepted the loss of rows, their
+//! recipient is told.
 
 use super::backlog::{BACK, StoredItem, Summary};
 use super::{Policy, THIS, backlog, readdressed};
@@ -30,7 +31,8 @@ pub(super) fn schedule(cx: &mut Effects<'_>, user: BareJid<'_>) {
     }
 }
 
-/// Moves a part of a user's queue to the store. Messages whose position is between those of stored ones stay in memory.
+/// Moves a part of a user's queue to the store. Messages whose position is between those of stored
+/// ones stay in memory.
 pub(super) fn write(cx: &mut Effects<'_>, user: BareJid<'_>) {
     if cx.account(user).is_none_or(|it| it.offline.is_empty()) || offload::postpone(cx, user) {
         return;
@@ -141,7 +143,8 @@ fn is_fetching(router: &Router, session: SessionId) -> bool {
         .is_some()
 }
 
-/// Moves the rows of a page into the queue of their user, as far as there is space. Returns false if the attempt has failed.
+/// Moves the rows of a page into the queue of their user, as far as there is space. Returns false
+/// if the attempt has failed.
 pub(super) fn read(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -187,7 +190,8 @@ pub(super) fn read(
     true
 }
 
-/// Deletes the rows of which a node has read the [heads](super::Backlog::head) with this cursor. Their senders get the `error`.
+/// Deletes the rows of which a node has read the [heads](super::Backlog::head) with this cursor.
+/// Their senders get the `error`.
 pub(in crate::modules) fn delete(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -222,7 +226,8 @@ fn waiting(router: &Router, user: BareJid<'_>, row: &Row) -> Option<StoredItem> 
         .then(|| StoredItem::decode(row))?
 }
 
-/// Tells a client about messages that are counted, but have no row. Their senders cannot get errors: only the rows had their addresses.
+/// Tells a client about messages that are counted, but have no row. Their senders cannot get
+/// errors: only the rows had their addresses.
 fn report_loss(cx: &mut Effects<'_>, user: BareJid<'_>, session: SessionId) {
     let lost @ 1.. = backlog(cx, user).messages() else {
         return;

@@ -1,4 +1,5 @@
-//! The fingerprints of what a source had, and the three-way comparison with them. Has no side effects.
+//! The fingerprints of what a source had, and the three-way comparison with them. Has no side
+//! effects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -102,7 +103,8 @@ pub(super) struct Entry {
 
 pub(super) type Entries = BTreeMap<String, Entry>;
 
-/// Sorted fingerprints. Each has 4 bits of the topic, 36 of the key and [`VALUE_BITS`] of the value.
+/// Sorted fingerprints. Each has 4 bits of the topic, 36 of the key and [`VALUE_BITS`] of the
+/// value.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Baseline {
     fingerprints: Vec<u64>,

@@ -14,7 +14,8 @@ pub(super) const SUBJECT: &str = "subject";
 /// Copies one field from the second argument to the first.
 type CopyField = fn(&mut RoomSettings, &RoomSettings);
 
-/// Each setting of a room: its name in the admin API, whether it affects rights or visibility, and how to copy it.
+/// Each setting of a room: its name in the admin API, whether it affects rights or visibility, and
+/// how to copy it.
 #[rustfmt::skip]
 pub(super) const SETTINGS: [(&str, bool, CopyField); 14] = [
     ("title", false, |to, it| to.name.clone_from(&it.name)),

@@ -155,7 +155,8 @@ fn apply(
     }
 }
 
-/// Makes all changes, also after one has failed: a lack of space must not keep a right from being revoked.
+/// Makes all changes, also after one has failed: a lack of space must not keep a right from being
+/// revoked.
 fn apply_each(
     changes: &[&Change],
     mut make: impl FnMut(&Change) -> Result<(), ConfigureError>,

@@ -133,7 +133,8 @@ fn adjusted(router: &Router, owner: BareJid<'_>, change: Change) -> Option<Chang
         // A reason ends with its ban.
         (Topic::BanReasons, _, None) => return None,
         (Topic::Groups, Some(_), _) if transfer::is_of_directory(router, owner) => return None,
-        // `transfer` adds a missing node with its items, and replaces the nodes of a user who has never logged in.
+        // `transfer` adds a missing node with its items, and replaces the nodes of a user who has
+        // never logged in.
         (Topic::Nodes, None, _) => return None,
         (Topic::Nodes, _, Some(_)) if is_untouched => Verdict::Follows,
         // Clients create nodes when they log in, and may have published to any node.
@@ -144,7 +145,8 @@ fn adjusted(router: &Router, owner: BareJid<'_>, change: Change) -> Option<Chang
     Some(Change { verdict, ..change })
 }
 
-/// The baseline for an owner whose history is unknown: a user gets the entries that its lists lack, and everything else stays.
+/// The baseline for an owner whose history is unknown: a user gets the entries that its lists lack,
+/// and everything else stays.
 fn assumed(source: &[(Topic, Entries)]) -> Baseline {
     let mut baseline = Baseline::default();
     for (topic, entries) in source {
@@ -155,7 +157,8 @@ fn assumed(source: &[(Topic, Entries)]) -> Baseline {
     baseline
 }
 
-/// The origin for an existing owner that has none. A user who has never logged in has changed nothing, so its lists are the baseline.
+/// The origin for an existing owner that has none. A user who has never logged in has changed
+/// nothing, so its lists are the baseline.
 pub(super) fn adopted(
     router: &Router,
     owner: BareJid<'_>,
@@ -180,7 +183,8 @@ pub(super) fn adopted(
     }
 }
 
-/// What becomes of a user or a room that its source no longer has; `None` for a user who stays disabled anyway.
+/// What becomes of a user or a room that its source no longer has; `None` for a user who stays
+/// disabled anyway.
 pub(super) fn retirement(router: &Router, owner: BareJid<'_>) -> Option<Change> {
     let origin = origin(router, owner);
     let is_unchanged = |test: &dyn Fn(&Baseline) -> bool| {

@@ -31,7 +31,8 @@ pub(super) fn may_read(router: &Router, owner: BareJid<'_>, node: &Node, reader:
             && !erasure::is_hidden(router, owner)
 }
 
-/// A node for somebody who may read it. For a stranger, a closed node is like a missing one: else it would show that its user exists.
+/// A node for somebody who may read it. For a stranger, a closed node is like a missing one: else
+/// it would show that its user exists.
 pub(super) fn readable<'a>(
     router: &'a Router,
     owner: BareJid<'_>,

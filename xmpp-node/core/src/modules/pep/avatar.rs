@@ -1,4 +1,5 @@
-//! The avatar of a user (XEP-0084) as the photo of the vCard, and its hash in presences (XEP-0153, XEP-0398).
+//! The avatar of a user (XEP-0084) as the photo of the vCard, and its hash in presences (XEP-0153,
+//! XEP-0398).
 
 use super::access::{STRANGER, may_read};
 use super::config::{Access, Config};
@@ -18,10 +19,12 @@ use crate::xml::{Xml, element};
 pub(super) const DATA: &str = "urn:xmpp:avatar:data";
 pub(super) const METADATA: &str = "urn:xmpp:avatar:metadata";
 const UPDATE: &str = "vcard-temp:x:update";
-/// The most occupants who are told of a new avatar at once. Further rooms learn of it with the client's next presence.
+/// The most occupants who are told of a new avatar at once. Further rooms learn of it with the
+/// client's next presence.
 const TOLD: usize = 2000;
 
-/// The media type and the data of the first picture that the metadata names and the user has published.
+/// The media type and the data of the first picture that the metadata names and the user has
+/// published.
 fn current<'a>(router: &'a Router, user: BareJid<'_>) -> Option<(String, &'a Item)> {
     let all = directory(router, user);
     let (metadata, data) = (
@@ -49,7 +52,8 @@ pub(super) fn visible<'a>(
         .then(|| current(router, user))?
 }
 
-/// The hash for presences to contacts, or for directed ones. An avatar that strangers may not see must not identify its user in rooms.
+/// The hash for presences to contacts, or for directed ones. An avatar that strangers may not see
+/// must not identify its user in rooms.
 fn hash(router: &Router, user: BareJid<'_>, is_directed: bool) -> Option<String> {
     let for_contacts =
         !is_directed && directory(router, user).node(DATA)?.config.access == Access::Presence;
@@ -61,7 +65,8 @@ fn hash(router: &Router, user: BareJid<'_>, is_directed: bool) -> Option<String>
     found.map(|(_, item)| item.id.clone())
 }
 
-/// The items to publish, each with its node, for a vCard with this photo. A new photo is public, like the vCard.
+/// The items to publish, each with its node, for a vCard with this photo. A new photo is public,
+/// like the vCard.
 pub(super) fn items_for(
     cx: &Effects<'_>,
     user: BareJid<'_>,
@@ -121,7 +126,8 @@ pub(super) fn add_hash(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<
     Some(cx.reroute(envelope.sender, vec![Some((&domain, changed))]))
 }
 
-/// A presence with this hash; `None` if it stays as it is. An empty photo, while there is an avatar, says that the client hides that.
+/// A presence with this hash; `None` if it stays as it is. An empty photo, while there is an
+/// avatar, says that the client hides that.
 fn with_hash(presence: &RoutedStanza, hash: &str, has_avatar: bool) -> Option<RoutedStanza> {
     let old = presence
         .children()
@@ -142,7 +148,8 @@ pub(super) fn update(hash: &str) -> Xml {
     element("x").ns(UPDATE).child(element("photo").text(hash))
 }
 
-/// Makes a change of a node. If it changes the avatar, the presences of the user's clients are sent again with the new hash.
+/// Makes a change of a node. If it changes the avatar, the presences of the user's clients are sent
+/// again with the new hash.
 pub(super) fn watch(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -160,7 +167,8 @@ pub(super) fn watch(
     let had_avatar = metadata.is_some_and(|it| it.child("info").is_some());
     change(cx);
     let new = hashes(cx);
-    // New data displaces the old before its metadata comes, and nobody need hear that there is no avatar meanwhile.
+    // New data displaces the old before its metadata comes, and nobody need hear that there is no
+    // avatar meanwhile.
     let is_between = name == DATA
         && current(cx, user).is_none()
         && directory(cx, user)

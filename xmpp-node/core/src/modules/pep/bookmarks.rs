@@ -1,8 +1,9 @@
-//! One list of bookmarks, which clients see in three ways: as the items of [`NODE`] (XEP-0402), as one element in private storage
-//! (XEP-0048), and as the one item of [`LEGACY`] (XEP-0411).
+//! One list of bookmarks, which clients see in three ways: as the items of [`NODE`] (XEP-0402), as
+//! one element in private storage (XEP-0048), and as the one item of [`LEGACY`] (XEP-0411).
 //!
-//! The rooms are the items of [`NODE`]. Private storage keeps only the *rest* of its element, such as bookmarks of web pages. It hands
-//! its rooms over when a client first asks for the node. From then on it shows those of the node, also while PEP is switched off.
+//! The rooms are the items of [`NODE`]. Private storage keeps only the *rest* of its element, such
+//! as bookmarks of web pages. It hands its rooms over when a client first asks for the node. From
+//! then on it shows those of the node, also while PEP is switched off.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +26,8 @@ pub(super) const LEGACY_ID: &str = "current";
 pub(super) const KEY: &str = "{storage:bookmarks}storage";
 
 const TOO_MANY: PepError = PepError::full("an account may have 2000 bookmarks; remove some");
-/// The XML tags and attributes in all bookmarks of a user. Each request for the older form parses them.
+/// The XML tags and attributes in all bookmarks of a user. Each request for the older form parses
+/// them.
 const TAGS: usize = 32_768;
 
 /// What both forms say of a room.
@@ -192,7 +194,8 @@ impl List {
     }
 }
 
-/// The item for a bookmark in the older form. A client that knows no extensions does not remove them (XEP-0402, 5.3).
+/// The item for a bookmark in the older form. A client that knows no extensions does not remove
+/// them (XEP-0402, 5.3).
 fn item(id: &str, mut new: Bookmark, old: Option<&Item>, time: u64) -> Item {
     if let Some((item, old)) = old.and_then(|it| Some((it, Bookmark::of(it)?))) {
         if new.extensions.is_empty() {
@@ -229,14 +232,16 @@ pub(super) fn real_node(name: &str) -> &str {
     if name == LEGACY { NODE } else { name }
 }
 
-/// A client that tidies the older node away after it has moved to the newer one would remove the whole list.
+/// A client that tidies the older node away after it has moved to the newer one would remove the
+/// whole list.
 pub(super) fn refuse_legacy(name: &str) -> Result<(), PepError> {
     let refusal = PepError::new(StanzaCondition::NotAllowed)
         .with_text("this node shows the items of urn:xmpp:bookmarks:1; remove them there");
     if name == LEGACY { Err(refusal) } else { Ok(()) }
 }
 
-/// Takes over the rooms that private storage got before PEP was switched on. They only move, so no budget can refuse that.
+/// Takes over the rooms that private storage got before PEP was switched on. They only move, so no
+/// budget can refuse that.
 pub(super) fn adopt(cx: &mut Effects<'_>, user: BareJid<'_>) {
     if directory(cx, user).node(NODE).is_none()
         && let Some(storage) = stored(cx, user)
@@ -248,8 +253,8 @@ pub(super) fn adopt(cx: &mut Effects<'_>, user: BareJid<'_>) {
     }
 }
 
-/// The user's list in the older form together with a further one, whose entry `replaces` one for the same room or page. `None` if
-/// the user has no list.
+/// The user's list in the older form together with a further one, whose entry `replaces` one for
+/// the same room or page. `None` if the user has no list.
 pub(super) fn merged(
     router: &Router,
     user: BareJid<'_>,
@@ -330,7 +335,8 @@ pub(super) fn check(
     }
 }
 
-/// Checks the payloads that would replace a user's bookmarks. A list that is above the limit may shrink, and can be imported.
+/// Checks the payloads that would replace a user's bookmarks. A list that is above the limit may
+/// shrink, and can be imported.
 fn check_tags<'a>(
     cx: &Effects<'_>,
     user: BareJid<'_>,

@@ -1,4 +1,5 @@
-//! The settings of a node, and the forms that show, change and demand them (XEP-0060, 8.2 and 7.1.5).
+//! The settings of a node, and the forms that show, change and demand them (XEP-0060, 8.2 and
+//! 7.1.5).
 
 use std::collections::BTreeMap;
 
@@ -71,7 +72,8 @@ pub(super) enum SendLast {
     OnPresence,
 }
 
-/// Whether a node keeps items, and for how long. The first two variants are encoded like the boolean that level 5 stores here.
+/// Whether a node keeps items, and for how long. The first two variants are encoded like the
+/// boolean that level 5 stores here.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Retention {
     Transient,
@@ -115,7 +117,8 @@ pub(super) struct Config {
 }
 
 impl Config {
-    /// The defaults of XEP-0163, or what the standard of a well-known node needs. Not all clients send publish-options.
+    /// The defaults of XEP-0163, or what the standard of a well-known node needs. Not all clients
+    /// send publish-options.
     pub(super) fn for_node(name: &str) -> Self {
         let (access, max_items, send_last) = match name {
             bookmarks::NODE | markers::NODE => (Access::Whitelist, ITEMS, SendLast::Never),
@@ -172,7 +175,8 @@ impl Config {
         self.title.len() + self.payload_type.len() + groups.sum::<usize>()
     }
 
-    /// The settings after the form inside `parent`, if there is one. An unknown field is ignored, unless it is a precondition.
+    /// The settings after the form inside `parent`, if there is one. An unknown field is ignored,
+    /// unless it is a precondition.
     pub(super) fn changed(
         &self,
         level: Level,

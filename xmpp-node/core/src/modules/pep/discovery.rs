@@ -1,6 +1,7 @@
 //! What the bare JID of a user says of its nodes (XEP-0163, 6; XEP-0060, 5).
 //!
-//! A stranger gets the same answer whether or not the user exists, apart from the nodes that the user has opened to all.
+//! A stranger gets the same answer whether or not the user exists, apart from the nodes that the
+//! user has opened to all.
 
 use super::access::{may_read, readable};
 use super::{PUBSUB, PepError, Request, VCARD, bookmarks, directory};

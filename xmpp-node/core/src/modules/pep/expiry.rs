@@ -1,4 +1,5 @@
-//! Removes the items of a node once they are older than its `pubsub#item_expire` (XEP-0060). Subscribers are not notified.
+//! Removes the items of a node once they are older than its `pubsub#item_expire` (XEP-0060).
+//! Subscribers are not notified.
 
 use super::directory::{Item, Node};
 use super::publishing::remove_items;
@@ -7,7 +8,8 @@ use crate::jid::BareJid;
 use crate::modules::offload;
 use crate::router::Effects;
 
-/// The longest delay, in milliseconds. A user has one entry in the schedule, so a longer one would hold back a postponed move to the store.
+/// The longest delay, in milliseconds. A user has one entry in the schedule, so a longer one would
+/// hold back a postponed move to the store.
 const MAX_DELAY: u64 = 3_600_000;
 
 /// Schedules the next expiry in a node whose items or settings have changed.

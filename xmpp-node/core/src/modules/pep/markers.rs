@@ -1,11 +1,14 @@
-//! Keeps read markers (XEP-0490) in the store. They have one item for each conversation, and never expire.
+//! Keeps read markers (XEP-0490) in the store. They have one item for each conversation, and never
+//! expire.
 //!
-//! A published marker is an ordinary item at first. Later, all such items move to one row, a *chunk*, and one item without an id stands
-//! for it. Of two items with one id, the later one counts. So publishing reads and erases nothing.
+//! A published marker is an ordinary item at first. Later, all such items move to one row, a
+//! *chunk*, and one item without an id stands for it. Of two items with one id, the later one
+//! counts. So publishing reads and erases nothing.
 //!
-//! A plain read of a few chunks is answered like that of any stored item, so its rows stay out of the log. Any other request that needs
-//! the items waits for a load of all chunks, and is then served as if the items were in memory. If it has changed them, or if there are
-//! many chunks, one chunk replaces all. That takes one erasure, however many markers were replaced.
+//! A plain read of a few chunks is answered like that of any stored item, so its rows stay out of
+//! the log. Any other request that needs the items waits for a load of all chunks, and is then
+//! served as if the items were in memory. If it has changed them, or if there are many chunks, one
+//! chunk replaces all. That takes one erasure, however many markers were replaced.
 //!
 //! A node stays in memory if it has a large item, or other settings than XEP-0490 prescribes.
 
@@ -83,7 +86,8 @@ pub(super) fn move_out(cx: &mut Effects<'_>, owner: BareJid<'_>) {
     let Some(node) = directory(cx, owner).node(NODE).filter(|it| may_move(it)) else {
         return;
     };
-    // Merging counts towards the daily quota. Without this bound, publishing alone could fill the store.
+    // Merging counts towards the daily quota. Without this bound, publishing alone could fill the
+    // store.
     if chunks(node).count() >= 4 * CHUNKS {
         return;
     }
@@ -156,7 +160,8 @@ pub(super) fn intercept(cx: &mut Effects<'_>, request: &Request<'_>) -> Option<O
     None
 }
 
-/// Serves a plain read with a load instead, which goes on without the chunks that the store has lost.
+/// Serves a plain read with a load instead, which goes on without the chunks that the store has
+/// lost.
 pub(super) fn salvage(
     cx: &mut Effects<'_>,
     session: SessionId,
@@ -186,7 +191,8 @@ pub(super) fn resume(cx: &mut Effects<'_>, lookup: &Lookup, load: &Load, answer:
     }
 }
 
-/// The query for the chunks of a user in order, and a number that changes with them, if there are any.
+/// The query for the chunks of a user in order, and a number that changes with them, if there are
+/// any.
 pub(in crate::modules) fn stored(router: &Router, user: BareJid<'_>) -> Option<(Query, u64)> {
     let all = directory(router, user);
     let tags = chunks(all.node(NODE)?).map(|it| it.tag);
@@ -290,7 +296,8 @@ fn execute(
     super::with_request(cx, &iq, super::dispatch)
 }
 
-/// Replaces chunks by their items, unless they are pending. Returns the remaining items, and the superseded or displaced ones.
+/// Replaces chunks by their items, unless they are pending. Returns the remaining items, and the
+/// superseded or displaced ones.
 fn expand(
     items: &[Item],
     rows: &[Row],
@@ -365,7 +372,8 @@ fn begin(
     store::load(cx, THIS, session, &load, query).map_or_else(Outcome::Error, |()| Outcome::Handled)
 }
 
-/// It reads backwards, because a page ends after a large row, and the oldest chunk is usually the largest.
+/// It reads backwards, because a page ends after a large row, and the oldest chunk is usually the
+/// largest.
 fn query(collection: Collection) -> Query {
     Query {
         times: 0..=0,

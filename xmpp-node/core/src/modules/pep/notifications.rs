@@ -1,7 +1,8 @@
 //! Events, and last items (XEP-0163, 4.3).
 //!
-//! An event goes to the clients of the owner and of subscribed contacts whose capabilities ask for the node, and to JIDs with an explicit
-//! subscription. Each must have access at that moment. All local clients share one text of an event, as occupants do that of a message.
+//! An event goes to the clients of the owner and of subscribed contacts whose capabilities ask for
+//! the node, and to JIDs with an explicit subscription. Each must have access at that moment. All
+//! local clients share one text of an event, as occupants do that of a message.
 
 use std::collections::BTreeSet;
 
@@ -69,7 +70,8 @@ pub(super) fn notify(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str, event
         cx.session(*id)
             .is_some_and(|it| may_read(cx, owner, node, it.name.as_str()))
     };
-    // Private nodes, such as read markers, change most often. Their cost must not depend on the size of the roster.
+    // Private nodes, such as read markers, change most often. Their cost must not depend on the
+    // size of the roster.
     let contacts = if node.config.access == Access::Whitelist {
         let listed = node.affiliations.keys();
         let listed = listed.filter(|it| roster::is_subscribed(cx, it, owner));
@@ -203,7 +205,8 @@ pub(super) fn last_item(
     Ok(event.child(published(name, &item.id, payload)) + delay.empty())
 }
 
-/// Sends a client the last items of nodes that it has begun to ask for: those of its user, and of all whose presence it may see.
+/// Sends a client the last items of nodes that it has begun to ask for: those of its user, and of
+/// all whose presence it may see.
 pub(super) fn send_last_items(cx: &mut Effects<'_>, session: SessionId, names: &BTreeSet<String>) {
     let Some(client) = cx.jid_of(session) else {
         return;
@@ -225,7 +228,8 @@ pub(super) fn send_last_items(cx: &mut Effects<'_>, session: SessionId, names: &
     }
 }
 
-/// Sends a client that has become available the last items of the nodes to which it has an explicit subscription.
+/// Sends a client that has become available the last items of the nodes to which it has an explicit
+/// subscription.
 pub(super) fn send_subscribed_items(cx: &mut Effects<'_>, session: SessionId) {
     let Some(client) = cx.jid_of(session) else {
         return;
@@ -269,7 +273,8 @@ pub(super) fn show_to_contact(cx: &mut Effects<'_>, owner: BareJid<'_>, contact:
     }
 }
 
-/// Sends the last items of these nodes to a client at another server, if it may see the owner's presence.
+/// Sends the last items of these nodes to a client at another server, if it may see the owner's
+/// presence.
 pub(super) fn show_to_remote(
     cx: &mut Effects<'_>,
     owner: BareJid<'_>,

@@ -1,4 +1,5 @@
-//! Private XML storage as clients and imports see it: with the [`bookmarks`] of PEP as one of its elements.
+//! Private XML storage as clients and imports see it: with the [`bookmarks`] of PEP as one of its
+//! elements.
 
 use super::bookmarks::{self, KEY, List};
 use crate::error::StanzaCondition;
@@ -46,7 +47,8 @@ pub(in crate::modules) fn has(router: &Router, user: BareJid<'_>, element: &Chil
         .is_some_and(|it| get(router, user, &it).is_some() || overlay(router, user, &it).is_some())
 }
 
-/// Stores an element of another server, and `replaces` that of the same name. Bookmarks may come in several lists, which are merged.
+/// Stores an element of another server, and `replaces` that of the same name. Bookmarks may come in
+/// several lists, which are merged.
 pub(in crate::modules) fn import(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,

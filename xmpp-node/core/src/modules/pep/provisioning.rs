@@ -1,5 +1,5 @@
-//! What the server publishes for a user: bookmarks, and the nick of a new account. The user's limits
-//! apply, and the user's clients are notified as if one of them had made the change.
+//! What the server publishes for a user: bookmarks, and the nick of a new account. The user's
+//! limits apply, and the user's clients are notified as if one of them had made the change.
 
 use super::bookmarks::{self, Bookmark, KEY, LEGACY, NODE};
 use super::config::Config;

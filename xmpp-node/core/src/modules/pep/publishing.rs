@@ -19,7 +19,8 @@ use crate::router::{Effects, Party, Priority, Router, checksum_numbers};
 use crate::tag::{Child, TagReader, checked, first_tag};
 use crate::xml::{Xml, element};
 
-/// The longest payload that stays in the router, so that a log-in needs no lookup for lists of devices, nicks and the like.
+/// The longest payload that stays in the router, so that a log-in needs no lookup for lists of
+/// devices, nicks and the like.
 pub(super) const INLINE_BYTES: usize = 2 << 10;
 /// The longest payload of the nodes that the router reads itself, and therefore always keeps.
 pub(super) const READ_BYTES: usize = 16 << 10;
@@ -78,7 +79,8 @@ pub(super) fn publish(
         .child(element("publish").attr("node", name).child(item)))
 }
 
-/// The settings of the node, which must be as the publish-options say, and follow from them if the node is new (XEP-0060, 7.1.5).
+/// The settings of the node, which must be as the publish-options say, and follow from them if the
+/// node is new (XEP-0060, 7.1.5).
 fn preconditions(router: &Router, request: &Request<'_>, name: &str) -> Result<Config, PepError> {
     let old = directory(router, request.owner)
         .node(name)
@@ -287,8 +289,8 @@ pub(super) fn remove_items(
     }
 }
 
-/// Small items go to the store too once a user has many, so that they leave space for nodes and bookmarks. Read markers that
-/// will move there together are exempt.
+/// Small items go to the store too once a user has many, so that they leave space for nodes and
+/// bookmarks. Read markers that will move there together are exempt.
 fn is_inline(
     router: &Router,
     all: &Directory,
@@ -311,7 +313,8 @@ fn only<'a>(parent: &Child<'a>, if_none: &'static str) -> Result<Child<'a>, PepE
     }
 }
 
-/// An element with the namespaces that it inherits from those `around` it, of which the innermost comes first.
+/// An element with the namespaces that it inherits from those `around` it, of which the innermost
+/// comes first.
 pub(super) fn detached(child: &Child<'_>, around: &[&str]) -> String {
     let (mut known, mut added, mut after_name) = (BTreeSet::new(), String::new(), 0);
     for (depth, text) in [child.whole].iter().chain(around).enumerate() {

@@ -1,8 +1,9 @@
 //! Answers that may need rows of the store: items (XEP-0060, 6.5), vCards, and a last item.
 //!
-//! An answer is always made from the present directory. If it lacks rows, they are looked up, and the answer is made anew when they come. If
-//! an item was replaced meanwhile, the new row is looked up. So no answer is older than a notification before it, and none goes to
-//! somebody who has lost access meanwhile. A [`Deferred`] answer is made in the same way, but when it is delivered.
+//! An answer is always made from the present directory. If it lacks rows, they are looked up, and
+//! the answer is made anew when they come. If an item was replaced meanwhile, the new row is looked
+//! up. So no answer is older than a notification before it, and none goes to somebody who has lost
+//! access meanwhile. A [`Deferred`] answer is made in the same way, but when it is delivered.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -24,10 +25,12 @@ use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, checked};
 use crate::xml::{Xml, element};
 
-/// Without this node, its owner gets an empty list: profanity publishes none after `item-not-found`, and then cannot use OMEMO.
+/// Without this node, its owner gets an empty list: profanity publishes none after
+/// `item-not-found`, and then cannot use OMEMO.
 const DEVICE_LIST: &str = "eu.siacs.conversations.axolotl.devicelist";
 
-/// The payload of the request that the server makes for a client that is to get the last item of a node.
+/// The payload of the request that the server makes for a client that is to get the last item of a
+/// node.
 const LAST: &str = "last";
 
 /// The rows that an answer has, and those that it needs.
@@ -107,7 +110,8 @@ pub(super) fn send_last(
     owner: BareJid<'_>,
     name: &str,
 ) {
-    // A login takes this path for each contact and node, so an item in memory is sent without writing and parsing a request.
+    // A login takes this path for each contact and node, so an item in memory is sent without
+    // writing and parsing a request.
     let mut rows = Rows::default();
     if let Ok(content) = last_item(cx, owner, name, to, &mut rows)
         && !rows.is_incomplete
@@ -144,7 +148,8 @@ pub(super) fn send(
     }
 }
 
-/// The stanza that ends a request. `event` makes the message for a last item from its owner, recipient and content.
+/// The stanza that ends a request. `event` makes the message for a last item from its owner,
+/// recipient and content.
 fn reply(
     request: &RoutedStanza,
     outcome: Outcome,
@@ -322,8 +327,8 @@ fn chosen<'a>(all: &'a [Item], action: &Child<'_>) -> Result<Vec<&'a Item>, PepE
     Ok(items.split_off(items.len().saturating_sub(most)))
 }
 
-/// The items that one lookup can bring, and the element that says which these are (XEP-0059). A plain request gets the newest ones,
-/// and no such element if it gets all.
+/// The items that one lookup can bring, and the element that says which these are (XEP-0059). A
+/// plain request gets the newest ones, and no such element if it gets all.
 fn page<'a>(all: &[&'a Item], set: Option<&Child<'_>>) -> Result<(Vec<&'a Item>, Xml), PepError> {
     let text = |name: &str| set?.text_of(name);
     let place = |id: String| {

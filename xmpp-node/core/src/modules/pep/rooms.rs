@@ -1,4 +1,5 @@
-//! The vCard and avatar of a room (XEP-0486), and those of its occupants, whom others know only by their nicks.
+//! The vCard and avatar of a room (XEP-0486), and those of its occupants, whom others know only by
+//! their nicks.
 
 use serde::{Deserialize, Serialize};
 
@@ -50,7 +51,8 @@ pub(super) fn ask_room(
     done.unwrap_or_else(|refusal| refusal.answer(cx.level(), stanza))
 }
 
-/// Answers a request for the vCard or the avatar of an occupant who is a user. Other nodes, such as keys, would tell who that is.
+/// Answers a request for the vCard or the avatar of an occupant who is a user. Other nodes, such as
+/// keys, would tell who that is.
 pub(super) fn ask_occupant(cx: &mut Effects<'_>, iq: RoomIq<'_>) -> Option<Outcome> {
     let RoomIq { sender, stanza, .. } = iq;
     stanza.stanza_type().filter(|it| it == "get")?;

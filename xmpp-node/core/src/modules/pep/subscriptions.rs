@@ -1,8 +1,10 @@
-//! Explicit subscriptions (XEP-0060, 6.1, 6.2 and 8.8), and the affiliations member and outcast (8.9).
+//! Explicit subscriptions (XEP-0060, 6.1, 6.2 and 8.8), and the affiliations member and outcast
+//! (8.9).
 //!
-//! The subscriptions to all nodes of a user take at most [`SUBSCRIBER_BYTES`], apart from what the user may store. Remote JIDs that
-//! are no contacts can fill half of that, and those of one domain have at most [`OF_DOMAIN`] subscriptions. Blocked ones
-//! lose their subscriptions when another needs the space.
+//! The subscriptions to all nodes of a user take at most [`SUBSCRIBER_BYTES`], apart from what the
+//! user may store. Remote JIDs that are no contacts can fill half of that, and those of one domain
+//! have at most [`OF_DOMAIN`] subscriptions. Blocked ones lose their subscriptions when another
+//! needs the space.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +23,8 @@ use crate::xml::{Element, Xml, element};
 
 /// About 2500 subscriptions.
 const SUBSCRIBER_BYTES: u64 = 256 << 10;
-/// Subscriptions of one bare JID and its resources to a node. A further one replaces the oldest, since resources come and go.
+/// Subscriptions of one bare JID and its resources to a node. A further one replaces the oldest,
+/// since resources come and go.
 const OF_ONE: usize = 8;
 const OF_DOMAIN: usize = 128;
 
@@ -80,7 +83,8 @@ pub(super) fn subscribe(
         .child(subscription(&jid).attr("node", name).empty()))
 }
 
-/// Whether the sender is at another server, and its subscription would take space that contacts and local users need.
+/// Whether the sender is at another server, and its subscription would take space that contacts and
+/// local users need.
 fn exceeds_remote_share(router: &Router, request: &Request<'_>) -> bool {
     let (owner, from) = (request.owner, request.from);
     if !router.is_route(request.iq.sender) || roster::is_listed(router, owner, from.bare_str()) {
@@ -215,7 +219,8 @@ pub(super) fn list(router: &Router, owner: BareJid<'_>, name: &str) -> Result<Xm
         .child(element("subscriptions").attr("node", name).children(all)))
 }
 
-/// The owner ends subscriptions. Nobody can be subscribed by somebody else, or anybody could be sent anything.
+/// The owner ends subscriptions. Nobody can be subscribed by somebody else, or anybody could be
+/// sent anything.
 pub(super) fn end(
     cx: &mut Effects<'_>,
     owner: BareJid<'_>,
@@ -337,7 +342,8 @@ pub(super) fn owners_naming(router: &Router, user: &str) -> Vec<String> {
         .collect()
 }
 
-/// Moves the subscriptions and affiliations of a renamed user, and updates the index of its own nodes.
+/// Moves the subscriptions and affiliations of a renamed user, and updates the index of its own
+/// nodes.
 pub(super) fn rename(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
     let own = directory(cx, new).clone();
     let named = || own.nodes().flat_map(|(_, it)| it.named());
@@ -358,7 +364,8 @@ pub(super) fn rename(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
     index(cx, new, named());
 }
 
-/// Ends what a removed user was to others, and they to the user. The next user of this name must not be a member of anything.
+/// Ends what a removed user was to others, and they to the user. The next user of this name must
+/// not be a member of anything.
 pub(super) fn forget(cx: &mut Effects<'_>, user: BareJid<'_>, removed: &Directory) {
     index(cx, user, removed.nodes().flat_map(|(_, it)| it.named()));
     for owner in owners_naming(cx, user.as_str())

@@ -174,7 +174,8 @@ pub(in crate::modules) fn import_node(
     for (id, text) in &new.items {
         let node = directory(cx, user).node(name);
         let old = node.and_then(|it| it.item(id));
-        // An older item must not displace what the user has published here, such as the list of its devices.
+        // An older item must not displace what the user has published here, such as the list of its
+        // devices.
         let is_kept =
             !replaces && (old.is_some() || node.is_some_and(|it| it.items.len() >= config.kept()));
         if is_kept || old.is_some_and(|it| it.inline() == Some(text)) {
@@ -274,7 +275,8 @@ pub(in crate::modules) fn vcard_fault(card: &Child<'_>) -> Option<&'static str> 
     }
 }
 
-/// The vCard of a room is stored in one piece, so the limit for the text beside the photo does not apply.
+/// The vCard of a room is stored in one piece, so the limit for the text beside the photo does not
+/// apply.
 pub(in crate::modules) fn room_vcard_fault(card: &Child<'_>) -> Option<&'static str> {
     match card.is("vCard", VCARD) {
         true => vcard::Photo::of(card).err()?.text,
@@ -321,7 +323,8 @@ pub(in crate::modules) fn import_room_vcard(
     Ok(())
 }
 
-/// The vCard and the nodes of a user, or the vCard of a room. `chunks` answer the query of [`markers::stored`].
+/// The vCard and the nodes of a user, or the vCard of a room. `chunks` answer the query of
+/// [`markers::stored`].
 pub(in crate::modules) fn export<T>(
     router: &Router,
     owner: BareJid<'_>,

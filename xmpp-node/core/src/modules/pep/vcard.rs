@@ -1,7 +1,7 @@
 //! The vCard of a user (XEP-0054), which everybody may read.
 //!
-//! It is the item of a node without a name, and is kept without its photo. The photo is the user's avatar (XEP-0398), so it is stored once,
-//! and only those see it who may read that.
+//! It is the item of a node without a name, and is kept without its photo. The photo is the user's
+//! avatar (XEP-0398), so it is stored once, and only those see it who may read that.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;

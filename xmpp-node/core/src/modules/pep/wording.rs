@@ -1,6 +1,7 @@
 //! The texts of errors from level 6 on.
 //!
-//! An error is a result of `apply`, so the texts of lower levels cannot change. Some are also keys in import reports.
+//! An error is a result of `apply`, so the texts of lower levels cannot change. Some are also keys
+//! in import reports.
 
 use crate::router::Level;
 

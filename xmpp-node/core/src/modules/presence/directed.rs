@@ -1,4 +1,5 @@
-//! Directed presence (RFC 6121, 4.6): the JIDs without a subscription that know of a client, such as its nicks in remote rooms.
+//! Directed presence (RFC 6121, 4.6): the JIDs without a subscription that know of a client, such
+//! as its nicks in remote rooms.
 
 use std::ops::Bound;
 
@@ -52,7 +53,8 @@ pub(super) fn record(
         return Ok(());
     };
     let bare = to.split('/').next().unwrap_or_default();
-    // Routing refuses it. When the session ends, nothing would show any more that its user was anonymous.
+    // Routing refuses it. When the session ends, nothing would show any more that its user was
+    // anonymous.
     if cx.is_anonymous(user) && cx.is_remote(bare.rsplit('@').next().unwrap_or(bare)) {
         return Ok(());
     }
@@ -61,7 +63,8 @@ pub(super) fn record(
     } else {
         DIRECTED
     };
-    // While the client itself is not available, only JIDs that got directed presence are told when it goes (RFC 6121, 4.6.3).
+    // While the client itself is not available, only JIDs that got directed presence are told when
+    // it goes (RFC 6121, 4.6.3).
     let covered = state.availability.is_some() && roster::is_subscribed(cx, bare, user);
     match stanza.stanza_type().as_deref() {
         None if covered || state.directed.contains_key(to) => {}

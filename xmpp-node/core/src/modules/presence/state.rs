@@ -18,14 +18,15 @@ pub(crate) struct State {
     pub(crate) directed: ChecksummedMap<String, ()>,
 }
 
-/// An available resource. The greatest value gets what is sent to the user: the highest priority first, then resources that are not
-/// away, then the one that sent its presence last (RFC 6121, 8.5.2.1.1).
+/// An available resource. The greatest value gets what is sent to the user: the highest priority
+/// first, then resources that are not away, then the one that sent its presence last (RFC 6121,
+/// 8.5.2.1.1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Availability {
     /// A resource with a negative priority gets only what is sent to its full JID.
     pub(crate) priority: i8,
-    /// The position of the presence in the log. For a resource that is away, 0 and the low bits of the index, which sorts it below the
-    /// others.
+    /// The position of the presence in the log. For a resource that is away, 0 and the low bits of
+    /// the index, which sorts it below the others.
     position: Position,
 }
 

@@ -8,7 +8,8 @@
 //! | any other | unknown: fpush answers `bad-request` both for a wrong module and for an outage at Apple | retry; counts |
 //! | this server's own | the notification has not reached another server | retry |
 //!
-//! A registration also ends after [`ERRORS`] counted errors in a row, if they have lasted for [`FAILURE_TIMEOUT`].
+//! A registration also ends after [`ERRORS`] counted errors in a row, if they have lasted for
+//! [`FAILURE_TIMEOUT`].
 
 use super::notifications::{connected, wait};
 use super::{ERRORS, change, find, legacy, registration, remove};
@@ -71,7 +72,8 @@ fn answered(router: &Router, stanza: &RoutedStanza) -> Option<(Jid, u64)> {
     (from.domain() == registration.service.domain()).then_some((user, registration.number))
 }
 
-/// Takes this server's own error for a notification. It says nothing about the device, so it never ends a registration.
+/// Takes this server's own error for a notification. It says nothing about the device, so it never
+/// ends a registration.
 pub(super) fn take_undelivered(cx: &mut Effects<'_>, error: &RoutedStanza) {
     if let Some((_, number)) = answered(cx, error) {
         retry(cx, number);

@@ -1,11 +1,11 @@
 //! Wakes a phone silently, so that its app can show a contact request, or remove the alerts of a
 //! conversation that the user has read on another device.
 //!
-//! Such a wake-up has its own timer, so it never delays or replaces an alert. Any other notification
-//! makes the app connect too, and cancels it.
+//! Such a wake-up has its own timer, so it never delays or replaces an alert. Any other
+//! notification makes the app connect too, and cancels it.
 //!
-//! Bounds: a device gets [`BURST`] wake-ups in a row, and then one in each [`PERIOD`]. It has at most
-//! [`CONVERSATIONS`] unread conversations; a further one replaces the oldest.
+//! Bounds: a device gets [`BURST`] wake-ups in a row, and then one in each [`PERIOD`]. It has at
+//! most [`CONVERSATIONS`] unread conversations; a further one replaces the oldest.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,5 @@
-//! Decides whether a message is worth a notification, and reads what filters and encrypted notifications need of it.
+//! Decides whether a message is worth a notification, and reads what filters and encrypted
+//! notifications need of it.
 
 use crate::ns;
 use crate::stanza::RoutedStanza;

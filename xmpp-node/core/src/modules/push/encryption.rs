@@ -1,8 +1,9 @@
-//! Encrypts a notification for one device (`tigase:push:encrypt:0`): AES-128-GCM over JSON, with the tag at the end.
+//! Encrypts a notification for one device (`tigase:push:encrypt:0`): AES-128-GCM over JSON, with
+//! the tag at the end.
 //!
-//! `apply` has no randomness, and counters and log positions repeat after a restore. The nonce is therefore a keyed hash of the
-//! plaintext, so different texts get different nonces whatever the state is. The time and the position in the hash only hide that two
-//! texts are equal.
+//! `apply` has no randomness, and counters and log positions repeat after a restore. The nonce is
+//! therefore a keyed hash of the plaintext, so different texts get different nonces whatever the
+//! state is. The time and the position in the hash only hide that two texts are equal.
 //!
 //! Notifications are encrypted in `apply`, so that a change of leader cannot lose or repeat one. A
 //! device's key is therefore stored unsealed.
@@ -22,7 +23,8 @@ use crate::xml::{Xml, element};
 pub(super) const ENCRYPT: &str = "tigase:push:encrypt:0";
 /// The maximum length of the text in a notification.
 const TEXT_BYTES: usize = 255;
-/// The default of `max-size`. Apple and Google accept 4096 bytes, including what the app server adds.
+/// The default of `max-size`. Apple and Google accept 4096 bytes, including what the app server
+/// adds.
 const DEFAULT_MAX_SIZE: u32 = 3000;
 
 /// The key of a device, and the maximum length of a payload in Base64.
@@ -79,7 +81,8 @@ impl Encryption {
         })
     }
 
-    /// Encrypts a payload, and shortens its text to fit. Returns `None` if the rest alone is too long.
+    /// Encrypts a payload, and shortens its text to fit. Returns `None` if the rest alone is too
+    /// long.
     pub(super) fn seal(
         &self,
         mut payload: Payload<'_>,

@@ -1,6 +1,7 @@
 //! Tigase's extensions of `<enable/>`: encryption, priority, calls and two filters.
 //!
-//! Siskin asks for encryption only if the server has both filters and the priority, and it rings only with encryption.
+//! Siskin asks for encryption only if the server has both filters and the priority, and it rings
+//! only with encryption.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +38,8 @@ pub(super) struct Extensions {
     pub(super) has_calls: bool,
     /// The bare JIDs whose direct messages cause no notification.
     muted: BTreeSet<String>,
-    /// If set, the only rooms that cause notifications. A room with a nick causes them only for messages that mention it.
+    /// If set, the only rooms that cause notifications. A room with a nick causes them only for
+    /// messages that mention it.
     rooms: Option<BTreeMap<String, Option<String>>>,
 }
 

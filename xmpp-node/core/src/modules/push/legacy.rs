@@ -54,7 +54,8 @@ pub(super) fn notify_occupants(
     numbers.into_iter().for_each(|number| arrive(cx, number));
 }
 
-/// Whether somebody would want the phone to wake: for a text, also an encrypted one, a call or an invitation.
+/// Whether somebody would want the phone to wake: for a text, also an encrypted one, a call or an
+/// invitation.
 fn is_notable(message: &RoutedStanza) -> bool {
     message.answerable
         && message

@@ -21,7 +21,8 @@ pub(super) enum Notice {
     Text(Ciphertext),
     /// A call, which the app server sends as a VoIP push.
     Ring(Ciphertext),
-    /// The retraction of a call. It is a silent push, because iOS ends an app that does not ring for a VoIP push.
+    /// The retraction of a call. It is a silent push, because iOS ends an app that does not ring
+    /// for a VoIP push.
     HangUp(Ciphertext),
 }
 

@@ -10,18 +10,22 @@ use crate::jid::{BareJid, Jid};
 use crate::modules::{accounts, muc};
 use crate::router::{Effects, Level, Router, Session, SessionId};
 
-/// How long a connected client has to confirm a call before it gets a VoIP push. Siskin declines a call that it learns of twice.
+/// How long a connected client has to confirm a call before it gets a VoIP push. Siskin declines a
+/// call that it learns of twice.
 const RING_ACK_TIMEOUT: u64 = 1500;
-/// The number of calls and retractions that a device gets without delay in each [`CALL_PERIOD`]. Further ones count as messages.
+/// The number of calls and retractions that a device gets without delay in each [`CALL_PERIOD`].
+/// Further ones count as messages.
 const CALLS: u32 = 20;
 const CALL_PERIOD: u64 = 60_000;
-/// The minimum time between a notification and a wake-up. fpush spaces pushes by that much, so a needless one would delay a call.
+/// The minimum time between a notification and a wake-up. fpush spaces pushes by that much, so a
+/// needless one would delay a call.
 pub(super) const WAKE_INTERVAL: u64 = 20_000;
 
 /// A session, and the end of its queue after a message.
 pub(super) type QueueEnd = Option<(SessionId, u64)>;
 
-/// Notifies a device of a message, now or later. A disconnected device gets one notification in each `interval`.
+/// Notifies a device of a message, now or later. A disconnected device gets one notification in
+/// each `interval`.
 pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, interval: u64) {
     let Some((user, registration)) = find(cx, number) else {
         return;
@@ -77,7 +81,8 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
     }
 }
 
-/// Asks a device to connect silently, unless another notification does that. Apps that decrypt notifications do not connect for them.
+/// Asks a device to connect silently, unless another notification does that. Apps that decrypt
+/// notifications do not connect for them.
 pub(super) fn wake(cx: &mut Effects<'_>, number: u64) {
     let now = cx.now();
     let is_needed = find(cx, number).is_some_and(|(_, it)| {
@@ -199,8 +204,8 @@ pub(super) fn client<'a>(
     Some((id, router.session(id)?))
 }
 
-/// Turns the texts that wait for a user, or for the occupants and members of a room, into summaries.
-/// They are encrypted, so any of them may be that of a removed message.
+/// Turns the texts that wait for a user, or for the occupants and members of a room, into
+/// summaries. They are encrypted, so any of them may be that of a removed message.
 pub(super) fn drop_texts(cx: &mut Effects<'_>, owner: BareJid<'_>) {
     let room = muc::find_room(cx, owner);
     let occupants = room

@@ -1,4 +1,5 @@
-//! Decides which devices are notified of a message. A user's own messages notify none of that user's devices.
+//! Decides which devices are notified of a message. A user's own messages notify none of that
+//! user's devices.
 //!
 //! | Message | Devices |
 //! |---|---|
@@ -8,8 +9,9 @@
 //! | in a local room | those in the room |
 //! | in a private group | also those of members that have no session, and all of each member who has no client in the room, if they may read its archive |
 //!
-//! Bounds: a room has a limited number of affiliations. The interval for an absent member grows by [`MEMBER_INTERVAL`] with each member,
-//! so a busy group of any size causes about ten notifications per second for them.
+//! Bounds: a room has a limited number of affiliations. The interval for an absent member grows by
+//! [`MEMBER_INTERVAL`] with each member, so a busy group of any size causes about ten notifications
+//! per second for them.
 
 use std::collections::BTreeSet;
 
@@ -59,7 +61,8 @@ fn of_user(
 ) -> Vec<Recipient> {
     let (sender, nick) = message.sender();
     let is_remote = router.is_remote(sender.rsplit('@').next().unwrap_or(sender));
-    // A remote room reflects what the user says, under a nick to which a client of the user has sent presence.
+    // A remote room reflects what the user says, under a nick to which a client of the user has
+    // sent presence.
     let is_reflected = is_remote
         && message.is_groupchat
         && presence::directed_to(router, user, sender).any(|it| it == message.from);

@@ -1,5 +1,5 @@
-//! The app servers that the settings keep the cluster from reaching. Apps hide that error from their
-//! users, so administrators must see it.
+//! The app servers that the settings keep the cluster from reaching. Apps hide that error from
+//! their users, so administrators must see it.
 //!
 //! Bounds: the latest [`RECORDS`] app servers, each reported for [`LIFETIME`]. No user is named.
 

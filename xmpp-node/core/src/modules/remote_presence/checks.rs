@@ -1,6 +1,7 @@
 //! Finds out what clients have missed in a gap after which their route has not given up.
 //!
-//! The remote server may have removed occupants, or lost presence, without being able to say so. A check of a pair has three phases:
+//! The remote server may have removed occupants, or lost presence, without being able to say so. A
+//! check of a pair has three phases:
 //!
 //! | Phase | Work |
 //! |---|---|
@@ -8,8 +9,9 @@
 //! | exchange | pings each room in the name of each client (XEP-0410), sends the client's presence to its contacts, and probes them |
 //! | sweep | after a rest, makes the contacts unavailable that have not answered |
 //!
-//! A pair has one check at a time, and all signs of a gap during it cause only one more. Visits are paced like those of `pairs`. A gap may
-//! leave no sign here, so a pair with rooms is also checked each [`PERIOD`].
+//! A pair has one check at a time, and all signs of a gap during it cause only one more. Visits are
+//! paced like those of `pairs`. A gap may leave no sign here, so a pair with rooms is also checked
+//! each [`PERIOD`].
 
 use serde::{Deserialize, Serialize};
 
@@ -19,11 +21,13 @@ use crate::router::{
     ChecksumHasher, ChecksumInput, Effects, LargeMap, Level, Route, Router, SessionId,
 };
 
-/// The first interval of pings, which doubles up to the second. Like all times here, they are in milliseconds.
+/// The first interval of pings, which doubles up to the second. Like all times here, they are in
+/// milliseconds.
 const PING_INTERVAL: (u64, u64) = (2000, 60_000);
 /// These take five minutes, the longest pause of ejabberd after a failed connection.
 const PINGS: u8 = 9;
-/// The minimum time for the answers to probes. After a long exchange, the rest is [`REST_FACTOR`] times as long as that was.
+/// The minimum time for the answers to probes. After a long exchange, the rest is [`REST_FACTOR`]
+/// times as long as that was.
 const REST: u64 = 30_000;
 const REST_FACTOR: u64 = 4;
 const PERIOD: u64 = 30 * 60_000;
@@ -42,7 +46,8 @@ struct Check {
     /// Whether there was a further sign of a gap since the exchange began.
     is_outdated: bool,
     has_rooms: bool,
-    /// Until this time, a new stream of the server is no sign of a gap, because our own stanzas may have caused it.
+    /// Until this time, a new stream of the server is no sign of a gap, because our own stanzas
+    /// may have caused it.
     expected_until: u64,
 }
 
@@ -50,7 +55,8 @@ struct Check {
 enum Phase {
     #[default]
     Idle,
-    /// What was heard before `since` proves nothing. `is_deaf` is whether this check has declared the server gone.
+    /// What was heard before `since` proves nothing. `is_deaf` is whether this check has declared
+    /// the server gone.
     Listen {
         since: u64,
         pings: u8,
@@ -123,7 +129,8 @@ pub(super) fn on_gap(cx: &mut Effects<'_>, name: &str) {
     });
 }
 
-/// A node could not receive. That concerns all servers, except those that have last sent to another node that is still there.
+/// A node could not receive. That concerns all servers, except those that have last sent to another
+/// node that is still there.
 pub(super) fn on_node_gap(cx: &mut Effects<'_>, node: u64) {
     if cx.level() < Level::REMOTE_CHECKS {
         return;
@@ -136,7 +143,8 @@ pub(super) fn on_node_gap(cx: &mut Effects<'_>, node: u64) {
     }
 }
 
-/// The server has opened a stream. It may have failed to do so before, or may have lost its previous one.
+/// The server has opened a stream. It may have failed to do so before, or may have lost its
+/// previous one.
 pub(super) fn on_connected(cx: &mut Effects<'_>, local: &str, remote: &str) {
     change(cx, &name_of(local, remote), |it, now| match it.phase {
         Phase::Idle if now < it.expected_until => {}

@@ -1,9 +1,12 @@
-//! The pairs of domains that clients watch, and the visits of those clients after a pair has changed its status.
+//! The pairs of domains that clients watch, and the visits of those clients after a pair has
+//! changed its status.
 //!
-//! An event only schedules work. Each tick then does [`TICK_WORK`] of it, and visits only the clients of the pairs that have changed.
-//! Presence and probes wait while an eighth of the route's queue is used, so they neither overflow it nor delay messages for long.
+//! An event only schedules work. Each tick then does [`TICK_WORK`] of it, and visits only the
+//! clients of the pairs that have changed. Presence and probes wait while an eighth of the route's
+//! queue is used, so they neither overflow it nor delay messages for long.
 //!
-//! Nothing else may be sent to a server after its route has given up. So the server is pinged for [`RETRY_PERIOD`], to notice its return.
+//! Nothing else may be sent to a server after its route has given up. So the server is pinged for
+//! [`RETRY_PERIOD`], to notice its return.
 //!
 //! A pass over all rosters would be simpler, but its work would be unbounded, and it could not name
 //! the full JIDs that the clients know.
@@ -87,7 +90,8 @@ impl Pair {
         self.begin(Task::Hide, now);
     }
 
-    /// The clients that are not visited yet have missed stanzas too, so hiding ends before showing begins.
+    /// The clients that are not visited yet have missed stanzas too, so hiding ends before showing
+    /// begins.
     fn resume(&mut self, now: u64) {
         self.status = Status::Reachable;
         if self.task != Some(Task::Hide) {
@@ -201,7 +205,8 @@ pub(super) fn remove_client(cx: &mut Effects<'_>, local: &str, remote: &str, cli
     });
 }
 
-/// The route has given up. If it does so again, clients are visited only if there is something new to hide.
+/// The route has given up. If it does so again, clients are visited only if there is something new
+/// to hide.
 pub(super) fn on_gone(cx: &mut Effects<'_>, local: &str, remote: &str) {
     change(cx, &name_of(local, remote), |pair, now| match pair.status {
         Status::Reachable => pair.interrupt(Status::Unreachable(now), now),
@@ -210,7 +215,8 @@ pub(super) fn on_gone(cx: &mut Effects<'_>, local: &str, remote: &str) {
     });
 }
 
-/// The server has confirmed a stanza. That it sends some is not enough, because the probes would fail again.
+/// The server has confirmed a stanza. That it sends some is not enough, because the probes would
+/// fail again.
 pub(super) fn on_reached(cx: &mut Effects<'_>, local: &str, remote: &str) {
     change(cx, &name_of(local, remote), |pair, now| {
         if matches!(pair.status, Status::Unreachable(_)) {
@@ -219,7 +225,8 @@ pub(super) fn on_reached(cx: &mut Effects<'_>, local: &str, remote: &str) {
     });
 }
 
-/// A client has got something new to hide. If the server counts as unreachable, it is pinged at once.
+/// A client has got something new to hide. If the server counts as unreachable, it is pinged at
+/// once.
 pub(super) fn on_change(cx: &mut Effects<'_>, local: &str, remote: &str) {
     change(cx, &name_of(local, remote), |pair, now| {
         if matches!(pair.status, Status::Unreachable(_)) && !pair.has_changed {
@@ -253,7 +260,8 @@ pub(super) fn tick(cx: &mut Effects<'_>) {
     }
 }
 
-/// Visits one client, or does what else is due for a pair. Returns the number of JIDs that it has handled.
+/// Visits one client, or does what else is due for a pair. Returns the number of JIDs that it has
+/// handled.
 fn step(cx: &mut Effects<'_>, name: &str) -> Option<usize> {
     let (local, remote) = name.split_once('/')?;
     let (mut pair, now, mut work) = (*cx.state(THIS).by_name.get(name)?, cx.now(), 0);

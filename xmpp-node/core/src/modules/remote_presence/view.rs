@@ -1,7 +1,7 @@
 //! What one client has seen of other servers.
 //!
-//! Many clients ignore unavailable presence from a bare JID, so full JIDs are kept: up to [`RESOURCES`] for each contact. The bare JID
-//! stands for all further ones.
+//! Many clients ignore unavailable presence from a bare JID, so full JIDs are kept: up to
+//! [`RESOURCES`] for each contact. The bare JID stands for all further ones.
 
 mod inquiry;
 
@@ -149,7 +149,8 @@ pub(super) fn see_received(
             for (jid, entry) in of_bare(cx, session, bare) {
                 let is_gone = match entry {
                     Entry::Contact => jid == full || from.is_bare(),
-                    // A probe is answered from the bare JID, which many clients ignore. The sweep names the full one.
+                    // A probe is answered from the bare JID, which many clients ignore. The sweep
+                    // names the full one.
                     Entry::Probed | Entry::Joined | Entry::Pinged => jid == full,
                     Entry::Domain | Entry::Left | Entry::Rejoining => false,
                 };
@@ -206,7 +207,8 @@ pub(super) fn hide(cx: &mut Effects<'_>, session: SessionId, remote: &str, reaso
     all.len()
 }
 
-/// Brings a client and a remote domain up to date after an interruption. Returns the number of JIDs there.
+/// Brings a client and a remote domain up to date after an interruption. Returns the number of JIDs
+/// there.
 pub(super) fn show(cx: &mut Effects<'_>, session: SessionId, remote: &str) -> usize {
     let Some(client) = cx.jid_of(session) else {
         return 0;
@@ -255,7 +257,8 @@ fn exchange_presence(cx: &mut Effects<'_>, client: (SessionId, &Jid), remote: &s
     stanzas
 }
 
-/// The presence by which a room removes an occupant because of a technical problem (XEP-0045, status code 333).
+/// The presence by which a room removes an occupant because of a technical problem (XEP-0045,
+/// status code 333).
 fn removal(nick: &str, client: &Jid, reason: &str) -> RoutedStanza {
     let item = element("item")
         .attr("affiliation", "none")

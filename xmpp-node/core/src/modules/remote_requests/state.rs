@@ -124,7 +124,8 @@ impl Held {
         OVERHEAD + (self.to.len() + self.bytes.len()) as u64
     }
 
-    /// The JID to which no stanza may overtake this one. A bare JID includes its resources, so a join stands before all for its room.
+    /// The JID to which no stanza may overtake this one. A bare JID includes its resources, so a
+    /// join stands before all for its room.
     pub(super) fn scope(&self) -> &str {
         match self.request.kind() {
             Kind::Presence => bare_of(&self.to),
@@ -148,7 +149,8 @@ impl Reviews {
     }
 }
 
-/// The key of an IQ with this `id` to a bare JID or its resources. Without an `id`, it is the key of a join.
+/// The key of an IQ with this `id` to a bare JID or its resources. Without an `id`, it is the key
+/// of a join.
 pub(super) fn key_of(bare: &str, id: Option<&str>) -> String {
     match id {
         Some(id) => format!("{bare}/{:x}", checksum(id)),

@@ -1,10 +1,12 @@
 //! Decides whether a client may send a further request.
 //!
-//! The size of an answer is unknown, so each open request has a weight, and together they may fill a [`WINDOW`]. With the default limits,
-//! the answers to a full window fit if rooms have up to 2000 occupants. No request is sent while an eighth of the space is used.
+//! The size of an answer is unknown, so each open request has a weight, and together they may fill
+//! a [`WINDOW`]. With the default limits, the answers to a full window fit if rooms have up to 2000
+//! occupants. No request is sent while an eighth of the space is used.
 //!
-//! A request counts in the client's window only while it is [`FRESH`], so a silent server hardly delays requests to others. Joins and
-//! archive queries also count in a window of their domain, until they expire.
+//! A request counts in the client's window only while it is [`FRESH`], so a silent server hardly
+//! delays requests to others. Joins and archive queries also count in a window of their domain,
+//! until they expire.
 
 use std::collections::BTreeMap;
 
@@ -123,7 +125,8 @@ pub(super) fn has_used(router: &Router, client: SessionId, part: u64) -> bool {
     })
 }
 
-/// Forgets the requests that get no answer. A join stays while it waits for a link, or all held joins would gather in that route.
+/// Forgets the requests that get no answer. A join stays while it waits for a link, or all held
+/// joins would gather in that route.
 pub(super) fn expire(cx: &mut Effects<'_>, client: SessionId) {
     let Some((lists, session)) = lists(cx, client).zip(cx.session(client)) else {
         return;

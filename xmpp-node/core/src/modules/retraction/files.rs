@@ -1,8 +1,8 @@
 //! Deletes the uploaded files of a removed message.
 //!
 //! Anybody can write a link, so a file belongs to a message only if the author has uploaded it, and
-//! shortly before. It stays while another message of the author links to it, in the same archive, in
-//! the author's own, or in a room of which the author is an occupant or a member.
+//! shortly before. It stays while another message of the author links to it, in the same archive,
+//! in the author's own, or in a room of which the author is an occupant or a member.
 //! The files of a bridge stay, because a bridge uploads for many people.
 
 use std::collections::BTreeSet;

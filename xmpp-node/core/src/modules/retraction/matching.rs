@@ -1,6 +1,7 @@
 //! Reads a retraction, and decides whose messages it can remove. Has no side effects.
 //!
-//! Version 0.4 of XEP-0424 names the `id` of the original, or in a room its `stanza-id`. Version 0.3 names its `origin-id`.
+//! Version 0.4 of XEP-0424 names the `id` of the original, or in a room its `stanza-id`. Version
+//! 0.3 names its `origin-id`.
 
 use std::sync::LazyLock;
 
@@ -25,7 +26,8 @@ pub(super) struct Retraction {
     /// The `id` of the retraction itself.
     pub(super) id: Option<String>,
     pub(super) author: Author,
-    /// Set if a moderator or an administrator has removed the message. `target` is its `stanza-id`.
+    /// Set if a moderator or an administrator has removed the message. `target` is its
+    /// `stanza-id`.
     pub(super) removed: Added<{ Level::COMPLETE_REMOVAL.0 }, Option<Removed>>,
 }
 
@@ -78,7 +80,8 @@ impl Retraction {
 }
 
 impl Author {
-    /// The author of a delivered message; `None` for what a room sends in its own name, such as an invitation.
+    /// The author of a delivered message; `None` for what a room sends in its own name, such as an
+    /// invitation.
     pub(super) fn of(router: &Router, from: &Jid, message: &RoutedStanza) -> Option<Self> {
         let parsed = parsed(checked(&message.bytes))?;
         match id_in(&parsed, "occupant-id", ns::OCCUPANT_ID) {
@@ -139,7 +142,8 @@ fn is_retraction(child: &Child<'_>) -> bool {
             && child.children().any(|it| it.is("retract", ns::RETRACT[0]))
 }
 
-/// Clients that were offline need the retractions and tombstones. Changing a subject needs a right that the author may have lost.
+/// Clients that were offline need the retractions and tombstones. Changing a subject needs a right
+/// that the author may have lost.
 pub(super) fn is_retractable(message: &Child<'_>) -> bool {
     let is_notice = |it: Child<'_>| is_retraction(&it) || it.is("retracted", ns::RETRACT[1]);
     let is_subject = message.child("subject").is_some() && message.child("body").is_none();

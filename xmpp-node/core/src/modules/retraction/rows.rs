@@ -236,7 +236,8 @@ impl Source {
 }
 
 impl Pending {
-    /// The row that replaces a message. It keeps only the addresses and ids, by which clients match it to the retraction.
+    /// The row that replaces a message. It keeps only the addresses and ids, by which clients match
+    /// it to the retraction.
     fn tombstone(&self, row: &Row, message: &Child<'_>) -> Row {
         let values = ["from", "to", "type", "id"].map(|name| (name, message.value(name)));
         let attributes: Vec<(&str, &str)> = values

@@ -20,7 +20,8 @@ enum Task {
 }
 
 impl Search {
-    /// Begins the search for the first pending retraction after this [number](Self::number), or else for the oldest one.
+    /// Begins the search for the first pending retraction after this [number](Self::number), or
+    /// else for the oldest one.
     #[must_use]
     pub fn after(router: &Router, number: u64) -> Option<Self> {
         let all = &router.state(THIS).pending;
@@ -51,7 +52,8 @@ impl Search {
         }
     }
 
-    /// Takes the answer to the query. If the query names a row that does not exist, the page is empty.
+    /// Takes the answer to the query. If the query names a row that does not exist, the page is
+    /// empty.
     pub fn read(&mut self, page: &Page) {
         match &mut self.task {
             Task::Rows(it) => it.read(page),

@@ -9,7 +9,8 @@ use crate::modules::upload::FileId;
 use crate::modules::{archive, offline};
 use crate::router::{ConfigureError, Effects, checksum};
 
-/// Begins to remove a message of the occupant `peer`. `time` is that of the retraction in the archive.
+/// Begins to remove a message of the occupant `peer`. `time` is that of the retraction in the
+/// archive.
 pub(super) fn remove_in_room(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,

@@ -22,8 +22,8 @@
 //! # Bounds
 //! A user has at most [`CONTACTS`] contacts. At most [`STRANGERS`] of them may be addresses that
 //! are not in the list and only sent a subscription request. The list as clients get it has at most
-//! [`crate::user_list::LIST_BYTES`]. A contact has at most [`GROUPS`] groups. The name of a contact or group has at
-//! most [`crate::user_list::TEXT_BYTES`], and a stored request [`REQUEST_BYTES`].
+//! [`crate::user_list::LIST_BYTES`]. A contact has at most [`GROUPS`] groups. The name of a contact
+//! or group has at most [`crate::user_list::TEXT_BYTES`], and a stored request [`REQUEST_BYTES`].
 
 use std::collections::BTreeMap;
 
@@ -49,7 +49,8 @@ pub(crate) const GROUPS: usize = 32;
 /// its existence is stored.
 pub(crate) const REQUEST_BYTES: usize = 2048;
 
-/// The roster of a user, by bare JIDs. Contacts are replaced and never changed in place, so the roster always knows its sizes.
+/// The roster of a user, by bare JIDs. Contacts are replaced and never changed in place, so the
+/// roster always knows its sizes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "(Contacts, Version, Version)")]
 pub(crate) struct Roster {
@@ -75,7 +76,8 @@ impl Roster {
     }
 
     /// The bytes of all items that the user gets, as [`Contact::item_bytes`] counts them. More than
-    /// [`crate::user_list::LIST_BYTES`] only if an older snapshot had so many, or after contacts were renamed.
+    /// [`crate::user_list::LIST_BYTES`] only if an older snapshot had so many, or after contacts
+    /// were renamed.
     pub(crate) fn item_bytes(&self) -> u64 {
         self.item_bytes
     }
@@ -202,8 +204,8 @@ pub struct Contact {
     /// Whether a subscription request of the user is pending ("Pending Out" in RFC 6121, appendix
     /// A).
     pub pending_out: bool,
-    /// Whether a subscription request of the contact is pending ("Pending In" in RFC 6121, appendix
-    /// A).
+    /// Whether a subscription request of the contact is pending ("Pending In" in RFC 6121,
+    /// appendix A).
     pub pending_in: bool,
     /// The pending request of the contact, unless it is too long: the length of its start tag, and
     /// all its bytes.

@@ -1,5 +1,5 @@
-//! A contact in one allocation. Rosters are the largest part of the state, and a [`Contact`] with its strings takes four times the
-//! memory.
+//! A contact in one allocation. Rosters are the largest part of the state, and a [`Contact`] with
+//! its strings takes four times the memory.
 
 use serde::de::Deserialize;
 use serde::ser::SerializeTuple as _;

@@ -1,8 +1,9 @@
 //! Subscription requests from and to other servers.
 //!
-//! Bounds: of the [`STRANGERS`](super::items::STRANGERS) requests that wait for a user, [`OF_DOMAIN`] may come from one remote domain
-//! with its subdomains, and [`OF_ALL`] from all of them. They leave a quarter of the budget to local users. These bounds do not apply
-//! to a JID that the user has written to.
+//! Bounds: of the [`STRANGERS`](super::items::STRANGERS) requests that wait for a user,
+//! [`OF_DOMAIN`] may come from one remote domain with its subdomains, and [`OF_ALL`] from all of
+//! them. They leave a quarter of the budget to local users. These bounds do not apply to a JID that
+//! the user has written to.
 
 use super::items::{Contact, Roster, Subscription};
 use super::{THIS, contacts, subscriptions};
@@ -77,8 +78,8 @@ pub(in crate::modules) fn remote_requests(router: &Router, user: BareJid<'_>) ->
     remote.map(str::to_owned).collect()
 }
 
-/// Removes one of the chosen requests that a block hides, and returns whether there was any. Such a request stays until its place is
-/// needed, so that it reappears if the block was a mistake.
+/// Removes one of the chosen requests that a block hides, and returns whether there was any. Such a
+/// request stays until its place is needed, so that it reappears if the block was a mistake.
 pub(super) fn drop_hidden(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -111,7 +112,8 @@ fn requests<'a>(router: &'a Router, user: BareJid<'_>) -> impl Iterator<Item = &
     all.filter(|(_, it)| !it.listed).map(|(jid, _)| jid)
 }
 
-/// Sends the user's unanswered requests to other servers again, since a request or its answer may have been lost (RFC 6121, 3.1.2).
+/// Sends the user's unanswered requests to other servers again, since a request or its answer may
+/// have been lost (RFC 6121, 3.1.2).
 pub(in crate::modules) fn repeat_requests(cx: &mut Effects<'_>, user: BareJid<'_>) {
     if !federation::is_enabled(cx) {
         return;
@@ -124,7 +126,8 @@ pub(in crate::modules) fn repeat_requests(cx: &mut Effects<'_>, user: BareJid<'_
     }
 }
 
-/// Tells the clients of a user that a subscription request has not reached its server. It stays pending.
+/// Tells the clients of a user that a subscription request has not reached its server. It stays
+/// pending.
 pub(super) fn report_failure(cx: &mut Effects<'_>, request: &RoutedStanza, error: &RoutedStanza) {
     let from = request.from().unwrap_or_default();
     if Subscription::of(request) == Some(Subscription::Subscribe)
@@ -134,7 +137,8 @@ pub(super) fn report_failure(cx: &mut Effects<'_>, request: &RoutedStanza, error
     }
 }
 
-/// Checks that a user may send a subscription stanza to a remote JID. Ending a subscription is always possible.
+/// Checks that a user may send a subscription stanza to a remote JID. Ending a subscription is
+/// always possible.
 pub(super) fn check_policy(
     router: &Router,
     user: BareJid<'_>,

@@ -1,6 +1,7 @@
 //! Moves subscriptions and roster items to the new JID of a renamed user.
 //!
-//! A rename never fails because a roster is full, so a longer name can take a roster slightly beyond its bound.
+//! A rename never fails because a roster is full, so a longer name can take a roster slightly
+//! beyond its bound.
 
 use super::items::{Contact, Subscription};
 use super::versions::{self, Version};
@@ -38,7 +39,8 @@ pub(super) fn tell_contacts(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid
     }
 }
 
-/// A bridge or another server keeps its own side of a subscription. So the old JID cancels it, and the new one asks for it and approves it in advance.
+/// A bridge or another server keeps its own side of a subscription. So the old JID cancels it, and
+/// the new one asks for it and approves it in advance.
 fn subscribe_again(
     cx: &mut Effects<'_>,
     (old, new): (BareJid<'_>, BareJid<'_>),

@@ -34,7 +34,8 @@ pub(super) fn set(
     Ok(Xml::default())
 }
 
-/// Removes a contact. The user and the contact do not see each other's presence any more (RFC 6121, 2.5.2).
+/// Removes a contact. The user and the contact do not see each other's presence any more (RFC 6121,
+/// 2.5.2).
 pub(super) fn remove(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,

@@ -1,6 +1,8 @@
-//! Presence subscriptions between users, and between users and JIDs at bridges or other servers (RFC 6121, 3).
+//! Presence subscriptions between users, and between users and JIDs at bridges or other servers
+//! (RFC 6121, 3).
 //!
-//! A subscription request to a bridge without a session cannot be delivered. It stays pending in the roster.
+//! A subscription request to a bridge without a session cannot be delivered. It stays pending in
+//! the roster.
 
 use super::items::{Contact, Effect, STRANGERS, Subscription};
 use super::{THIS, change_contact, check_space, remote, versions};
@@ -107,7 +109,8 @@ pub(super) fn receive(
     update_presence(cx, user, from, effect);
 }
 
-/// Sends a stanza about a subscription to the clients that are available, or have requested the roster.
+/// Sends a stanza about a subscription to the clients that are available, or have requested the
+/// roster.
 pub(super) fn show(cx: &mut Effects<'_>, user: BareJid<'_>, stanza: &RoutedStanza) {
     for session in cx.sessions_of(user) {
         if cx.session_state(THIS, session) == Some(&true) || cx.holds(Fact::Available(session)) {
@@ -116,7 +119,8 @@ pub(super) fn show(cx: &mut Effects<'_>, user: BareJid<'_>, stanza: &RoutedStanz
     }
 }
 
-/// Ends all subscriptions between a user and a contact that was removed from the roster (RFC 6121, 2.5.2).
+/// Ends all subscriptions between a user and a contact that was removed from the roster (RFC 6121,
+/// 2.5.2).
 pub(super) fn cancel(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str, old: &Contact) {
     if old.to || old.pending_out {
         send_for(cx, user, jid, Subscription::Unsubscribe);
@@ -126,7 +130,8 @@ pub(super) fn cancel(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str, old: &C
     }
 }
 
-/// The subscription requests that a user has neither answered nor blocked, except those from blocked domains.
+/// The subscription requests that a user has neither answered nor blocked, except those from
+/// blocked domains.
 ///
 /// That of a colleague is kept but not shown, since it matters again if the two cease to share a
 /// group.
@@ -151,7 +156,8 @@ pub(in crate::modules) fn pending_requests(
     requests.collect()
 }
 
-/// Whether one more JID may ask the user for a subscription. Requests of strangers must not take the space of contacts.
+/// Whether one more JID may ask the user for a subscription. Requests of strangers must not take
+/// the space of contacts.
 fn may_ask(router: &Router, user: BareJid<'_>, jid: &str) -> bool {
     router.user_state(THIS, user).is_none_or(|roster| {
         roster.len() < STRANGERS

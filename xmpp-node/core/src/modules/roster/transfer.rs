@@ -39,7 +39,8 @@ impl Tally {
     }
 }
 
-/// Adds contacts, and `replaces` those that exist. Nobody's subscription is asked for again: the import has both sides.
+/// Adds contacts, and `replaces` those that exist. Nobody's subscription is asked for again: the
+/// import has both sides.
 pub(in crate::modules) fn import(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -88,7 +89,8 @@ pub(in crate::modules) fn import(
     Ok(())
 }
 
-/// Replaces a contact, or removes it if the new one is empty. The other side does not change: the import has it too.
+/// Replaces a contact, or removes it if the new one is empty. The other side does not change: the
+/// import has it too.
 pub(in crate::modules) fn replace(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,

@@ -1,16 +1,16 @@
 //! Roster versioning (RFC 6121, 2.6). A client that stored its roster is told only what has
 //! changed since.
 //!
-//! The version of a roster is the position of its last change in the log, so all nodes give it the same
-//! name and it is never used twice. Each contact also has the version of its own last change, and
-//! the roster has that of its last removal. Removed contacts themselves are not stored. A client
-//! whose version is not older than the last removal is sent the contacts that changed since its
-//! version, up to [`PUSHES`] of them. Any other client gets the whole roster.
+//! The version of a roster is the position of its last change in the log, so all nodes give it the
+//! same name and it is never used twice. Each contact also has the version of its own last change,
+//! and the roster has that of its last removal. Removed contacts themselves are not stored. A
+//! client whose version is not older than the last removal is sent the contacts that changed since
+//! its version, up to [`PUSHES`] of them. Any other client gets the whole roster.
 //!
 //! If the queue of a client has no space for a changed contact, the client is sent no later changes
 //! either. A later one would carry a newer version, and the gap would stay hidden for good. The
-//! client keeps its version, and gets what it missed when it next requests the roster. A client whose
-//! queue has no space for the roster itself gets `resource-constraint`.
+//! client keeps its version, and gets what it missed when it next requests the roster. A client
+//! whose queue has no space for the roster itself gets `resource-constraint`.
 //!
 //! Bound: a version is two numbers. A user has two versions, and each contact one.
 
@@ -25,15 +25,18 @@ use crate::ns;
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, Position, Router, SessionId};
 use crate::xml::{Xml, element};
 
-/// The most contacts that are sent one by one. If more have changed, the whole roster costs no more.
+/// The most contacts that are sent one by one. If more have changed, the whole roster costs no
+/// more.
 pub(crate) const PUSHES: usize = 64;
 
-/// A version of a roster: the position of a change in the log. The default is older than all others.
+/// A version of a roster: the position of a change in the log. The default is older than all
+/// others.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Version(pub(super) Position);
 
 impl Version {
-    /// The version as clients get it. It contains the id of the cluster, because a former cluster for the same domain had other rosters.
+    /// The version as clients get it. It contains the id of the cluster, because a former cluster
+    /// for the same domain had other rosters.
     fn text(self, cluster: &str) -> String {
         let Self((index, offset)) = self;
         format!("{cluster}-{index}-{offset}")
@@ -94,7 +97,8 @@ pub(super) fn get(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Optio
     Some(Outcome::Handled)
 }
 
-/// Gives the roster a new version, and pushes a changed or removed contact to all interested resources.
+/// Gives the roster a new version, and pushes a changed or removed contact to all interested
+/// resources.
 pub(super) fn push(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) {
     let version = Version(cx.position());
     cx.change_user(THIS, user, |roster| {
@@ -135,8 +139,9 @@ pub(super) fn push_shared(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) {
     }
 }
 
-/// The roster with the user's colleagues. A change among these counts like a removal: an older client gets the whole roster.
-/// A client that knows the present version gets no items, so they are not made.
+/// The roster with the user's colleagues. A change among these counts like a removal: an older
+/// client gets the whole roster. A client that knows the present version gets no items, so they are
+/// not made.
 fn as_seen(router: &Router, user: BareJid<'_>, known: Option<Version>) -> Option<Roster> {
     let mut roster = router.user_state(THIS, user)?.clone();
     let changed = Version(shared_roster::changed(router, user));
@@ -168,8 +173,8 @@ fn query(router: &Router, version: Version, items: Xml) -> Xml {
         .child(items)
 }
 
-/// The contacts that changed after a version, oldest change first. `None` if there are too many, or if a contact may have been
-/// removed since.
+/// The contacts that changed after a version, oldest change first. `None` if there are too many, or
+/// if a contact may have been removed since.
 fn changed_since(roster: &Roster, known: Version) -> Option<Vec<(&str, Contact)>> {
     if known < roster.last_removal || known > roster.version {
         return None;

@@ -1,8 +1,8 @@
 //! The idempotency keys of all callers.
 //!
-//! A key is kept for a day. If a caller has [`KEYS_OF_ONE`] keys, its oldest one makes space. If all
-//! callers together have [`KEYS`], the oldest one of the largest caller does. No key leaves within
-//! [`GUARANTEED`].
+//! A key is kept for a day. If a caller has [`KEYS_OF_ONE`] keys, its oldest one makes space. If
+//! all callers together have [`KEYS`], the oldest one of the largest caller does. No key leaves
+//! within [`GUARANTEED`].
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,8 @@
 //! Shares of the disks that hold the store.
 //!
-//! The daily quota only bounds how fast a user fills the disks, and a domain has any number of users. `apply` can see neither disks
-//! nor rows. So nodes report their space, and what a party holds is estimated from what it has stored on each day.
+//! The daily quota only bounds how fast a user fills the disks, and a domain has any number of
+//! users. `apply` can see neither disks nor rows. So nodes report their space, and what a party
+//! holds is estimated from what it has stored on each day.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,14 +21,16 @@ pub struct Disk {
     pub free: u64,
 }
 
-/// Whether a node whose store has this size must report its disk. No share is smaller than one daily quota.
+/// Whether a node whose store has this size must report its disk. No share is smaller than one
+/// daily quota.
 #[must_use]
 pub fn needs_disk_reports(router: &Router, used: u64) -> bool {
     router.level() >= Level::SHARES
         && (used > daily_quota(router) || !router.usage().disks.is_empty())
 }
 
-/// The command by which a node reports its disk, if a report is due at this time in milliseconds since 1970.
+/// The command by which a node reports its disk, if a report is due at this time in milliseconds
+/// since 1970.
 #[must_use]
 pub fn disk_report(router: &Router, node: u64, disk: Disk, now: u64) -> Option<Command<'static>> {
     let differs = |old: u64, new: u64| old.abs_diff(new) > (old / 8).max(1 << 20);
@@ -46,7 +49,8 @@ pub(super) fn record(cx: &mut Effects<'_>, node: u64, disk: Disk) {
     });
 }
 
-/// Checks the share of the sender on the disk with the most free space: one full disk must not refuse anybody.
+/// Checks the share of the sender on the disk with the most free space: one full disk must not
+/// refuse anybody.
 pub(super) fn check(cx: &Effects<'_>, payer: &Party) -> Result<(), StanzaCondition> {
     let usage = cx.usage();
     let disks = usage.disks.values().map(|(_, disk)| *disk);

@@ -1,16 +1,18 @@
 //! The daily quotas of other servers.
 //!
-//! Strangers and contacts have separate quotas, so neither can get the other refused. The unit is [`REMOTE_QUOTAS`] quotas of a user, or
-//! one for each [`USERS_PER_REMOTE_QUOTA`] local users.
+//! Strangers and contacts have separate quotas, so neither can get the other refused. The unit is
+//! [`REMOTE_QUOTAS`] quotas of a user, or one for each [`USERS_PER_REMOTE_QUOTA`] local users.
 //!
 //! | | One JID | One registered domain | All |
 //! |---|---|---|---|
 //! | strangers | | 1 | [`ALL_STRANGERS`] |
 //! | contacts | 1 | [`DOMAIN_CONTACTS`] | [`ALL_CONTACTS`] |
 //!
-//! What a blocked domain has stored does not count while it is blocked. It counts again after that, so a block resets no quota.
+//! What a blocked domain has stored does not count while it is blocked. It counts again after that,
+//! so a block resets no quota.
 //!
-//! Bounds: the sums of [`DOMAINS`] domains in a day. A further one is discharged only by a block of its registered domain.
+//! Bounds: the sums of [`DOMAINS`] domains in a day. A further one is discharged only by a block of
+//! its registered domain.
 
 use std::cmp::Reverse;
 
@@ -27,7 +29,8 @@ const ALL_CONTACTS: u64 = 8;
 const DOMAINS: usize = 8192;
 /// A quota refuses large stanzas while up to so many bytes of it are left.
 const LARGE_STANZA: u64 = 512 << 10;
-/// The number of spent quotas of each kind that are reported, and of the senders that are named for each.
+/// The number of spent quotas of each kind that are reported, and of the senders that are named for
+/// each.
 const REPORTED: usize = 10;
 
 /// A daily quota of remote senders that refuses stanzas until 00:00 UTC.
@@ -45,7 +48,8 @@ pub struct SpentQuota {
     pub largest: Vec<String>,
 }
 
-/// The spent quotas at this time in milliseconds since 1970: those of strangers and then those of contacts, each with the largest first.
+/// The spent quotas at this time in milliseconds since 1970: those of strangers and then those of
+/// contacts, each with the largest first.
 #[must_use]
 pub fn spent_quotas(router: &Router, now: u64) -> Vec<SpentQuota> {
     let Some(rows) = today(router, now) else {
@@ -171,7 +175,8 @@ impl DailyRows {
         }
     }
 
-    /// Notes the exact domain of a stranger's row, because an administrator can block a single subdomain.
+    /// Notes the exact domain of a stranger's row, because an administrator can block a single
+    /// subdomain.
     pub(super) fn charge_domain(&mut self, domain: &str, bytes: u64, level: Level) {
         if let Some(domains) = self.domains.get_mut(level)
             && (domains.party_count() < DOMAINS || domains.named(domain) > 0)

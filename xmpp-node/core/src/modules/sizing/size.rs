@@ -1,10 +1,11 @@
-//! The size of a cluster: the default limits, budgets and resources that follow from the expected number of users.
+//! The size of a cluster: the default limits, budgets and resources that follow from the expected
+//! number of users.
 //!
-//! All per-user constants are in this file. They assume that a user has two devices online, 50 contacts and 10 rooms. No default is
-//! lower than at level 5, where none depends on the size.
+//! All per-user constants are in this file. They assume that a user has two devices online, 50
+//! contacts and 10 rooms. No default is lower than at level 5, where none depends on the size.
 //!
-//! `apply` uses the limits and budgets, so after a release they can change only with a new level. The estimates of memory, CPU and disk
-//! can change at any time.
+//! `apply` uses the limits and budgets, so after a release they can change only with a new level.
+//! The estimates of memory, CPU and disk can change at any time.
 
 /// The expected number of users. Its methods return defaults, which explicit settings override.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,7 +51,8 @@ impl Size {
         u32::try_from(self.tolerated_users().max(MIN_COUNT)).unwrap_or(u32::MAX)
     }
 
-    /// The default of `limits.connections`. One member can serve all devices, even if they share one address.
+    /// The default of `limits.connections`. One member can serve all devices, even if they share
+    /// one address.
     #[must_use]
     pub fn connections(self) -> usize {
         (self.users * (DEVICES + 1)).clamp(MIN_COUNT, 1_000_000) as usize
@@ -72,7 +74,8 @@ impl Size {
     #[must_use]
     pub fn budget(self, module: &str, state_bytes: u64) -> u64 {
         let share = state_bytes / BUDGET_SHARE;
-        // An administrator who has lowered `state_bytes` to save memory has also lowered the budgets.
+        // An administrator who has lowered `state_bytes` to save memory has also lowered the
+        // budgets.
         if state_bytes < MIN_STATE_BYTES && !self.is_explicit {
             return share;
         }
@@ -80,21 +83,23 @@ impl Size {
         share.max(own.map_or(0, |(_, bytes)| self.for_all(*bytes)))
     }
 
-    /// The default quota for all files in the store of a cluster that has this many users. Files take disk space, which a small
-    /// cluster may not have, so the default size does not count.
+    /// The default quota for all files in the store of a cluster that has this many users. Files
+    /// take disk space, which a small cluster may not have, so the default size does not count.
     #[must_use]
     pub fn file_bytes(self, users: u64) -> u64 {
         let expected = if self.is_explicit { self.users } else { 0 };
         (users.max(expected) * FILES).max(MIN_FILE_BYTES)
     }
 
-    /// The memory that each of three members uses while all users are online and one member has failed.
+    /// The memory that each of three members uses while all users are online and one member has
+    /// failed.
     #[must_use]
     pub fn memory_in_use(self) -> u64 {
         BASE_MEMORY + self.for_all(USER_MEMORY + DEVICES * (SESSION_MEMORY + CONNECTION_MEMORY / 2))
     }
 
-    /// The memory that a member needs: [`Self::memory_in_use`], a snapshot in progress, and full queues.
+    /// The memory that a member needs: [`Self::memory_in_use`], a snapshot in progress, and full
+    /// queues.
     #[must_use]
     pub fn memory_needed(self) -> u64 {
         self.memory_in_use() + self.for_all(SNAPSHOT_MEMORY) + self.state_bytes()
@@ -106,14 +111,16 @@ impl Size {
         self.users.div_ceil(USERS_PER_MILLICORE)
     }
 
-    /// The disk space of a member for its log and snapshots. If it `has_store`, this includes the files and one year of history.
+    /// The disk space of a member for its log and snapshots. If it `has_store`, this includes the
+    /// files and one year of history.
     #[must_use]
     pub fn disk_bytes(self, has_store: bool) -> u64 {
         let store = if has_store { HISTORY + FILES } else { 0 };
         self.for_all(STATE_DISK + store)
     }
 
-    /// The highest expected number of users that fits into this memory, rounded down to two digits. `None` if no size fits.
+    /// The highest expected number of users that fits into this memory, rounded down to two digits.
+    /// `None` if no size fits.
     #[must_use]
     pub fn fitting(memory: u64) -> Option<u32> {
         let fits = |users: &u32| Self::new(Some(*users)).memory_needed() <= memory;
@@ -162,7 +169,8 @@ impl Size {
     }
 }
 
-/// The numbers up to [`Size::MAX_USERS`] that have at most two significant digits, in ascending order.
+/// The numbers up to [`Size::MAX_USERS`] that have at most two significant digits, in ascending
+/// order.
 fn round_numbers() -> impl Iterator<Item = u32> {
     let next = |it: &u32| Some(it + 10_u32.pow(it.ilog10().saturating_sub(1)));
     std::iter::successors(Some(1), next).take_while(|it| *it <= Size::MAX_USERS)
@@ -183,12 +191,14 @@ pub(crate) const BUDGET_SHARE: u64 = 4;
 const DEVICES: u64 = 2;
 const QUEUES: u64 = 10 * KIB;
 const FILES: u64 = 4 * MIB;
-/// The modules that need more than their part of `limits.state_bytes`. Typical use stays below the warning at 80 %.
+/// The modules that need more than their part of `limits.state_bytes`. Typical use stays below the
+/// warning at 80 %.
 const BUDGETS: [(&str, u64); 3] = [("roster", 12 * KIB), ("pep", 24 * KIB), ("muc", 32 * KIB)];
 
 // Estimates, per user unless noted otherwise.
 
-/// What a busy node needs regardless of its users: the program, the caches of the store, and a short log.
+/// What a busy node needs regardless of its users: the program, the caches of the store, and a
+/// short log.
 const BASE_MEMORY: u64 = 100 * MIB;
 const USER_MEMORY: u64 = 20 * KIB;
 /// The log just before a snapshot, and the state that changes while that is written.

@@ -38,7 +38,8 @@ pub(in crate::modules) fn new_collection(cx: &mut Effects<'_>, content: Content)
     })
 }
 
-/// A number that nobody can predict. It is the same for one collection until the position in the log advances.
+/// A number that nobody can predict. It is the same for one collection until the position in the
+/// log advances.
 pub(in crate::modules) fn secret(cx: &Effects<'_>, collection: Collection) -> u128 {
     let key = journal(cx).settings.as_ref().map_or(0, |it| it.key);
     let (mut hasher, (index, offset)) =
@@ -49,7 +50,8 @@ pub(in crate::modules) fn secret(cx: &Effects<'_>, collection: Collection) -> u1
     hasher.finish128().as_u128()
 }
 
-/// The id for a row of the stanza that is being applied. A second row of one collection needs [`Effects::reserve`] before.
+/// The id for a row of the stanza that is being applied. A second row of one collection needs
+/// [`Effects::reserve`] before.
 pub(in crate::modules) fn row_id(cx: &Effects<'_>, collection: Collection) -> RowId {
     RowId {
         time: journal(cx).time.max(cx.now()),
@@ -75,13 +77,15 @@ pub(in crate::modules) fn last_row<'a>(
     rows.find(|(of, _)| *of == collection).map(|(_, row)| row)
 }
 
-/// Whether the journal has space for so many bytes of a file. Files may take a quarter of it, so that they yield to stanzas.
+/// Whether the journal has space for so many bytes of a file. Files may take a quarter of it, so
+/// that they yield to stanzas.
 pub(in crate::modules) fn has_space_for_file(router: &Router, bytes: usize) -> bool {
     let Budget { used, limit } = budget(router);
     used + bytes as u64 <= limit / 4
 }
 
-/// Checks that the sender may store so many bytes of a row: by its daily quota, and by its share of the journal.
+/// Checks that the sender may store so many bytes of a row: by its daily quota, and by its share of
+/// the journal.
 pub(in crate::modules) fn claim(
     cx: &Effects<'_>,
     bytes: usize,
@@ -103,7 +107,8 @@ pub(in crate::modules) fn claim(
     cx.claim_in(cx.pool(THIS), (payer, held), bytes as u64, priority)
 }
 
-/// Lets `queue` keep a stanza that will move to the store later, within the daily quota of its sender. A stanza that has a row was charged.
+/// Lets `queue` keep a stanza that will move to the store later, within the daily quota of its
+/// sender. A stanza that has a row was charged.
 pub(in crate::modules) fn within_quota(
     cx: &mut Effects<'_>,
     bytes: u64,
@@ -122,7 +127,8 @@ pub(in crate::modules) fn within_quota(
     outcome
 }
 
-/// Appends a record, and charges the sender for a row. Rows need a [`claim`]; erasures are always taken.
+/// Appends a record, and charges the sender for a row. Rows need a [`claim`]; erasures are always
+/// taken.
 pub(in crate::modules) fn append(cx: &mut Effects<'_>, change: Change) {
     let number = journal(cx).last + 1;
     let record = Record { number, change };
@@ -176,7 +182,8 @@ pub(in crate::modules) fn replace(cx: &mut Effects<'_>, collection: Collection, 
     }
 }
 
-/// Begins a lookup for the accepted IQ of a session. The module answers that IQ when it gets [`Event::Answered`](crate::module::Event::Answered).
+/// Begins a lookup for the accepted IQ of a session. The module answers that IQ when it gets
+/// [`Event::Answered`](crate::module::Event::Answered).
 pub(in crate::modules) fn look_up(
     cx: &mut Effects<'_>,
     session: SessionId,
@@ -236,7 +243,8 @@ pub(super) fn begin(
         };
         let (payer, number) = (cx.payer().clone(), journal(cx).counters.1 + 1);
         let held = cx.usage().lookups.tally.of(&payer);
-        // Anybody can add guests, so only one lookup of each is outside their share. A remote domain can add routes.
+        // Anybody can add guests, so only one lookup of each is outside their share. A remote
+        // domain can add routes.
         let is_granted = match payer {
             Party::Guests => count == 0,
             Party::Remote(_) | Party::Contact(_) => false,

@@ -1,8 +1,9 @@
 //! Replies whose rows stay out of the log and out of the queues.
 //!
-//! A node that has read the rows of a lookup keeps them, and proposes only an *outline* of the page ([`Command::Defer`](super::Command)).
-//! The module then queues one [`Deferred`] for each stanza of the reply, so all members agree on the count that XEP-0198 needs. The node
-//! that delivers such an item completes it with the rows. After a resumption, that node reads them again.
+//! A node that has read the rows of a lookup keeps them, and proposes only an *outline* of the page
+//! ([`Command::Defer`](super::Command)). The module then queues one [`Deferred`] for each stanza of
+//! the reply, so all members agree on the count that XEP-0198 needs. The node that delivers such an
+//! item completes it with the rows. After a resumption, that node reads them again.
 
 use bytes::Bytes;
 
@@ -15,8 +16,9 @@ const SWAPPED: &str = "~";
 
 /// An item in the queue of a client or a route that stands for exactly one stanza.
 ///
-/// It is stored as an IQ, followed by the decimal number of its lookup. Every real stanza ends with `>`, so no sender can forge one.
-/// A route takes only stanzas for its remote domain, so there a request has its addresses swapped, and `~` before the number.
+/// It is stored as an IQ, followed by the decimal number of its lookup. Every real stanza ends with
+/// `>`, so no sender can forge one. A route takes only stanzas for its remote domain, so there a
+/// request has its addresses swapped, and `~` before the number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Deferred {
     /// The number of the lookup.
@@ -33,7 +35,8 @@ pub type Rows<'a> = Option<(&'a Query, &'a Answer)>;
 pub enum Completion {
     /// This stanza is delivered.
     Ready(RoutedStanza),
-    /// This error is delivered. It ends the reply, so each later item of the lookup becomes [`Deferred::placeholder`].
+    /// This error is delivered. It ends the reply, so each later item of the lookup becomes
+    /// [`Deferred::placeholder`].
     Failed(RoutedStanza),
     /// The answer to this query is needed first.
     Needs(Query),
@@ -74,7 +77,8 @@ impl Deferred {
             .unwrap_or_else(|| Completion::Ready(self.placeholder()))
     }
 
-    /// An empty message, which clients ignore. It keeps the count of stanzas right when there is nothing to deliver.
+    /// An empty message, which clients ignore. It keeps the count of stanzas right when there is
+    /// nothing to deliver.
     #[must_use]
     pub fn placeholder(&self) -> RoutedStanza {
         let (from, to) = (self.iq.from(), self.iq.to());
@@ -101,10 +105,12 @@ fn swapped(iq: &RoutedStanza) -> RoutedStanza {
     iq.readdressed(&iq.to().unwrap_or_default(), &iq.from().unwrap_or_default())
 }
 
-/// The outline of a page for [`Command::Defer`](super::Command); `None` if the rows must be proposed.
+/// The outline of a page for [`Command::Defer`](super::Command); `None` if the rows must be
+/// proposed.
 #[must_use]
 pub fn outline(router: &Router, lookup: &Lookup, page: &Page) -> Option<Page> {
-    // The link of a route may be at a node that must read the rows again. That pays only for pages of messages.
+    // The link of a route may be at a node that must read the rows again. That pays only for pages
+    // of messages.
     let is_small = lookup.query.collection.content != Content::Messages;
     if !may_defer(router, lookup.session)
         || is_small && router.is_route(lookup.session)

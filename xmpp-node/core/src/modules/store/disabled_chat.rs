@@ -1,4 +1,5 @@
-//! Remembers which services for chat were on when chat was disabled, so that enabling it restores that selection.
+//! Remembers which services for chat were on when chat was disabled, so that enabling it restores
+//! that selection.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,8 @@
-//! Lookups whose rows `apply` itself needs. They are never deferred, and end in [`Event::Loaded`](crate::module::Event::Loaded).
+//! Lookups whose rows `apply` itself needs. They are never deferred, and end in
+//! [`Event::Loaded`](crate::module::Event::Loaded).
 //!
-//! In place of a request, such a lookup has the name of its module and a *purpose* that only this module can read.
+//! In place of a request, such a lookup has the name of its module and a *purpose* that only this
+//! module can read.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -25,7 +27,8 @@ impl Lookup {
     }
 }
 
-/// Begins a lookup that the node of this session answers. If the session ends first, no event follows.
+/// Begins a lookup that the node of this session answers. If the session ends first, no event
+/// follows.
 pub(in crate::modules) fn load<M: Listed>(
     cx: &mut Effects<'_>,
     _: M,

@@ -1,4 +1,5 @@
-//! A store in memory. It defines what records and queries mean; tests compare the real stores with it.
+//! A store in memory. It defines what records and queries mean; tests compare the real stores with
+//! it.
 
 use std::collections::BTreeMap;
 

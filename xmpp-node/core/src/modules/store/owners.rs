@@ -47,8 +47,8 @@ impl Owners {
         collection.number <= self.last && !self.numbers.contains(&collection.number)
     }
 
-    /// The erasures to repeat in a store that has rows of these collections. Messages expire again within an hour by themselves. The state
-    /// has no trace of the erasure of single rows.
+    /// The erasures to repeat in a store that has rows of these collections. Messages expire again
+    /// within an hour by themselves. The state has no trace of the erasure of single rows.
     #[must_use]
     pub fn erasures(&self, stored: &[Collection]) -> Vec<Change> {
         let orphans = stored.iter().filter(|it| self.is_orphan(**it));

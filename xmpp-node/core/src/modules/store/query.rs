@@ -13,7 +13,8 @@ pub const PAGE_ROWS: u32 = 250;
 /// A page takes no further row once its rows have so many bytes.
 pub const PAGE_BYTES: usize = 256 << 10;
 
-/// Selects rows of one collection. All conditions must hold. [`Model`](super::Model) shows what they mean.
+/// Selects rows of one collection. All conditions must hold. [`Model`](super::Model) shows what
+/// they mean.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Query {
     /// The collection.
@@ -121,7 +122,8 @@ impl Query {
             && (self.words.is_empty() || has_words())
     }
 
-    /// Makes the page from the rows between `after` and `before`, which come in the direction of the query. It takes no more than it needs.
+    /// Makes the page from the rows between `after` and `before`, which come in the direction of
+    /// the query. It takes no more than it needs.
     pub fn page(&self, rows: impl IntoIterator<Item = Row>) -> Page {
         let mut rows = rows.into_iter().filter(|row| self.matches(row));
         if self.limit == 0 {

@@ -34,7 +34,8 @@ pub enum Change {
     /// Erases all rows of this content whose time is lower.
     Expire(Content, u64),
     /// Replaces the message with the id of this tombstone, if it exists. The row keeps its number,
-    /// and so its place. It needs [`TOMBSTONES_IN_PLACE`](crate::router::Level::TOMBSTONES_IN_PLACE).
+    /// and so its place. It needs
+    /// [`TOMBSTONES_IN_PLACE`](crate::router::Level::TOMBSTONES_IN_PLACE).
     Replace(Collection, Row),
 }
 
@@ -54,7 +55,8 @@ pub enum Content {
     Events,
 }
 
-/// The rows of one content that one user or room has. They are ordered by the time of their ids, then by the numbers of their records.
+/// The rows of one content that one user or room has. They are ordered by the time of their ids,
+/// then by the numbers of their records.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -76,7 +78,8 @@ pub struct Row {
     pub data: Data,
 }
 
-/// The id of a row. Its time finds the row without a second index, and its tag makes it unpredictable.
+/// The id of a row. Its time finds the row without a second index, and its tag makes it
+/// unpredictable.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -153,7 +156,8 @@ impl Change {
 }
 
 impl RowId {
-    /// In place of a time, it stands for the last row of any time that has the tag. Queries find that more slowly.
+    /// In place of a time, it stands for the last row of any time that has the tag. Queries find
+    /// that more slowly.
     pub const ANY_TIME: u64 = (1 << 48) - 1;
 
     /// Stands for the row that another server has given this id.

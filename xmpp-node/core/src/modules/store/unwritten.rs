@@ -3,8 +3,9 @@
 use super::{Change, Collection, Journal, Record};
 
 impl Journal {
-    /// Whether a store with the cursor `from` has the same rows of a collection as one with the cursor `to`, if it has taken the erasures up
-    /// to `erased` ahead. It reads all records between them.
+    /// Whether a store with the cursor `from` has the same rows of a collection as one with the
+    /// cursor `to`, if it has taken the erasures up to `erased` ahead. It reads all records
+    /// between them.
     #[must_use]
     pub fn spares(&self, collection: Collection, (from, to): (u64, u64), erased: u64) -> bool {
         let mut between = self.after(from).take_while(|it| it.number <= to);
@@ -15,7 +16,8 @@ impl Journal {
             })
     }
 
-    /// The records after `from` that affect a collection: its rows, and the erasures that can hide some.
+    /// The records after `from` that affect a collection: its rows, and the erasures that can hide
+    /// some.
     pub fn affecting(&self, collection: Collection, from: u64) -> impl Iterator<Item = &Record> {
         self.after(from).filter(move |it| match it.change {
             Change::Put(of, _)

@@ -1,7 +1,9 @@
-//! Ends the subscription requests of remote JIDs outside a user's roster, [`LIFETIME`] after they were last sent.
+//! Ends the subscription requests of remote JIDs outside a user's roster, [`LIFETIME`] after they
+//! were last sent.
 //!
-//! A daily sweep notes when it first sees a request, and removes those that it has known for that long. So imported requests and those of
-//! earlier levels get a whole lifetime. The sender is not told, since the user has not refused: its server may ask again.
+//! A daily sweep notes when it first sees a request, and removes those that it has known for that
+//! long. So imported requests and those of earlier levels get a whole lifetime. The sender is not
+//! told, since the user has not refused: its server may ask again.
 //!
 //! Bounds: one time for each request. One tick visits [`TICK_USERS`] users.
 
@@ -23,7 +25,8 @@ const TICK_USERS: usize = 256;
 /// When the sweep first saw each request to a user, by the hash of its sender.
 pub(super) type Times = Added<{ Level::REQUEST_EXPIRY.0 }, BTreeMap<u64, u64>>;
 
-/// The time of the next step, and the user after which it continues. `None` until the first request arrives.
+/// The time of the next step, and the user after which it continues. `None` until the first request
+/// arrives.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Sweep(Added<{ Level::REQUEST_EXPIRY.0 }, Option<(u64, String)>>);
 

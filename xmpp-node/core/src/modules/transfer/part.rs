@@ -14,7 +14,8 @@ use crate::tag::parsed;
 use crate::user_list::OVERHEAD;
 use crate::xml::Xml;
 
-/// One thing that a user or a room has. JIDs are normalised, and each text is one element that the framer has checked.
+/// One thing that a user or a room has. JIDs are normalised, and each text is one element that the
+/// framer has checked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part<T = String> {
     /// The room itself.
@@ -59,7 +60,8 @@ impl RoutedStanza {
 }
 
 impl Part {
-    /// The bound that it exceeds by itself. [`super::Tally`] and [`PepNode::item_fault`] check the elements of lists.
+    /// The bound that it exceeds by itself. [`super::Tally`] and [`PepNode::item_fault`] check the
+    /// elements of lists.
     #[must_use]
     pub fn fault(&self) -> Option<&'static str> {
         match self {
@@ -81,8 +83,9 @@ impl Part {
         }
     }
 
-    /// The name of the budget that it counts for, about the bytes that it adds to that, and those that it adds to the store. Offline
-    /// messages that stay in memory count for `state_bytes`, of which they may take half. What an earlier import has brought costs nothing.
+    /// The name of the budget that it counts for, about the bytes that it adds to that, and those
+    /// that it adds to the store. Offline messages that stay in memory count for `state_bytes`,
+    /// of which they may take half. What an earlier import has brought costs nothing.
     #[must_use]
     pub fn cost(&self, router: &Router, owner: BareJid<'_>) -> (&'static str, u64, u64) {
         let entry = |text: &str| text.len() as u64 + OVERHEAD;

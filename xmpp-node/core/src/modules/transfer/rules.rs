@@ -6,7 +6,8 @@ use crate::modules::muc::{self, RoomExtras};
 use crate::modules::pep;
 use crate::router::Router;
 
-/// What a room has beside its [`RoomData`](super::RoomData). The archive switch is given only if it is off.
+/// What a room has beside its [`RoomData`](super::RoomData). The archive switch is given only if it
+/// is off.
 #[must_use]
 pub fn room_extras(router: &Router, room: BareJid<'_>) -> RoomExtras {
     muc::find_room(router, room).map_or_else(RoomExtras::default, |it| RoomExtras {

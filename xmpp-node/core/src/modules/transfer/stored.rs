@@ -1,4 +1,5 @@
-//! What an export or an import must read from the store first, because the state has only a summary of it.
+//! What an export or an import must read from the store first, because the state has only a summary
+//! of it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -24,7 +24,8 @@ fn has_file(router: &Router, owner: &str, file: FileId) -> bool {
         && day_of(file.time) >= uploads(router).first_day
 }
 
-/// Erases a file that a store has, and returns its bytes to the quotas. Returns whether it still existed.
+/// Erases a file that a store has, and returns its bytes to the quotas. Returns whether it still
+/// existed.
 pub(in crate::modules) fn delete(
     cx: &mut Effects<'_>,
     owner: &str,

@@ -1,7 +1,7 @@
 //! A file: its id, its URLs, its rows, and its object in a bucket.
 //!
-//! All rows of a file have one time. Their tags begin with the same 44 bits; 4 bits of the attempt and 16 of the part's index follow.
-//! The head has the attempt 0.
+//! All rows of a file have one time. Their tags begin with the same 44 bits; 4 bits of the attempt
+//! and 16 of the part's index follow. The head has the attempt 0.
 
 use std::hash::Hasher as _;
 
@@ -52,7 +52,8 @@ pub struct Head {
     pub attempt: u8,
 }
 
-/// A random number of the cluster, from which the secrets in URLs and the names of objects are derived.
+/// A random number of the cluster, from which the secrets in URLs and the names of objects are
+/// derived.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Keys(pub u128);
 
@@ -83,7 +84,8 @@ impl FileId {
         }
     }
 
-    /// The head in a row, if it is that of this id. The tag of a row has only some bits of the secret.
+    /// The head in a row, if it is that of this id. The tag of a row has only some bits of the
+    /// secret.
     #[must_use]
     pub fn head(self, row: &Row) -> Option<Head> {
         let (secret, head): (u128, Head) = postcard::from_bytes(&row.data.0).ok()?;
@@ -180,7 +182,8 @@ impl Head {
 }
 
 impl Keys {
-    /// The id in the segment of a path that follows `/upload/`. Of segments that were made up, one in 2^32 has one.
+    /// The id in the segment of a path that follows `/upload/`. Of segments that were made up, one
+    /// in 2^32 has one.
     #[must_use]
     pub fn file(self, segment: &str) -> Option<FileId> {
         let bytes = BASE64_URL_SAFE_NO_PAD.decode(segment).ok()?;
@@ -234,7 +237,8 @@ impl Keys {
         }
     }
 
-    /// The URL for the GET. Collection and time are masked, or they would show which files are of one user.
+    /// The URL for the GET. Collection and time are masked, or they would show which files are of
+    /// one user.
     pub(super) fn url(self, base: &str, file: FileId, head: &Head) -> String {
         format!(
             "{base}/upload/{}/{}",

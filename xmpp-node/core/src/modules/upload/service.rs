@@ -1,9 +1,12 @@
-//! The service at `upload.` before each domain of users: its discovery, and requests for slots (XEP-0363, 3 to 5).
+//! The service at `upload.` before each domain of users: its discovery, and requests for slots
+//! (XEP-0363, 3 to 5).
 //!
-//! A bridge, rooms or users that have that domain come first, so an administrator can keep a service of another maker.
+//! A bridge, rooms or users that have that domain come first, so an administrator can keep a
+//! service of another maker.
 //!
-//! From level 6 on, a bridge gets slots in its own name, whichever of its JIDs asks. It acts for many people, so it has
-//! [`BRIDGE_QUOTAS`] daily quotas. All bridges together may use half of the space, so that users keep the other half.
+//! From level 6 on, a bridge gets slots in its own name, whichever of its JIDs asks. It acts for
+//! many people, so it has [`BRIDGE_QUOTAS`] daily quotas. All bridges together may use half of the
+//! space, so that users keep the other half.
 
 use super::slots::{self, USER_SLOTS};
 use super::uploaders::Usage;
@@ -23,8 +26,8 @@ pub(super) const NS: &str = "urn:xmpp:http:upload:0";
 const LABEL: &str = "upload.";
 /// The longest request. That for a slot in the bucket is kept until it is signed.
 const REQUEST_BYTES: usize = 8 << 10;
-/// The bytes that the rows of a file take besides its name and content. They count as rows, since the quota of files would allow
-/// millions of tiny ones.
+/// The bytes that the rows of a file take besides its name and content. They count as rows, since
+/// the quota of files would allow millions of tiny ones.
 const ROW_BYTES: u64 = 256;
 const BRIDGE_QUOTAS: u64 = 10;
 

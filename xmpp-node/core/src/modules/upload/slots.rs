@@ -1,4 +1,5 @@
-//! Slots, from their grant until the file is whole, the URL for the bucket is signed, or they expire.
+//! Slots, from their grant until the file is whole, the URL for the bucket is signed, or they
+//! expire.
 //!
 //! Bounds: [`USER_SLOTS`], [`ATTEMPTS`], [`SLOT_SECONDS`] and [`MAX_DURATION`].
 

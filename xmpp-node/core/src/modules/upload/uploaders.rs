@@ -1,7 +1,7 @@
 //! What one user or bridge has uploaded, for their quotas.
 //!
-//! Bounds: one entry for each bridge and day within the retention. The files of a removed bridge stay until they expire, since messages
-//! of users link to them.
+//! Bounds: one entry for each bridge and day within the retention. The files of a removed bridge
+//! stay until they expire, since messages of users link to them.
 
 use std::collections::BTreeMap;
 

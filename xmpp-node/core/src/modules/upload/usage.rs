@@ -54,7 +54,8 @@ fn change(cx: &mut Effects<'_>, owner: &str, change: impl FnOnce(&mut Usage)) {
     }
 }
 
-/// The bytes of the files that would be erased at the time `now` with these users, and by a retention of so many `days`.
+/// The bytes of the files that would be erased at the time `now` with these users, and by a
+/// retention of so many `days`.
 #[must_use]
 pub fn erased_bytes<'a>(
     router: &Router,

@@ -44,8 +44,9 @@ pub enum Command<'a> {
     Resume {
         /// The session to resume.
         session: SessionId,
-        /// The name whose secret was proved: the domain of a bridge, or the bare address of a user. Empty for a client that
-        /// has proved nothing; it can resume the sessions of anonymous users.
+        /// The name whose secret was proved: the domain of a bridge, or the bare address of a
+        /// user. Empty for a client that has proved nothing; it can resume the sessions of
+        /// anonymous users.
         name: &'a str,
         /// The generation of the secret that was proved.
         generation: u32,
@@ -160,7 +161,8 @@ pub enum Command<'a> {
     },
     /// Adds a user, or replaces the credentials of a user.
     PutUser {
-        /// The name of the user: the localpart of the address, or outside the first domain the bare JID.
+        /// The name of the user: the localpart of the address, or outside the first domain the
+        /// bare JID.
         name: &'a str,
         /// The generation of the current credentials; 0 if the user must be new.
         expected: u32,
@@ -182,7 +184,8 @@ pub enum Command<'a> {
         username: &'a str,
         /// The generation of the credentials that were proved.
         generation: u32,
-        /// The requested resource, normalised; empty if the client leaves the choice to the server.
+        /// The requested resource, normalised; empty if the client leaves the choice to the
+        /// server.
         resource: &'a str,
         /// The choice for a resource that is bound already.
         on_conflict: OnConflict,
@@ -254,7 +257,8 @@ pub enum Command<'a> {
         /// The name of the room: the localpart of its address.
         room: &'a str,
     },
-    /// A client that has proved nothing wants a session (ANONYMOUS). It becomes an anonymous user. Needs level 2.
+    /// A client that has proved nothing wants a session (ANONYMOUS). It becomes an anonymous user.
+    /// Needs level 2.
     BindTemporary {
         /// The id of the new session.
         session: SessionId,
@@ -280,7 +284,8 @@ pub enum Command<'a> {
         name: &'a str,
         /// Its settings; `None` removes it.
         settings: Option<Domain>,
-        /// Whether its anonymous users end, because the way in which they have logged in is closed.
+        /// Whether its anonymous users end, because the way in which they have logged in is
+        /// closed.
         ends_anonymous: bool,
     },
     /// The stream of an anonymous user has shown a token. Needs level 5.
@@ -301,9 +306,11 @@ pub enum Command<'a> {
         /// What is recorded.
         step: Poll,
     },
-    /// The time that [`Router::deadline`](crate::router::Router::deadline) gave has come. Needs level 5.
+    /// The time that [`Router::deadline`](crate::router::Router::deadline) gave has come. Needs
+    /// level 5.
     Tick,
-    /// The next stanzas from another server, packed as in [`Self::Stanzas`]. With none, that server has just connected. Needs level 6.
+    /// The next stanzas from another server, packed as in [`Self::Stanzas`]. With none, that server
+    /// has just connected. Needs level 6.
     Remote {
         /// The local domain of the verified pair.
         local: &'a str,

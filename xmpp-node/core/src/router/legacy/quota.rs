@@ -1,4 +1,5 @@
-//! Quotas below level 5: each limit counts all stanzas of a queue, broadcasts may fill `state_bytes`, and modules share one budget.
+//! Quotas below level 5: each limit counts all stanzas of a queue, broadcasts may fill
+//! `state_bytes`, and modules share one budget.
 
 use crate::router::quota::{Budget, fits_halves};
 use crate::router::{Item, Level, Limits, Router, Session, SessionId};

@@ -21,8 +21,8 @@ impl Level {
             .map_or("0.1", |(_, version)| version)
     }
 
-    /// The version that the sections of a snapshot have at this level: 1 until level 6, and one more
-    /// for each later level.
+    /// The version that the sections of a snapshot have at this level: 1 until level 6, and one
+    /// more for each later level.
     pub(in crate::router) fn section_version(self) -> u32 {
         1 + u32::from(self.0.saturating_sub(V0_4.0))
     }
@@ -322,7 +322,8 @@ impl Level {
     pub const BAN_REASONS: Self = V0_5;
     /// The form of a room or PEP node is refused if it asks for a protection that it would not get.
     pub const UNMET_PRIVACY_FIELDS: Self = V0_5;
-    /// A change of a room's lists may repeat roles and replace the last owner; a self-ban is a conflict.
+    /// A change of a room's lists may repeat roles and replace the last owner; a self-ban is a
+    /// conflict.
     pub const ROOM_LIST_EDITS: Self = V0_5;
     /// Room services and rooms forget removed users and domains.
     pub const ROOM_SERVICE_CLEANUP: Self = V0_5;

@@ -1,7 +1,8 @@
 //! Returns the errors of routes to users. A route waits longer than many sessions last.
 //!
-//! The error for a message counts as accepted, like one that the remote server has sent. So it outlives the session that it is queued
-//! for, and waits in the offline queue of a user who has none.
+//! The error for a message counts as accepted, like one that the remote server has sent. So it
+//! outlives the session that it is queued for, and waits in the offline queue of a user who has
+//! none.
 
 use super::domain_of;
 use crate::jid::{BareJid, Jid};
@@ -26,8 +27,8 @@ impl Router {
         Some((id, error.with(Some(client.name.as_str()), "")))
     }
 
-    /// Accepts the error for a user's message to another server, for this client or else for the offline queue. Returns false for any
-    /// other error, and if there is no space.
+    /// Accepts the error for a user's message to another server, for this client or else for the
+    /// offline queue. Returns false for any other error, and if there is no space.
     pub(in crate::router) fn accept_error(
         &mut self,
         client: Option<SessionId>,

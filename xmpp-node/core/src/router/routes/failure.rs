@@ -8,8 +8,9 @@
 //! | the server refuses us | after 10 minutes | after the second attempt |
 //! | all others | after an hour | after the second attempt |
 //!
-//! Another node makes the second attempt, so one node without a way out bounces nothing. A server that confirms nothing may get a
-//! duplicate on each link. Such a link lasts at least 30 s, so there are at most three.
+//! Another node makes the second attempt, so one node without a way out bounces nothing. A server
+//! that confirms nothing may get a duplicate on each link. Such a link lasts at least 30 s, so
+//! there are at most three.
 
 use std::time::Duration;
 
@@ -22,7 +23,8 @@ use crate::error::StanzaCondition;
 /// The back-off after the second failure. The first one is retried at once.
 const MIN_BACKOFF: Duration = Duration::from_secs(1);
 const MAX_BACKOFF: Duration = Duration::from_secs(30);
-/// After a longer pause, a failure begins a new series. So an outage of this cluster does not count as one of the remote server.
+/// After a longer pause, a failure begins a new series. So an outage of this cluster does not count
+/// as one of the remote server.
 const PAUSE: u64 = 5 * MINUTE;
 /// The maximum length of [`LinkFailure::detail`].
 const DETAIL_BYTES: usize = 200;
@@ -186,7 +188,8 @@ impl Route {
         has_given_up
     }
 
-    /// Shortens the back-off, because the cause may be gone. A second remains, so that nobody can make nodes dial in a loop.
+    /// Shortens the back-off, because the cause may be gone. A second remains, so that nobody can
+    /// make nodes dial in a loop.
     pub(super) fn retry_soon(&mut self) {
         if let Some(failure) = &mut self.failure {
             failure.retry_at = failure.retry_at.min(failure.at + SECOND);

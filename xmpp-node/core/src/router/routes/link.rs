@@ -1,15 +1,16 @@
 //! How nodes claim routes, and what follows from a link that has failed.
 //!
-//! Any ready node may claim a route that has stanzas and no link. The first claim for the current epoch wins. Positions in the queue
-//! change only while no node is attached, and then the epoch rises, which also voids the pings that are under way. The exception is
-//! [`RouteStep::Turns`], by which the attached node itself asks for a new order of what it has not written.
+//! Any ready node may claim a route that has stanzas and no link. The first claim for the current
+//! epoch wins. Positions in the queue change only while no node is attached, and then the epoch
+//! rises, which also voids the pings that are under way. The exception is [`RouteStep::Turns`], by
+//! which the attached node itself asks for a new order of what it has not written.
 //!
 //! A claim is a compare-and-set on the epoch, so the leader needs no code for it, and a failed node
 //! loses a route like any other session. Nodes only report what happened to a link. `apply` decides
 //! on back-off and bounces, so these survive the node.
 //!
-//! A stanza that was written and not confirmed is written again on the next link. So that this ends, the failed links on which the
-//! first stanza was written are counted:
+//! A stanza that was written and not confirmed is written again on the next link. So that this
+//! ends, the failed links on which the first stanza was written are counted:
 //!
 //! | Cause | Consequence |
 //! |---|---|
@@ -50,21 +51,24 @@ pub enum RouteStep {
         /// The last position in the queue that was written on this link, or 0.
         written: u64,
     },
-    /// A stanza exceeds the size limit of the remote server (XEP-0478). All before it are confirmed.
+    /// A stanza exceeds the size limit of the remote server (XEP-0478). All before it are
+    /// confirmed.
     TooLarge {
         /// The claim.
         stream: u64,
         /// Its position in the queue.
         position: u64,
     },
-    /// An administrator tests the pair of the route. It is opened, so that it can take the answer to a trial ping.
+    /// An administrator tests the pair of the route. It is opened, so that it can take the answer
+    /// to a trial ping.
     Trial {
         /// The local domain.
         local: String,
         /// The remote domain.
         remote: String,
     },
-    /// The link has fallen behind, so the senders of the unwritten stanzas take turns. The node writes nothing until this is applied.
+    /// The link has fallen behind, so the senders of the unwritten stanzas take turns. The node
+    /// writes nothing until this is applied.
     Turns {
         /// The claim.
         stream: u64,
@@ -74,7 +78,8 @@ pub enum RouteStep {
 }
 
 impl Router {
-    /// The turn of a node among those that could claim a route, from 0. The node that has failed last comes last.
+    /// The turn of a node among those that could claim a route, from 0. The node that has failed
+    /// last comes last.
     #[must_use]
     pub fn claim_rank(&self, id: SessionId, node: u64) -> usize {
         let session = self.sessions.get(&id);

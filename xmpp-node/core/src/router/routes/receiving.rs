@@ -1,10 +1,11 @@
 //! Stanzas from other servers.
 //!
-//! An incoming stream has no replicated state. Its node verifies the pair and proposes the stanzas, and `apply` checks addresses and
-//! policy again, because the policy may have changed meanwhile. The route back is the sender.
+//! An incoming stream has no replicated state. Its node verifies the pair and proposes the stanzas,
+//! and `apply` checks addresses and policy again, because the policy may have changed meanwhile.
+//! The route back is the sender.
 //!
-//! A server without XEP-0198 confirms stanzas by answering a ping. It answers on a stream of its own, to any node, so `apply` matches
-//! the answer.
+//! A server without XEP-0198 confirms stanzas by answering a ping. It answers on a stream of its
+//! own, to any node, so `apply` matches the answer.
 
 use bytes::Bytes;
 
@@ -48,7 +49,8 @@ pub fn trial_ping_id(number: u64) -> String {
 }
 
 impl Router {
-    /// Checks that a remote server may send to a local domain. With [`Access::Push`], we must have contacted it first.
+    /// Checks that a remote server may send to a local domain. With [`Access::Push`], we must have
+    /// contacted it first.
     ///
     /// # Errors
     /// The reason why it may not.
@@ -127,7 +129,8 @@ impl Router {
         session.accepted += u64::from(count);
         (route.heard, route.used) = (Some(context.stamp), context.stamp);
         route.receiver = Some(at);
-        // Only a new stream shortens the back-off. It costs the remote server as much as an attempt costs us.
+        // Only a new stream shortens the back-off. It costs the remote server as much as an attempt
+        // costs us.
         if count == 0 && route.failure.is_some() {
             route.retry_soon();
             context.events.push(ApplyEvent::RouteWaits);
@@ -135,7 +138,8 @@ impl Router {
         true
     }
 
-    /// Takes the answer to a ping of a link. An error also shows that the server has read all before the ping.
+    /// Takes the answer to a ping of a link. An error also shows that the server has read all
+    /// before the ping.
     fn take_ping_answer(
         &mut self,
         id: SessionId,
@@ -145,7 +149,8 @@ impl Router {
         if stanza.kind != Kind::Iq || stanza.answerable {
             return None;
         }
-        // Users choose the ids of their own requests, and users of the remote server must not confirm anything.
+        // Users choose the ids of their own requests, and users of the remote server must not
+        // confirm anything.
         let is_domain = |jid: &str| jid == domain_of(jid);
         if !is_domain(&stanza.to()?) || !is_domain(&stanza.from()?) {
             return None;

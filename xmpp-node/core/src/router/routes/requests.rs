@@ -1,4 +1,5 @@
-//! The way of a client's request to another server that has waited in a module, and the way of its answers.
+//! The way of a client's request to another server that has waited in a module, and the way of its
+//! answers.
 
 use crate::jid::Jid;
 use crate::router::entry::packing::Packed;
@@ -18,7 +19,8 @@ impl Effects<'_> {
         self.context.offset += 1;
     }
 
-    /// Queues the accepted stanza for a client that has asked for it, so its sender is not charged. Returns whether there was space.
+    /// Queues the accepted stanza for a client that has asked for it, so its sender is not charged.
+    /// Returns whether there was space.
     pub(crate) fn deliver_requested(&mut self, client: SessionId, stanza: &RoutedStanza) -> bool {
         let mut item = self.context.item(stanza.clone(), true);
         item.relayed = true;

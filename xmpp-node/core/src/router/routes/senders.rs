@@ -1,16 +1,20 @@
 //! Divides links and the space of routes among senders.
 //!
-//! A *sender* is a bare JID, so a room with all its occupants is one. Push notifications come from the domain, and have their
-//! registration as the sender. The protocol depends on no order between different senders (RFC 6120, 10.1).
+//! A *sender* is a bare JID, so a room with all its occupants is one. Push notifications come from
+//! the domain, and have their registration as the sender. The protocol depends on no order between
+//! different senders (RFC 6120, 10.1).
 //!
 //! # Turns
-//! Stanzas are appended to a queue, which is all that a fast link needs. If a link falls behind, its node proposes
-//! [`RouteStep::Turns`](super::RouteStep::Turns), and `apply` sorts the unwritten stanzas so that senders alternate.
+//! Stanzas are appended to a queue, which is all that a fast link needs. If a link falls behind,
+//! its node proposes [`RouteStep::Turns`](super::RouteStep::Turns), and `apply` sorts the unwritten
+//! stanzas so that senders alternate.
 //!
 //! # Shares
-//! What a sender has waiting counts twice against each limit of `sending`. So one sender fills at most 3/8 of a limit, and all heavy
-//! senders together leave its last quarter. In that quarter, a sender may have 1/64 of the free space. Accepted stanzas, room traffic
-//! and other stanzas of the server are counted separately, so a room that has used its share can still tell occupants that they have left.
+//! What a sender has waiting counts twice against each limit of `sending`. So one sender fills at
+//! most 3/8 of a limit, and all heavy senders together leave its last quarter. In that quarter, a
+//! sender may have 1/64 of the free space. Accepted stanzas, room traffic and other stanzas of the
+//! server are counted separately, so a room that has used its share can still tell occupants that
+//! they have left.
 
 use std::collections::BTreeMap;
 
@@ -64,7 +68,8 @@ impl Senders {
 }
 
 impl Session {
-    /// Whether the stanzas after this position in the queue of a route come from more than one sender.
+    /// Whether the stanzas after this position in the queue of a route come from more than one
+    /// sender.
     #[must_use]
     pub fn has_several_senders_after(&self, position: u64) -> bool {
         let mut senders = self.queue.after(position).map(sender_of);
@@ -74,9 +79,11 @@ impl Session {
 }
 
 impl Router {
-    /// Sorts the stanzas after `written` by the bytes that their senders have before them in the queue.
+    /// Sorts the stanzas after `written` by the bytes that their senders have before them in the
+    /// queue.
     ///
-    /// The items of a deferred reply stay together, because a link has the rows and the outcome of only one lookup at a time.
+    /// The items of a deferred reply stay together, because a link has the rows and the outcome of
+    /// only one lookup at a time.
     pub(super) fn sort_by_turns(&mut self, id: SessionId, written: u64) {
         let careful_until = self.route_mut(id).map_or(0, |it| it.careful_until);
         let fixed = written.max(careful_until);
@@ -94,7 +101,8 @@ impl Router {
                 *bytes += item.cost();
                 turns.push((turn, item));
             }
-            // The sort is stable, so the fixed stanzas keep their positions, and each sender its order.
+            // The sort is stable, so the fixed stanzas keep their positions, and each sender its
+            // order.
             turns.sort_by_key(|(turn, _)| *turn);
             turns.into_iter().for_each(|(_, item)| queue.push(item));
         });
@@ -112,7 +120,8 @@ impl Router {
         self.fits_share(id, class, own, item.cost())
     }
 
-    /// Whether the recipient of a request has the share for a reply of this size. Only routes have such shares.
+    /// Whether the recipient of a request has the share for a reply of this size. Only routes have
+    /// such shares.
     pub(crate) fn has_share_for_reply(
         &self,
         to: SessionId,
@@ -159,8 +168,8 @@ impl Router {
     }
 }
 
-/// What must stay free of a limit if a sender that has `own` adds `more`. A sender can have no more of a limit than is `used`, and the
-/// first stanza may be of any size.
+/// What must stay free of a limit if a sender that has `own` adds `more`. A sender can have no more
+/// of a limit than is `used`, and the first stanza may be of any size.
 fn margin((own, more): (u64, u64), used: u64, limit: u64) -> u64 {
     let own = own.min(used) + more.min(used);
     own + (own * (LIGHT_SHARE - 1)).min(limit / 4)

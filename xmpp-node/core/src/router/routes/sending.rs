@@ -1,13 +1,16 @@
 //! Chooses the route of a stanza, and queues it there.
 //!
-//! Every stanza that enters the queue of a route passes [`Router::enqueue_routed`]. It takes the pair from the stanza's own addresses
-//! and checks the policy, so no module can put a stanza on the link of another pair, which would make the remote server end that link.
+//! Every stanza that enters the queue of a route passes [`Router::enqueue_routed`]. It takes the
+//! pair from the stanza's own addresses and checks the policy, so no module can put a stanza on the
+//! link of another pair, which would make the remote server end that link.
 //!
 //! # Bounds
-//! A route has the limits of any queue. All routes together have [`Router::route_budget`], beside the space of users. The routes to one
-//! registered domain may hold as much as is still free of three quarters of it, and the last quarter is for domains with short queues.
-//! Rooms may fill four fifths of that space. The rest is for direct messages, and for telling occupants that they have left.
-//! Each sender has a share of these limits: see `senders`. Replies to strangers stop earlier, so that contacts are still reached.
+//! A route has the limits of any queue. All routes together have [`Router::route_budget`], beside
+//! the space of users. The routes to one registered domain may hold as much as is still free of
+//! three quarters of it, and the last quarter is for domains with short queues. Rooms may fill four
+//! fifths of that space. The rest is for direct messages, and for telling occupants that they have
+//! left. Each sender has a share of these limits: see `senders`. Replies to strangers stop earlier,
+//! so that contacts are still reached.
 
 use super::domain_of;
 use crate::error::StanzaCondition;
@@ -38,7 +41,8 @@ impl Router {
         }
     }
 
-    /// The route of a stanza to this address. A new one counts against the sender whose stanza is being applied.
+    /// The route of a stanza to this address. A new one counts against the sender whose stanza is
+    /// being applied.
     pub(in crate::router) fn route_for(
         &mut self,
         to: &str,
@@ -126,7 +130,8 @@ impl Router {
             && self.queued_bytes + cost <= self.limits.state_bytes.saturating_mul(2)
     }
 
-    /// Whether the route of a room has so much space that another occupant displaces none of those that it has.
+    /// Whether the route of a room has so much space that another occupant displaces none of those
+    /// that it has.
     pub(crate) fn has_space_for_occupant(&self, room: BareJid<'_>, remote: &str) -> bool {
         let id = SessionId::of_route(room.domain(), remote);
         self.sessions.get(&id).is_none_or(|it| {
@@ -144,8 +149,9 @@ impl Router {
 }
 
 impl Effects<'_> {
-    /// Whether an item is a reply to a stranger that would take space which users need to reach their contacts. A request, such as a
-    /// push notification that follows an answer, is no reply.
+    /// Whether an item is a reply to a stranger that would take space which users need to reach
+    /// their contacts. A request, such as a push notification that follows an answer, is no
+    /// reply.
     fn reply_displaces_others(&self, id: SessionId, item: &Item) -> bool {
         if self.sender() != Some(id) || !self.is_from_stranger() || is_push_request(&item.stanza) {
             return false;
@@ -206,7 +212,8 @@ pub(super) fn is_push_request(stanza: &RoutedStanza) -> bool {
         && stanza.to().is_some_and(|to| BareJid::of(&to).is_none())
 }
 
-/// Whether an item only tells a contact whether a client is available. Presences in rooms have full JIDs as their recipients.
+/// Whether an item only tells a contact whether a client is available. Presences in rooms have full
+/// JIDs as their recipients.
 pub(super) fn is_status(item: &Item) -> bool {
     let stanza = &item.stanza;
     stanza.kind == Kind::Presence

@@ -1,15 +1,17 @@
 //! Opens and ends routes, and counts what they hold.
 //!
-//! An idle route stays for a while, because it remembers that its server was reached: a day if it was, an hour if the server was only
-//! heard, and otherwise five minutes.
+//! An idle route stays for a while, because it remembers that its server was reached: a day if it
+//! was, an hour if the server was only heard, and otherwise five minutes.
 //!
 //! # Bounds
-//! Senders and new incoming streams are refused at [`MAX_ROUTES`]. From three quarters of that on, a new route replaces an idle one. One
-//! registered domain may have an eighth of the free places. One sender may open [`OPENED`] routes in an hour. Strangers at other
-//! servers can take all places, so other senders have [`RESERVED`] more.
+//! Senders and new incoming streams are refused at [`MAX_ROUTES`]. From three quarters of that on,
+//! a new route replaces an idle one. One registered domain may have an eighth of the free places.
+//! One sender may open [`OPENED`] routes in an hour. Strangers at other servers can take all
+//! places, so other senders have [`RESERVED`] more.
 //!
-//! A pair that is already authenticated always gets its route, because its stanzas are acknowledged. So the number can exceed the
-//! maximum by the pairs of the open incoming streams, which nodes limit.
+//! A pair that is already authenticated always gets its route, because its stanzas are
+//! acknowledged. So the number can exceed the maximum by the pairs of the open incoming streams,
+//! which nodes limit.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -31,9 +33,11 @@ use crate::router::{
 
 /// The number of routes from which new pairs are refused.
 pub const MAX_ROUTES: usize = 8192;
-/// The further routes that all senders but strangers may open, for registered domains with fewer than [`DOMAIN_SHARE`].
+/// The further routes that all senders but strangers may open, for registered domains with fewer
+/// than [`DOMAIN_SHARE`].
 const RESERVED: usize = 1024;
-/// The routes that one sender may open in an hour, and the same while more than half of all places are taken.
+/// The routes that one sender may open in an hour, and the same while more than half of all places
+/// are taken.
 const OPENED: [u64; 2] = [512, 64];
 /// One registered domain may have this part of the free places.
 const DOMAIN_SHARE: usize = 8;
@@ -172,7 +176,8 @@ impl Router {
         self.routes.counts.named(registered_domain(remote)) < free / DOMAIN_SHARE as u64
     }
 
-    /// Opens a route on behalf of the sender whose stanza is being applied. The error is a text for that sender.
+    /// Opens a route on behalf of the sender whose stanza is being applied. The error is a text for
+    /// that sender.
     pub(super) fn open_for_sender(
         &mut self,
         local: &str,
@@ -207,7 +212,8 @@ impl Router {
         Ok(id)
     }
 
-    /// Opens a route for stanzas from a stream that its node has admitted. They are lost without one, so no limit applies.
+    /// Opens a route for stanzas from a stream that its node has admitted. They are lost without
+    /// one, so no limit applies.
     pub(super) fn open_for_receiver(&mut self, local: &str, remote: &str, context: &mut Context) {
         self.evict_routes(1, context);
         self.open_route(local, remote, context);
@@ -236,7 +242,8 @@ impl Router {
             name,
             managed: false,
             counter_base: CounterBase::default(),
-            // An earlier route of the pair had the same id. Claims and pings for that one must not match.
+            // An earlier route of the pair had the same id. Claims and pings for that one must not
+            // match.
             epoch: (context.index as u32).wrapping_mul(0x9e37_79b9),
             attached: None,
             stream: 0,
@@ -263,7 +270,8 @@ impl Router {
         Some(id)
     }
 
-    /// Ends up to `count` idle routes if there are many. Those that were never reached are due first.
+    /// Ends up to `count` idle routes if there are many. Those that were never reached are due
+    /// first.
     fn evict_routes(&mut self, count: usize, context: &mut Context) {
         if self.route_count() < MAX_ROUTES / 4 * 3 {
             return;
@@ -319,7 +327,8 @@ impl Router {
         self.emit(Event::RouteEnded(id), context);
     }
 
-    /// What a snapshot has of the routes besides their sessions; `None` if the cluster has never federated.
+    /// What a snapshot has of the routes besides their sessions; `None` if the cluster has never
+    /// federated.
     pub(in crate::router) fn stored_routes(&self) -> Option<impl Serialize> {
         let routes: Vec<_> = self.routes().map(|(id, _, route)| (id, route)).collect();
         let history = &self.routes.history;

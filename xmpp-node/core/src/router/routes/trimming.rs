@@ -1,7 +1,8 @@
-//! Removes stanzas from the queue of a route that will not be delivered, and tells their senders why.
+//! Removes stanzas from the queue of a route that will not be delivered, and tells their senders
+//! why.
 //!
-//! Each failed attempt removes the IQs that have waited for a minute, and the presences that later ones replace. So nothing expires
-//! while a link lives, and no timer is needed.
+//! Each failed attempt removes the IQs that have waited for a minute, and the presences that later
+//! ones replace. So nothing expires while a link lives, and no timer is needed.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +15,8 @@ use crate::router::sessions::queue::Gone;
 use crate::router::{ApplyEvent, Context, Effects, Item, Level, Router, SessionId};
 use crate::stanza::Kind;
 
-/// How long an IQ waits. Clients give up on an answer earlier, and a late push notification is of no use.
+/// How long an IQ waits. Clients give up on an answer earlier, and a late push notification is of
+/// no use.
 const IQ_WAIT: u64 = MINUTE;
 
 impl Router {
@@ -45,7 +47,8 @@ impl Router {
         }
     }
 
-    /// Removes the chosen items, and the link if there are any. The caller gives them their outcome.
+    /// Removes the chosen items, and the link if there are any. The caller gives them their
+    /// outcome.
     pub(super) fn take_routed(
         &mut self,
         id: SessionId,
@@ -141,8 +144,8 @@ impl Effects<'_> {
         routes.map(|(id, ..)| id).collect()
     }
 
-    /// Ends those of these routes that may now carry only push, and have none queued. A route would admit the streams of its server,
-    /// whose messages would be discarded without an error.
+    /// Ends those of these routes that may now carry only push, and have none queued. A route would
+    /// admit the streams of its server, whose messages would be discarded without an error.
     pub(crate) fn end_restricted_routes(&mut self, routes: &BTreeSet<SessionId>) {
         for &id in self.routes_with(Access::Push).intersection(routes) {
             if self.session(id).is_some_and(|it| it.queue.is_empty()) {
@@ -151,7 +154,8 @@ impl Effects<'_> {
         }
     }
 
-    /// Ends the routes of closed pairs, bounces what may no longer be sent, and tells modules and nodes.
+    /// Ends the routes of closed pairs, bounces what may no longer be sent, and tells modules and
+    /// nodes.
     pub(crate) fn apply_federation_policy(&mut self) {
         let (router, context) = (&mut *self.router, &mut *self.context);
         let routes: Vec<(SessionId, Access, bool)> = router

@@ -3,13 +3,13 @@
 //! The session of a client is an ordinary session. It serves a full address as the session of a
 //! bridge serves a domain: attachment, queue, resumption and ledger are the same code. Only its end
 //! differs. A client without XEP-0198 loses its session with its stream. A client with XEP-0198 can
-//! resume the session within the time that it asked for . When the session ends, modules get the stanzas
-//! that the client did not confirm.
+//! resume the session within the time that it asked for . When the session ends, modules get the
+//! stanzas that the client did not confirm.
 //!
 //! # Bounds
 //! The command that binds a resource carries the maximum number of resources of a user. If the user
-//! has that many, the new one replaces the session that has waited longest to be resumed, a sleeping phone last. If none
-//! waits, the client gets `resource-constraint`.
+//! has that many, the new one replaces the session that has waited longest to be resumed, a
+//! sleeping phone last. If none waits, the client gets `resource-constraint`.
 
 use ring::digest::{SHA256, digest};
 
@@ -143,8 +143,8 @@ impl Router {
         }
     }
 
-    /// Removes presences after `written` from the queue of a client, if later ones replace them. The
-    /// counters of XEP-0198 stay right, as nothing after `written` was sent to the client.
+    /// Removes presences after `written` from the queue of a client, if later ones replace them.
+    /// The counters of XEP-0198 stay right, as nothing after `written` was sent to the client.
     pub(crate) fn condense(&mut self, id: SessionId, written: u64) {
         let (quick, modules) = (self.level >= Level::GUARDS, &self.modules);
         let session = self.sessions.get_mut(&id);

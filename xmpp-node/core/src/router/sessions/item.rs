@@ -33,7 +33,8 @@ pub struct Item {
     pub original: bool,
     /// Whether other queues may share its text: see [`Self::new`].
     pub(super) shared: bool,
-    /// Whether this accepted stanza came to a client through a service, such as a private message through a room.
+    /// Whether this accepted stanza came to a client through a service, such as a private message
+    /// through a room.
     pub(in crate::router) relayed: bool,
     /// See [`Self::recipient`].
     pub(in crate::router) recipient: Option<Box<Jid>>,
@@ -42,8 +43,9 @@ pub struct Item {
 impl Item {
     /// An item for a stanza. The place is its index and offset in the log.
     ///
-    /// A stanza of the server's own that is sent to nobody is what everybody in a room gets: the node that delivers it adds
-    /// the address. So its text may be shared, and its place belongs to no other text.
+    /// A stanza of the server's own that is sent to nobody is what everybody in a room gets: the
+    /// node that delivers it adds the address. So its text may be shared, and its place belongs
+    /// to no other text.
     pub(crate) fn new(stanza: RoutedStanza, place: (u64, u32), stamp: u64, original: bool) -> Self {
         let (index, offset) = place;
         Self {
@@ -58,7 +60,8 @@ impl Item {
         }
     }
 
-    /// Like [`Self::new`] for what everybody in a room gets. It does not read the start tag again for each of them.
+    /// Like [`Self::new`] for what everybody in a room gets. It does not read the start tag again
+    /// for each of them.
     pub(crate) fn for_all(stanza: RoutedStanza, (index, offset): (u64, u32), stamp: u64) -> Self {
         #[cfg(test)]
         assert_eq!(stanza.to(), None);
@@ -74,7 +77,8 @@ impl Item {
         }
     }
 
-    /// The address that must be written as `to`, if the item is in the queue of a route and shares its text with other items.
+    /// The address that must be written as `to`, if the item is in the queue of a route and shares
+    /// its text with other items.
     #[must_use]
     pub fn recipient(&self) -> Option<&Jid> {
         self.recipient.as_deref()
@@ -140,7 +144,8 @@ pub(crate) struct ItemHead {
 }
 
 impl ItemHead {
-    /// If the item `is_repeated`, its text does not follow, as an earlier item of the same place has it.
+    /// If the item `is_repeated`, its text does not follow, as an earlier item of the same place
+    /// has it.
     pub(crate) fn new(item: &Item, is_repeated: bool) -> Self {
         Self {
             kind: item.stanza.kind as u8

@@ -1,8 +1,9 @@
 //! What any node needs to take over a session whose client polls by HTTP (BOSH, XEP-0124).
 //!
-//! Such a client counts no stanzas. It numbers its requests, and repeats those that got no response. So the log records up to which
-//! request all stanzas are accepted, and which part of the queue each response has. A node sends a response only after that record is
-//! applied. Any node can then skip the stanzas that a repeated request has brought before, and give it the same response.
+//! Such a client counts no stanzas. It numbers its requests, and repeats those that got no
+//! response. So the log records up to which request all stanzas are accepted, and which part of the
+//! queue each response has. A node sends a response only after that record is applied. Any node can
+//! then skip the stanzas that a repeated request has brought before, and give it the same response.
 
 use std::ops::Range;
 
@@ -11,10 +12,12 @@ use serde::{Deserialize, Serialize};
 use super::{NodeRun, Session, SessionId};
 use crate::router::{ApplyEvent, Context, Level, Router};
 
-/// The requests that a client may have open at once. So a request confirms the responses to those this far before it.
+/// The requests that a client may have open at once. So a request confirms the responses to those
+/// this far before it.
 pub const OPEN_REQUESTS: u64 = 2;
 
-/// About what a stanza grows by when it is delivered, besides addresses: its id, its delay and its namespace.
+/// About what a stanza grows by when it is delivered, besides addresses: its id, its delay and its
+/// namespace.
 const ADDED_BYTES: usize = 200;
 
 /// The progress of a client's requests.
@@ -22,11 +25,13 @@ const ADDED_BYTES: usize = 200;
 pub struct Polling {
     /// The last request of which all stanzas are accepted.
     pub rid: u64,
-    /// [`Session::accepted`] after that request. Any further stanzas are the beginning of the next one.
+    /// [`Session::accepted`] after that request. Any further stanzas are the beginning of the next
+    /// one.
     pub accepted: u64,
     /// How long a request may be held, in seconds.
     pub wait: u16,
-    /// The unconfirmed responses with stanzas, in order: the request of each, and the position in the queue at which it ends.
+    /// The unconfirmed responses with stanzas, in order: the request of each, and the position in
+    /// the queue at which it ends.
     responses: Vec<(u64, u64)>,
 }
 
@@ -40,7 +45,8 @@ pub enum Poll {
         /// See [`Polling::wait`].
         wait: u16,
     },
-    /// The response to this request has the stanzas that no earlier one has, up to a position in the queue.
+    /// The response to this request has the stanzas that no earlier one has, up to a position in
+    /// the queue.
     Response {
         /// The number of the request.
         rid: u64,
@@ -50,7 +56,8 @@ pub enum Poll {
 }
 
 impl Session {
-    /// The positions in the queue after which the response to a request begins, and at which it ends; `None` if it has no stanzas.
+    /// The positions in the queue after which the response to a request begins, and at which it
+    /// ends; `None` if it has no stanzas.
     #[must_use]
     pub fn response_to(&self, rid: u64) -> Option<Range<u64>> {
         let mut start = self.queue.confirmed();
@@ -67,7 +74,8 @@ impl Session {
         last.map_or(0, |(_, end)| *end).max(self.queue.confirmed())
     }
 
-    /// The position at which the next response should end, if stanzas wait for one. It ends with the stanza that brings it to about `bytes`.
+    /// The position at which the next response should end, if stanzas wait for one. It ends with
+    /// the stanza that brings it to about `bytes`.
     #[must_use]
     pub fn next_response(&self, bytes: usize) -> Option<u64> {
         let (start, added) = (self.responded(), ADDED_BYTES + 2 * self.name.as_str().len());
@@ -82,7 +90,8 @@ impl Session {
 }
 
 impl Router {
-    /// The generation and the `h` with which a node resumes the session of a client that polls. They confirm no stanza.
+    /// The generation and the `h` with which a node resumes the session of a client that polls.
+    /// They confirm no stanza.
     #[must_use]
     pub fn polling_resumption(&self, id: SessionId) -> Option<(u32, u32)> {
         let session = self.session(id).filter(|it| it.polling.is_some())?;

@@ -22,7 +22,8 @@ use crate::stanza::{Coalescing, RoutedStanza};
 /// The number of items for which an empty queue keeps memory, at most.
 const KEPT_CAPACITY: usize = 4;
 
-/// The bytes of start tags that one look for outdated presences reads. Those of some thousand ordinary stanzas fit.
+/// The bytes of start tags that one look for outdated presences reads. Those of some thousand
+/// ordinary stanzas fit.
 const RECENT_BYTES: u32 = 256 << 10;
 
 /// What left a queue.
@@ -69,7 +70,8 @@ impl Load {
 /// The queue of a session.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Queue {
-    /// Clones share the items until one of them changes, so a clone for a snapshot copies no items.
+    /// Clones share the items until one of them changes, so a clone for a snapshot copies no
+    /// items.
     items: Arc<VecDeque<Item>>,
     confirmed: u64,
     cost: u64,
@@ -241,8 +243,8 @@ impl Queue {
         self.end() - recent.count() as u64
     }
 
-    /// Removes each presence after `position` that a later one replaces, and returns them. `coalescing` judges a stanza
-    /// and its sender.
+    /// Removes each presence after `position` that a later one replaces, and returns them.
+    /// `coalescing` judges a stanza and its sender.
     pub(crate) fn condense(
         &mut self,
         position: u64,
@@ -251,7 +253,8 @@ impl Queue {
         let skip = usize::try_from(position.saturating_sub(self.confirmed)).unwrap_or(usize::MAX);
         let mut newer = BTreeSet::new();
         let mut replaced = Vec::new();
-        // It takes long to read a whole stanza, and in a large room most senders have only one here.
+        // It takes long to read a whole stanza, and in a large room most senders have only one
+        // here.
         let mut senders: BTreeMap<_, usize> = BTreeMap::new();
         for from in self.after(position).filter_map(|item| item.stanza.from()) {
             *senders.entry(from).or_default() += 1;
@@ -350,8 +353,8 @@ impl Queue {
             return;
         }
         for item in Arc::make_mut(&mut self.items) {
-            // What all occupants of a room get never shared the memory of a batch, and a copy for each queue would take
-            // more.
+            // What all occupants of a room get never shared the memory of a batch, and a copy for
+            // each queue would take more.
             if (self.unpinned.0 + 1..=index).contains(&item.index) && !item.shared {
                 item.stanza.bytes = Bytes::copy_from_slice(&item.stanza.bytes);
             }

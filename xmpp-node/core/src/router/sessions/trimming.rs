@@ -10,7 +10,8 @@ use crate::router::Effects;
 use crate::stanza::{Kind, RoutedStanza};
 
 impl Effects<'_> {
-    /// Drops all but the accepted stanzas. That changes positions, so the session must never be resumed.
+    /// Drops all but the accepted stanzas. That changes positions, so the session must never be
+    /// resumed.
     pub(crate) fn drop_server_stanzas(&mut self, id: SessionId) {
         let session = self.router.sessions.get_mut(&id);
         let Some(session) = session.filter(|it| it.queue.len() as u64 > it.queue.originals())
@@ -83,8 +84,8 @@ impl Effects<'_> {
 
     /// Answers the chosen IQ requests in the queue of a detached session by an error.
     ///
-    /// One that may have been written keeps its position, because the client's `h` may count it. An empty result takes its place,
-    /// which a client ignores.
+    /// One that may have been written keeps its position, because the client's `h` may count it. An
+    /// empty result takes its place, which a client ignores.
     pub(crate) fn bounce_requests(&mut self, id: SessionId, is_chosen: impl Fn(&Item) -> bool) {
         let Some(session) = self.router.sessions.get_mut(&id) else {
             return;

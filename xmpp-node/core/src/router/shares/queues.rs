@@ -1,9 +1,12 @@
-//! The shares of clients and other servers as senders: in the queue of one recipient, and in all queues together.
+//! The shares of clients and other servers as senders: in the queue of one recipient, and in all
+//! queues together.
 //!
-//! A stanza is charged only while its queue, or all queues together, are more than an eighth full. It then stays charged until it has
-//! its outcome, also if it moves to another queue. Bridges have no share as senders: administrators limit them.
+//! A stanza is charged only while its queue, or all queues together, are more than an eighth full.
+//! It then stays charged until it has its outcome, also if it moves to another queue. Bridges have
+//! no share as senders: administrators limit them.
 //!
-//! Remote strangers leave a quarter of a client's queue to others, and a part of its user's share in all queues.
+//! Remote strangers leave a quarter of a client's queue to others, and a part of its user's share
+//! in all queues.
 
 use super::{Party, Pool, Priority};
 use crate::error::StanzaCondition;
@@ -11,9 +14,11 @@ use crate::jid::BareJid;
 use crate::router::sessions::queue::Load;
 use crate::router::{Budget, Effects, Item, Position, Router, SessionId};
 
-/// A connected recipient with fewer bytes in its queue keeps up, so calls and conversations with it go on.
+/// A connected recipient with fewer bytes in its queue keeps up, so calls and conversations with it
+/// go on.
 const SHORT_QUEUE: u64 = 64 << 10;
-/// Up to here, its queue is not charged for the load of others, so a cluster with many offline messages stays as fast.
+/// Up to here, its queue is not charged for the load of others, so a cluster with many offline
+/// messages stays as fast.
 const IDLE_QUEUE: u64 = 4 << 10;
 const STRANGERS_EXCEED: &str = "The share of strangers in the queue of the recipient is used up";
 
@@ -85,7 +90,8 @@ impl Effects<'_> {
             user.offline.load(),
             (self.limits.queue_stanzas.into(), self.limits.queue_bytes),
         );
-        // The queue counts senders by `from`, which changes with each guest, each remote name, and each room that invites.
+        // The queue counts senders by `from`, which changes with each guest, each remote name, and
+        // each room that invites.
         if matches!(self.payer(), Party::Guests | Party::Remote(_))
             || is_contended(load, limits)
             || self.state_budget().is_contended()

@@ -11,10 +11,13 @@ use crate::router::{Router, User};
 type Top = Vec<(String, u64)>;
 
 impl Router {
-    /// The `count` largest holders of each shared limit at the time `now`, in milliseconds since 1970. It visits all users.
+    /// The `count` largest holders of each shared limit at the time `now`, in milliseconds since
+    /// the Unix epoch. It visits all users.
     ///
-    /// The limits are the budgets of modules, `rooms`, `queues` (by recipient), `routes`, `queues_sent` (by sender), `lookups`, `files`, `disk` (before today) and
-    /// `daily_quota`. Amounts are bytes, except for `rooms`. A holder is a bare JID, the domain of a bridge, a remote domain, or [`GUESTS`].
+    /// The limits are the budgets of modules, `rooms`, `queues` (by recipient), `routes`,
+    /// `queues_sent` (by sender), `lookups`, `files`, `disk` (before today) and `daily_quota`.
+    /// Amounts are bytes, except for `rooms`. A holder is a bare JID, the domain of a bridge, a
+    /// remote domain, or [`GUESTS`].
     #[must_use]
     pub fn top_users(&self, count: usize, now: u64) -> Vec<(&'static str, Top)> {
         let users: Vec<_> = self.users.iter().collect();

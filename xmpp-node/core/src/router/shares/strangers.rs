@@ -1,7 +1,8 @@
-//! Tells the strangers at other servers from contacts, and keeps space from strangers in limits that both use.
+//! Tells the strangers at other servers from contacts, and keeps space from strangers in limits
+//! that both use.
 //!
-//! Strangers can have any number of domains, and each domain has a share. So where shares alone would let them fill a limit together,
-//! they may only use a part of it.
+//! Strangers can have any number of domains, and each domain has a share. So where shares alone
+//! would let them fill a limit together, they may only use a part of it.
 
 use super::Party;
 use crate::jid::Jid;
@@ -22,7 +23,8 @@ impl Effects<'_> {
         self.level >= Level::REMOTE_CONTACT_SHARES && matches!(self.payer(), Party::Remote(_))
     }
 
-    /// Whether a copy of a stranger's stanza would take space that a client needs for rooms and for the presence of contacts.
+    /// Whether a copy of a stranger's stanza would take space that a client needs for rooms and for
+    /// the presence of contacts.
     pub(in crate::router) fn copy_displaces_others(&self, to: SessionId) -> bool {
         let client = self.session(to);
         client.is_some_and(|it| self.server_load(it) >= 0.5) && self.is_from_stranger()

@@ -59,7 +59,8 @@ impl Tally {
         self.checksum
     }
 
-    /// Adds another tally, and then applies `age` to each sum. Amounts below `minimum` are left out.
+    /// Adds another tally, and then applies `age` to each sum. Amounts below `minimum` are left
+    /// out.
     pub(crate) fn absorb(&mut self, other: &Self, minimum: u64, age: impl Fn(u64) -> u64) {
         let old = std::mem::take(self);
         for (into, from) in [
@@ -90,7 +91,8 @@ impl Tally {
         change(&mut self.parties, &mut self.checksum, name, sizes);
     }
 
-    /// The same only for the domain of a user, or for all guests. The user's own amount can be read from its state.
+    /// The same only for the domain of a user, or for all guests. The user's own amount can be read
+    /// from its state.
     pub(crate) fn change_group(&mut self, user: BareJid<'_>, is_guest: bool, sizes: (u64, u64)) {
         match is_guest {
             true => self.change_named(GUESTS, sizes),

@@ -1,7 +1,8 @@
 //! The kernel's state in a snapshot: the metadata, and the texts of queued stanzas that follow it.
 //!
-//! Every later build reads these bytes, so neither the types below nor those of their fields may change. A test compares the bytes
-//! with stored ones. `S` and `U` are what a version of the snapshot adds to each session and each user.
+//! Every later build reads these bytes, so neither the types below nor those of their fields may
+//! change. A test compares the bytes with stored ones. `S` and `U` are what a version of the
+//! snapshot adds to each session and each user.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, Read, Write};
@@ -237,7 +238,8 @@ pub(in crate::router) fn write_texts(router: &Router, out: &mut dyn Write) -> io
     Ok(())
 }
 
-/// Tells of each item whether its text is written. From version 7 on, a text that queues share is written only once.
+/// Tells of each item whether its text is written. From version 7 on, a text that queues share is
+/// written only once.
 fn first_occurrences(router: &Router) -> impl FnMut(&Item) -> bool {
     let mut seen = BTreeSet::new();
     move |item| {

@@ -1,9 +1,11 @@
-//! Encodes a section of a snapshot directly into its destination, and decodes it directly from its source.
+//! Encodes a section of a snapshot directly into its destination, and decodes it directly from its
+//! source.
 //!
 //! ```text
 //! section = length u64, then values in postcard
 //! ```
-//! The reader cannot lend its bytes, so a stored type must deserialize as a string or byte buffer, not as `&str` or `&[u8]`.
+//! The reader cannot lend its bytes, so a stored type must deserialize as a string or byte buffer,
+//! not as `&str` or `&[u8]`.
 //!
 //! Bounds: [`BUFFER_BYTES`] of memory and the longest single string, however large the section is.
 
@@ -154,7 +156,8 @@ impl ser_flavors::Flavor for &mut Writer<'_> {
     }
 }
 
-/// Serializes like a vector of this length, but holds only one element at a time. The function returns the elements.
+/// Serializes like a vector of this length, but holds only one element at a time. The function
+/// returns the elements.
 pub(crate) struct Sequence<F>(pub(crate) usize, pub(crate) F);
 
 impl<F: Fn() -> I, I: Iterator<Item: Serialize>> Serialize for Sequence<F> {

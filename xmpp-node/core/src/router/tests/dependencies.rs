@@ -1,14 +1,15 @@
 //! The dependencies between modules, read from their source.
 //!
-//! A module depends on another if it has a path into it, or calls a method that the other adds to `Router` or `Effects`.
+//! A module depends on another if it has a path into it, or calls a method that the other adds to
+//! `Router` or `Effects`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::modules::descriptions;
 
-/// The modules that each module uses. A module may only use those in earlier rows, so there is no cycle. To reach a module in a later
-/// row, use a hook.
+/// The modules that each module uses. A module may only use those in earlier rows, so there is no
+/// cycle. To reach a module in a later row, use a hook.
 const ALLOWED: &[(&str, &str)] = &[
     ("federation", ""),
     ("ping", ""),
@@ -90,7 +91,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("gateways", "pep roster sending"),
 ];
 
-/// The files outside of `modules` that name modules. Any other could pass calls from one module to another.
+/// The files outside of `modules` that name modules. Any other could pass calls from one module to
+/// another.
 const KERNEL: &[(&str, &str)] = &[
     ("module", "store"),
     ("module/events", "blocking erasure muc store"),

@@ -1,4 +1,5 @@
-//! Several domains and room services. `second_domain` shows that a further domain behaves like the first.
+//! Several domains and room services. `second_domain` shows that a further domain behaves like the
+//! first.
 
 use super::any_domain::Clients;
 use super::*;

@@ -1,7 +1,8 @@
 //! The whole state as bytes that are kept in `testdata`, for each version of the snapshot.
 //!
-//! Once a version is released, its file never changes. Until then this command writes the file of the newest one anew:
-//! `XMPP_WRITE_FROZEN=1 cargo test --workspace --lib a_snapshot_keeps_its_bytes`
+//! Once a version is released, its file never changes. Until then this command writes the file of
+//! the newest one anew: `XMPP_WRITE_FROZEN=1 cargo test --workspace --lib
+//! a_snapshot_keeps_its_bytes`
 
 use super::rooms::state::everything as rooms;
 use super::snapshots::everything;
@@ -170,8 +171,9 @@ pub(super) fn section_tags(router: &Router) -> BTreeSet<String> {
         .collect()
 }
 
-/// Every build must read and write these bytes. If this test fails, a type that the snapshot contains has changed. If
-/// its version is released, the state needs a new version, see ARCHITECTURE.md.
+/// Every build must read and write these bytes. If this test fails, a type that the snapshot
+/// contains has changed. If its version is released, the state needs a new version, see
+/// ARCHITECTURE.md.
 #[test]
 fn a_snapshot_keeps_its_bytes() {
     let mut leveled = everything();
@@ -192,8 +194,8 @@ fn a_snapshot_keeps_its_bytes() {
     }
 }
 
-/// Members stop if their digests differ. If this test fails, raise [`Router::DIGEST_VERSION`], so that this build is not
-/// compared with earlier ones.
+/// Members stop if their digests differ. If this test fails, raise [`Router::DIGEST_VERSION`], so
+/// that this build is not compared with earlier ones.
 #[test]
 fn a_digest_keeps_its_value_within_its_version() {
     let states = [

@@ -1,4 +1,5 @@
-//! What a new user does not inherit from a removed one of the same name, and which erasures make nodes scrub their logs.
+//! What a new user does not inherit from a removed one of the same name, and which erasures make
+//! nodes scrub their logs.
 
 use super::rooms::{Place, ROOM, ROOMS, serve, session};
 use super::*;
@@ -6,7 +7,8 @@ use crate::jid::BareJid;
 use crate::modules::store::disabled_chat;
 use crate::modules::{acme, incarnation, muc, shared_certificate, web_accounts};
 
-/// Chat was disabled once, ACME has settings, a web account and a user were removed, and Ann is not the first of her name.
+/// Chat was disabled once, ACME has settings, a web account and a user were removed, and Ann is not
+/// the first of her name.
 pub(super) fn use_administration(place: &mut Place) {
     let selection = disabled_chat::Selection {
         pep: true,

@@ -84,7 +84,8 @@ fn permits(clients: &Clients, token: &str) -> Option<Permits> {
     invitations::find(&clients.harness.router, TokenHash::of(token), 0).map(|it| it.kind)
 }
 
-/// Executes a command as its node would propose it, and returns the answer as a node would deliver it.
+/// Executes a command as its node would propose it, and returns the answer as a node would deliver
+/// it.
 fn execute(clients: &mut Clients, name: &str, command: &str, token: &str, open: bool) -> String {
     let (from, (session, stream)) = (clients.jid(name), clients.all[name]);
     let mut request = stanza(&format!(

@@ -115,7 +115,8 @@ fn what_a_newer_release_wrote_is_called_that() {
 }
 
 proptest! {
-    /// Members that restart from a snapshot, at whatever place, follow the others through every raise.
+    /// Members that restart from a snapshot, at whatever place, follow the others through every
+    /// raise.
     #[test]
     fn members_with_and_without_a_snapshot_agree(steps in prop::collection::vec(0..=Level::NEWEST.0, 1..8), at in any::<prop::sample::Index>()) {
         let mut cluster = Harness::new();

@@ -203,7 +203,8 @@ fn use_chat(place: &mut Place) {
     }
 }
 
-/// Ann belongs to a directory, shares a group with Bob, and has an imported message. Another user and a room are imported.
+/// Ann belongs to a directory, shares a group with Bob, and has an imported message. Another user
+/// and a room are imported.
 fn use_moving_in(place: &mut Place) {
     let (jid, tag) = (
         accounts::jid,
@@ -288,7 +289,8 @@ fn every_module_survives_a_snapshot_counts_its_size_and_forgets_a_removed_user()
             "{name}"
         );
 
-        // Only records count in the store, and a removal adds some. `archive::bounds` tests their size.
+        // Only records count in the store, and a removal adds some. `archive::bounds` tests their
+        // size.
         let is_charged = M::HAS_BUDGET && name != "store";
         assert_eq!(
             (entry.used, entry.used > 0),
@@ -313,7 +315,8 @@ fn every_module_survives_a_snapshot_counts_its_size_and_forgets_a_removed_user()
     each_module!(M => holds::<M>(&before, &place.harness.router));
 }
 
-/// A module that names users in its state fails here until it implements `user_renamed`, or handles `Event::Renamed`.
+/// A module that names users in its state fails here until it implements `user_renamed`, or handles
+/// `Event::Renamed`.
 #[test]
 fn no_module_keeps_the_old_jid_of_a_renamed_user_or_loses_its_state() {
     fn names_ann(state: &impl Serialize) -> bool {

@@ -158,7 +158,8 @@ impl World {
         ids(&self.pubsub(user, "get", ANN, &format!("<items node='{node}'/>")))
     }
 
-    /// A client becomes available with these interests. Returns whether the server had to ask for them.
+    /// A client becomes available with these interests. Returns whether the server had to ask for
+    /// them.
     fn log_in(&mut self, user: &str, nodes: &[&str]) -> bool {
         self.heard(user);
         announce(self, user, &hash_of(nodes), nodes)
@@ -174,7 +175,8 @@ pub(super) fn use_pep(place: &mut Place) {
     place.ask("ann", "set", ANN, &publish);
 }
 
-/// Sends a presence with a hash, and answers the server's question by these interests. Returns whether there was one.
+/// Sends a presence with a hash, and answers the server's question by these interests. Returns
+/// whether there was one.
 fn announce(place: &mut Place, user: &str, hash: &str, nodes: &[&str]) -> bool {
     let before = place.harness.session(session(user)).queue.len();
     place.say(

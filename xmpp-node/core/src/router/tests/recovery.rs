@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Every node has a bridge or a client: `a` and `c` can be resumed, `b`, the user's client and one connection of `c`
-/// cannot. Something waits for each.
+/// Every node has a bridge or a client: `a` and `c` can be resumed, `b`, the user's client and one
+/// connection of `c` cannot. Something waits for each.
 fn busy() -> Harness {
     let mut cluster = Harness::new();
     let user = Command::PutUser {

@@ -1,4 +1,5 @@
-//! What users can do with JIDs at other servers, and what those cannot do. The remote contact has the same localpart as the local user.
+//! What users can do with JIDs at other servers, and what those cannot do. The remote contact has
+//! the same localpart as the local user.
 
 mod crowding;
 mod messages;
@@ -42,7 +43,8 @@ fn befriend(place: &mut Place) {
     got(place, "ann");
 }
 
-/// Ann has a remote contact with capabilities, has written to a stranger, and has reported another. The cluster must have PEP.
+/// Ann has a remote contact with capabilities, has written to a stranger, and has reported another.
+/// The cluster must have PEP.
 pub(super) fn use_remote_contacts(place: &mut Place) {
     place.harness.federate();
     befriend(place);
@@ -88,7 +90,8 @@ fn brief(texts: &[String]) -> Vec<String> {
     each.collect()
 }
 
-/// The conditions of the errors, and the types of the other stanzas, that a stanza from the other server causes there.
+/// The conditions of the errors, and the types of the other stanzas, that a stanza from the other
+/// server causes there.
 fn answers(place: &mut Place, kind: &str, from: &str, to: &str, rest: &str) -> String {
     receive(place, kind, from, to, rest);
     let domain = Jid::parse(from).expect("a JID");

@@ -1,4 +1,5 @@
-//! What follows a renamed user, and what a newcomer with the old name does not get. `archive::renames` has the messages.
+//! What follows a renamed user, and what a newcomer with the old name does not get.
+//! `archive::renames` has the messages.
 //!
 //! The harness knows four names, so these tests remove Dan and give his name to Ann.
 

@@ -201,7 +201,8 @@ impl Place {
         id
     }
 
-    /// The answer to a request: its content, or the condition of its error. Other stanzas for the user are forgotten.
+    /// The answer to a request: its content, or the condition of its error. Other stanzas for the
+    /// user are forgotten.
     pub(super) fn answer(&mut self, user: &str, kind: &str, to: &str, payload: &str) -> String {
         let id = self.ask(user, kind, to, payload);
         let queue = &self.harness.session(session(user)).queue;
@@ -267,8 +268,8 @@ impl Place {
     }
 }
 
-/// Who it comes from, and what it says: `+nick` or `-nick` for presences, with affiliation, role, real address, new nick,
-/// reason and codes; `nick: text` for messages.
+/// Who it comes from, and what it says: `+nick` or `-nick` for presences, with affiliation, role,
+/// real address, new nick, reason and codes; `nick: text` for messages.
 pub(super) fn told(stanza: &RoutedStanza) -> String {
     // Roster pushes have no sender.
     let from =

@@ -1,7 +1,8 @@
 //! Runs the commands of every test of the router in a second domain too.
 //!
-//! Two routers get the commands, at the newest level. In one of them [`DOMAIN`] is the first domain, in the other it is not. Each user has
-//! a namesake in [`OTHER`], with a session. After each command both routers must have done the same, and the namesakes have got nothing.
+//! Two routers get the commands, at the newest level. In one of them [`DOMAIN`] is the first
+//! domain, in the other it is not. Each user has a namesake in [`OTHER`], with a session. After
+//! each command both routers must have done the same, and the namesakes have got nothing.
 
 use super::*;
 

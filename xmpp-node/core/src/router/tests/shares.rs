@@ -11,7 +11,8 @@ use crate::modules::{archive, pep, store, upload};
 const OTHER: &str = "other.test";
 const X: &str = "<x xmlns='http://jabber.org/protocol/muc'/>";
 
-/// Checks that the counts of holders follow from the state, and that no lease outlives what it is for.
+/// Checks that the counts of holders follow from the state, and that no lease outlives what it is
+/// for.
 pub(super) fn check_holders(router: &Router) {
     each_module!(M => assert_eq!(M::entry(&router.modules).holders, router.count_holders::<M>(), "{}", M::NAME));
     let (usage, journal) = (router.usage(), store::journal(router));
@@ -192,7 +193,8 @@ impl Cluster {
         self.0.propose(1, &archive::Command::Set(settings).into());
     }
 
-    /// Repeats a step until it is refused, which must be with this text. Returns how often it succeeded.
+    /// Repeats a step until it is refused, which must be with this text. Returns how often it
+    /// succeeded.
     #[track_caller]
     fn exhaust(
         &mut self,

@@ -1,8 +1,10 @@
-//! Random traffic at the released levels must lead to the states that those releases reach, after every entry.
+//! Random traffic at the released levels must lead to the states that those releases reach, after
+//! every entry.
 //!
-//! The expected values come from these very files, run as tests of the releases: commit bd8e0ee for levels 0 to 4, with the type names
-//! of that commit, commit b94adc5 for level 5, and for level 6, commit bfe4ffb with the present names of levels. Those of level 7
-//! come from commit fa00323 with a level 8 that had no rules yet.
+//! The expected values come from these very files, run as tests of the releases: commit bd8e0ee for
+//! levels 0 to 4, with the type names of that commit, commit b94adc5 for level 5, and for level 6,
+//! commit bfe4ffb with the present names of levels. Those of level 7 come from commit fa00323 with
+//! a level 8 that had no rules yet.
 
 mod chat;
 mod level_6;
@@ -17,8 +19,9 @@ use crate::modules::store::Model;
 const USERS: [&str; 4] = ["ann", "bob", "cat", "dan"];
 const ROOMS: &str = "conference.example.test";
 
-/// Stanzas without `from`. `$to` stands for any JID, `$bare` for one without a resource, `$own` for the sender's bare JID, `$room` for
-/// a room, `$nick` for a nick, `$n` for a small number, and `[a|b]` for one of its words.
+/// Stanzas without `from`. `$to` stands for any JID, `$bare` for one without a resource, `$own` for
+/// the sender's bare JID, `$room` for a room, `$nick` for a nick, `$n` for a small number, and
+/// `[a|b]` for one of its words.
 const STANZAS: &[&str] = &[
     "<message to='$to' id='$n' type='[chat|chat|normal|headline|groupchat|error]'><body>&lt;$n</body></message>",
     "<message to='$to' type='chat'>[<composing xmlns='http://jabber.org/protocol/chatstates'/>|<body>b</body><no-store xmlns='urn:xmpp:hints'/>|<body>b</body><private xmlns='urn:xmpp:carbons:2'/>]</message>",
@@ -256,7 +259,8 @@ fn run(level: u16, has_chat: bool) -> String {
             ..Limits::default()
         };
         let mut harness = Harness::with_limits([Limits::default(), tight][seed % 2]);
-        // A shared bridge chooses a connection by the sender, which for some errors is the first domain. So twins can differ by right.
+        // A shared bridge chooses a connection by the sender, which for some errors is the first
+        // domain. So twins can differ by right.
         harness.twins.take_if(|_| level < 5);
         for to in (1..=level).map(Level) {
             harness.propose(1, &Command::Raise { to });

@@ -52,8 +52,8 @@ impl Harness {
         transfer::StoredRows(rows.collect())
     }
 
-    /// Does what nodes do: writes the journal into the model, trims it, and answers lookups until none is left. It also checks that
-    /// each deferred reply would be equal to the direct one.
+    /// Does what nodes do: writes the journal into the model, trims it, and answers lookups until
+    /// none is left. It also checks that each deferred reply would be equal to the direct one.
     pub(super) fn serve_store(&mut self, model: &mut Model) {
         loop {
             let journal = store::journal(&self.router);
@@ -123,7 +123,8 @@ impl Harness {
         command.map(|it| self.propose(1, &it.into())).is_some()
     }
 
-    /// The stanzas after a position in a queue, as a node delivers them that has to read all rows again.
+    /// The stanzas after a position in a queue, as a node delivers them that has to read all rows
+    /// again.
     pub(super) fn completed(
         &self,
         session: SessionId,

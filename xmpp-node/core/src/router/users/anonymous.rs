@@ -1,7 +1,8 @@
 //! Anonymous users: clients that log in without a secret (ANONYMOUS, RFC 4505; XEP-0175).
 //!
-//! Such a user begins with its session and ends with it, so it never has two. Its name is random. Its only secret is the id
-//! of the session: whoever knows it can resume the session, at any node. No other session can be resumed by its id alone.
+//! Such a user begins with its session and ends with it, so it never has two. Its name is random.
+//! Its only secret is the id of the session: whoever knows it can resume the session, at any node.
+//! No other session can be resumed by its id alone.
 //!
 //! | An anonymous user | |
 //! |---|---|
@@ -11,9 +12,9 @@
 //! | is among the users that administrators configure | no |
 //!
 //! # Bounds
-//! The command that adds such a user carries the maximum number of them, in all and from one address. If that is reached,
-//! the session from the same address that has waited longest to be resumed gives way. If none waits, the client gets
-//! `resource-constraint`.
+//! The command that adds such a user carries the maximum number of them, in all and from one
+//! address. If that is reached, the session from the same address that has waited longest to be
+//! resumed gives way. If none waits, the client gets `resource-constraint`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,7 +55,8 @@ pub struct TokenClaims {
     pub moderator: bool,
     /// What it allows and forbids, by name; `None` if it says nothing of that.
     pub features: Option<BTreeMap<String, bool>>,
-    /// Not a part of the encoding, which is frozen. From level 6 on, a separate command carries these claims.
+    /// Not a part of the encoding, which is frozen. From level 6 on, a separate command carries
+    /// these claims.
     #[serde(skip)]
     pub conference: ConferenceClaims,
 }
@@ -96,7 +98,8 @@ impl ChecksumInput for AnonymousUser {
     }
 }
 
-/// The names of the anonymous users from each origin, and their number in all. Follows from the users.
+/// The names of the anonymous users from each origin, and their number in all. Follows from the
+/// users.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Origins {
     all: usize,
@@ -157,7 +160,8 @@ impl Router {
         self.users.get(name.entity()?)?.temporary.as_deref()
     }
 
-    /// Begins an anonymous user with its session. `most` says how many there may be, in all and from one origin.
+    /// Begins an anonymous user with its session. `most` says how many there may be, in all and
+    /// from one origin.
     pub(crate) fn bind_temporary(
         &mut self,
         newcomer: BindRequest,
@@ -203,7 +207,8 @@ impl Router {
         self.begin_session(newcomer, name, Queue::default(), context);
     }
 
-    /// Replaces what is known of an anonymous user by the claims of a token, which must be one of the user's own domain.
+    /// Replaces what is known of an anonymous user by the claims of a token, which must be one of
+    /// the user's own domain.
     pub(in crate::router) fn authorize(
         &mut self,
         id: SessionId,

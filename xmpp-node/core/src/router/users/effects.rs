@@ -1,4 +1,5 @@
-//! What modules may do to users: change their credentials, rename or remove them, and end their sessions.
+//! What modules may do to users: change their credentials, rename or remove them, and end their
+//! sessions.
 
 use super::User;
 use crate::jid::{BareJid, Jid};
@@ -29,7 +30,8 @@ impl Effects<'_> {
         self.emit(Event::PasswordChanged(user));
     }
 
-    /// Adds a user while there are fewer than `most`, or replaces its credentials. Its sessions go on.
+    /// Adds a user while there are fewer than `most`, or replaces its credentials. Its sessions go
+    /// on.
     pub(crate) fn put_user(
         &mut self,
         user: BareJid<'_>,
@@ -48,8 +50,9 @@ impl Effects<'_> {
         }
     }
 
-    /// Ends the sessions of a user, and moves all that it has to a free JID in the same domain, with these credentials. Returns the
-    /// highest generation that any former user of either name had.
+    /// Ends the sessions of a user, and moves all that it has to a free JID in the same domain,
+    /// with these credentials. Returns the highest generation that any former user of either
+    /// name had.
     pub(crate) fn move_user(
         &mut self,
         old: BareJid<'_>,

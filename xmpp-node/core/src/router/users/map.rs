@@ -1,7 +1,7 @@
 //! The map of users. Each stanza needs several look-ups, and a presence several for each contact.
 //!
-//! Clones share the users in copy-on-write shards, so a clone for a snapshot copies none. The first change of a shared user copies
-//! that user and the pointers in its shard.
+//! Clones share the users in copy-on-write shards, so a clone for a snapshot copies none. The first
+//! change of a shared user copies that user and the pointers in its shard.
 
 use std::hash::BuildHasherDefault;
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use crate::jid::{BareJid, JidMap};
 #[expect(clippy::disallowed_types, reason = "only sums iterate over it")]
 type Shard = std::collections::HashMap<Arc<str>, Arc<User>, BuildHasherDefault<SipHasher13>>;
 
-/// Users by their bare JIDs, in the order of domains and localparts. Administrators choose their names, or nodes at random, so the hash
-/// needs no secret key.
+/// Users by their bare JIDs, in the order of domains and localparts. Administrators choose their
+/// names, or nodes at random, so the hash needs no secret key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::router) struct UserMap {
     order: JidMap<()>,
@@ -163,7 +163,8 @@ impl Default for UserMap {
     }
 }
 
-/// Each look-up pays for this in addition to the hash within the shard, so it is only one multiplication per eight bytes.
+/// Each look-up pays for this in addition to the hash within the shard, so it is only one
+/// multiplication per eight bytes.
 fn shard_of(jid: &str) -> usize {
     let mix =
         |sum: u64, word: u64| (sum.rotate_left(23) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15);

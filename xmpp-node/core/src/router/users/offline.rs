@@ -1,13 +1,16 @@
-//! The queue of a user: stanzas that wait for no particular session. The module `offline` decides what enters and leaves it.
+//! The queue of a user: stanzas that wait for no particular session. The module `offline` decides
+//! what enters and leaves it.
 //!
 //! They are kept in the order of the log. Stanzas that return from an ended session are put in
-//! front of those that were accepted after them, so the order is never lost. The sums of the senders follow from the
-//! queue, so a snapshot does not contain them.
+//! front of those that were accepted after them, so the order is never lost. The sums of the
+//! senders follow from the queue, so a snapshot does not contain them.
 //!
 //! # Bounds
-//! The queue may take as much space as that of a session. What a sender already has there counts twice, so one sender cannot fill
-//! it. Stanzas that return from an ended session may take as much again. In addition, each user has a share of the space that is
-//! left for all: see `quota`. Stanzas that have moved to the store count for the queue and for their sender, but not for that share.
+//! The queue may take as much space as that of a session. What a sender already has there counts
+//! twice, so one sender cannot fill it. Stanzas that return from an ended session may take as much
+//! again. In addition, each user has a share of the space that is left for all: see `quota`.
+//! Stanzas that have moved to the store count for the queue and for their sender, but not for that
+//! share.
 //!
 //! Length: every change of these queues is here, with the bookkeeping that it needs.
 
@@ -59,7 +62,8 @@ impl User {
 }
 
 impl Router {
-    /// The offline messages that the ledger counts, including those of removed users that still await their errors.
+    /// The offline messages that the ledger counts, including those of removed users that still
+    /// await their errors.
     pub(in crate::router) fn offline_originals(&self) -> u64 {
         self.users.totals().offline_originals + offline::unreturned(self)
     }
@@ -172,8 +176,8 @@ impl Deref for Offline {
 impl Effects<'_> {
     /// Queues the accepted stanza for a user.
     ///
-    /// Nobody knows how long the user will be offline. All such users may therefore take three quarters of the space at most, and
-    /// the rest remains for users who are available.
+    /// Nobody knows how long the user will be offline. All such users may therefore take three
+    /// quarters of the space at most, and the rest remains for users who are available.
     pub(crate) fn store(&mut self, jid: BareJid<'_>, stanza: RoutedStanza) -> Outcome {
         let item = self.context.item(stanza, true);
         let (cost, limits) = (item.cost(), self.limits);
@@ -210,7 +214,8 @@ impl Effects<'_> {
         std::cmp::max_by_key(backlog.of_sender(stanza), of_payer, |it| it.stanzas)
     }
 
-    /// Accepts a stanza that another server has got at the time `stamp`, and queues it for a user. Returns whether there was space.
+    /// Accepts a stanza that another server has got at the time `stamp`, and queues it for a user.
+    /// Returns whether there was space.
     pub(crate) fn store_imported(
         &mut self,
         jid: BareJid<'_>,
@@ -234,7 +239,8 @@ impl Effects<'_> {
         fits
     }
 
-    /// Queues items of an ended session for its user. They were part of the state before, so they may use twice the space.
+    /// Queues items of an ended session for its user. They were part of the state before, so they
+    /// may use twice the space.
     pub(crate) fn store_again(&mut self, jid: BareJid<'_>, mut items: Vec<Item>) {
         // A session that took over stanzas of another session may have them behind newer ones.
         items.sort_by_key(|item| (item.index, item.offset));
@@ -261,7 +267,8 @@ impl Effects<'_> {
         }
     }
 
-    /// Removes the chosen stanzas from the queue of a user, and sends errors to their senders. Returns whether there were any.
+    /// Removes the chosen stanzas from the queue of a user, and sends errors to their senders.
+    /// Returns whether there were any.
     pub(crate) fn bounce_stored(
         &mut self,
         jid: BareJid<'_>,
@@ -298,7 +305,8 @@ impl Effects<'_> {
         Ok(())
     }
 
-    /// Moves stanzas from the queue of a user to that of a session, until one is empty or the other full.
+    /// Moves stanzas from the queue of a user to that of a session, until one is empty or the other
+    /// full.
     pub(crate) fn flush(&mut self, jid: BareJid<'_>, to: SessionId) {
         while let Some(item) = self
             .users
@@ -331,7 +339,8 @@ impl Effects<'_> {
         self.mark_delayed(to);
     }
 
-    /// Moves each stanza from the queue of a user to the session that `target` gives for it, until a session is full.
+    /// Moves each stanza from the queue of a user to the session that `target` gives for it, until
+    /// a session is full.
     pub(crate) fn flush_each(
         &mut self,
         jid: BareJid<'_>,
@@ -353,7 +362,8 @@ impl Effects<'_> {
         self.take_offline(jid, |at| moved.binary_search(&at).is_ok());
     }
 
-    /// Removes the stanzas at the chosen indices from the queue of a user. The caller must queue, store or end them.
+    /// Removes the stanzas at the chosen indices from the queue of a user. The caller must queue,
+    /// store or end them.
     pub(crate) fn take_offline(
         &mut self,
         jid: BareJid<'_>,
@@ -366,7 +376,8 @@ impl Effects<'_> {
         taken
     }
 
-    /// Discharges the sender of a stanza that leaves memory, and returns the name of the party that was charged.
+    /// Discharges the sender of a stanza that leaves memory, and returns the name of the party that
+    /// was charged.
     pub(crate) fn end_lease_of(&mut self, item: &Item) -> Option<String> {
         let party = self.usage().queued.party(item.position())?;
         let name = party.name().to_owned();

@@ -124,7 +124,8 @@ impl Head {
     }
 }
 
-/// The attributes of `<body/>` by their names. Those of XEP-0206 have the prefix `xmpp`, whichever the client chose.
+/// The attributes of `<body/>` by their names. Those of XEP-0206 have the prefix `xmpp`, whichever
+/// the client chose.
 struct Attributes(Vec<(String, String)>);
 
 impl Attributes {

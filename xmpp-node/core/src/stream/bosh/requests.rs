@@ -1,8 +1,11 @@
-//! The requests of one session: which is read next, and which must be answered (XEP-0124, 8, 10 and 14).
+//! The requests of one session: which is read next, and which must be answered (XEP-0124, 8, 10 and
+//! 14).
 //!
-//! Requests are read and answered in the order of their `rid`, however they arrive. A client repeats a request whose connection has
-//! failed, and a node that was paused may pass on a copy that the client has long given up. Nobody can tell which copy the client
-//! waits for. So all copies get the same response, and one that is too old does not end the session, although 14.3 asks for that.
+//! Requests are read and answered in the order of their `rid`, however they arrive. A client
+//! repeats a request whose connection has failed, and a node that was paused may pass on a copy
+//! that the client has long given up. Nobody can tell which copy the client waits for. So all
+//! copies get the same response, and one that is too old does not end the session, although 14.3
+//! asks for that.
 //!
 //! Bounds: [`WINDOW`] requests, and [`COPIES`] of each. Times count from any fixed moment.
 
@@ -48,7 +51,8 @@ pub enum Arrival<R> {
 }
 
 impl<R> Requests<R> {
-    /// The requests from `first` on, each of which may be held for `wait`. All earlier ones are answered.
+    /// The requests from `first` on, each of which may be held for `wait`. All earlier ones are
+    /// answered.
     #[must_use]
     pub fn new(first: u64, wait: Duration, now: Duration) -> Self {
         Self {
@@ -88,7 +92,8 @@ impl<R> Requests<R> {
         }
     }
 
-    /// The request to read now, once. It confirms the responses up to [`OPEN_REQUESTS`] before it, so it waits until they exist.
+    /// The request to read now, once. It confirms the responses up to [`OPEN_REQUESTS`] before it,
+    /// so it waits until they exist.
     pub fn begin(&mut self) -> Option<Request> {
         let may = self.unread < self.unanswered + OPEN_REQUESTS;
         let open = self.open.get_mut(&self.unread).filter(|_| may)?;
@@ -106,7 +111,8 @@ impl<R> Requests<R> {
         (self.unanswered < self.unread).then_some(self.unanswered)
     }
 
-    /// Whether that request must be answered even with nothing: its time is over, or a later one is `accepted` and can be held instead.
+    /// Whether that request must be answered even with nothing: its time is over, or a later one is
+    /// `accepted` and can be held instead.
     #[must_use]
     pub fn is_due(&self, accepted: u64, now: Duration) -> bool {
         let open = self.open.get(&self.unanswered);
@@ -121,8 +127,8 @@ impl<R> Requests<R> {
         open.map(|open| open.replies).unwrap_or_default()
     }
 
-    /// The copies that could not be answered in time, since an earlier request is missing or the cluster is slow. Their client must try
-    /// again.
+    /// The copies that could not be answered in time, since an earlier request is missing or the
+    /// cluster is slow. Their client must try again.
     pub fn overdue(&mut self, now: Duration) -> Vec<R> {
         let open = self.open.values_mut();
         let late = open.filter(|open| now >= open.since + self.wait + LATE);

@@ -6,7 +6,8 @@ use crate::stream::{Action, Anonymous, TokenRefusal};
 use crate::xml::element;
 
 impl ClientStream {
-    /// Why the client was not admitted as an anonymous user, if that has happened since the last call.
+    /// Why the client was not admitted as an anonymous user, if that has happened since the last
+    /// call.
     pub fn take_refusal(&mut self) -> Option<String> {
         self.refusal.take()
     }

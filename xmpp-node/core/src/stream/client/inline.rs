@@ -1,4 +1,5 @@
-//! From an authentication by SASL2 to its `<success/>`: records the device, resumes a session or else binds one, and enables XEP-0198.
+//! From an authentication by SASL2 to its `<success/>`: records the device, resumes a session or
+//! else binds one, and enables XEP-0198.
 //!
 //! | Outcome | `<success/>` has | Features after it |
 //! |---|---|---|
@@ -6,8 +7,9 @@
 //! | a resource is bound | `<bound/>`, after `<failed/>` if a resumption has failed | those of a bound stream |
 //! | the client has asked for no resource, or is refused one | at most `<failed/>` | those of RFC 6120, so a client that binds gets the error |
 //!
-//! Unlike XEP-0386, 3.2 says, binding keeps the offline messages. Libraries choose Bind2 by themselves, also for programs that never read
-//! the archive, and apps recognise a message from both sources by its `stanza-id`.
+//! Unlike XEP-0386, 3.2 says, binding keeps the offline messages. Libraries choose Bind2 by
+//! themselves, also for programs that never read the archive, and apps recognise a message from
+//! both sources by its `stanza-id`.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -83,7 +85,8 @@ impl Success {
 }
 
 impl ClientStream {
-    /// Begins to serve the requests of a client that has authenticated. `data` is the proof of the server.
+    /// Begins to serve the requests of a client that has authenticated. `data` is the proof of the
+    /// server.
     pub(super) fn begin_inline(
         &mut self,
         mut user: User,
@@ -249,8 +252,9 @@ impl ClientStream {
     }
 }
 
-/// The tag as the whole resource, if the client does not describe itself. xmpp.js does not, and sends the resource that its program has
-/// configured as the tag. Others may know the program by that full JID.
+/// The tag as the whole resource, if the client does not describe itself. xmpp.js does not, and
+/// sends the resource that its program has configured as the tag. Others may know the program by
+/// that full JID.
 fn configured_resource(tag: &str, agent: &UserAgent) -> Option<String> {
     let resource = Jid::resourcepart(tag).ok().filter(|it| !it.is_empty())?;
     (agent.software.is_empty() && agent.name.is_empty()).then(|| resource.into_owned())

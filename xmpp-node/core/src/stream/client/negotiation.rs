@@ -183,7 +183,8 @@ pub(in crate::stream) fn bound(id: &str, name: &Jid) -> String {
         .into()
 }
 
-/// Answers a client that cannot resume. If its session has ended, it learns by `h` which stanzas it must send again (XEP-0198, 5).
+/// Answers a client that cannot resume. If its session has ended, it learns by `h` which stanzas it
+/// must send again (XEP-0198, 5).
 pub(super) fn not_resumed(refusal: Refusal) -> Xml {
     let h = match refusal {
         Refusal::Expired { h } => Some(h),

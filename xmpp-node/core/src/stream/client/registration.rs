@@ -1,7 +1,8 @@
-//! Registration before the login: the client presents the token of an invitation (XEP-0445), and then a name and a password (XEP-0077).
-//! The same steps reset a password.
+//! Registration before the login: the client presents the token of an invitation (XEP-0445), and
+//! then a name and a password (XEP-0077). The same steps reset a password.
 //!
-//! The state of the stream does not change. The caller remembers the token, and writes each answer before it reads on.
+//! The state of the stream does not change. The caller remembers the token, and writes each answer
+//! before it reads on.
 
 mod reserved;
 
@@ -17,7 +18,8 @@ use crate::stanza::Stanza;
 use crate::stream::{Action, Directory};
 use crate::xml::{Xml, element};
 
-/// Monal looks for the first of these features. Conversations needs the last, and depending on its version one of the others.
+/// Monal looks for the first of these features. Conversations needs the last, and depending on its
+/// version one of the others.
 const FEATURES: [&str; 3] = [
     "urn:xmpp:ibr-token:0",
     "urn:xmpp:invite",

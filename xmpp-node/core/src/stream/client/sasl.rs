@@ -1,5 +1,6 @@
 //! Authentication (RFC 6120, 6): the SASL elements that carry the messages of SCRAM, PLAIN,
-//! OAUTHBEARER, EXTERNAL and ANONYMOUS. SASL2 (XEP-0388) has the same exchange in another namespace.
+//! OAUTHBEARER, EXTERNAL and ANONYMOUS. SASL2 (XEP-0388) has the same exchange in another
+//! namespace.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -137,7 +138,8 @@ impl ClientStream {
                 let text = "anonymous login is not allowed after a login attempt as a user on the same stream";
                 return self.failure_with("not-authorized", text, out);
             }
-            // Some clients cannot answer a challenge. What they say of themselves is of no use (XEP-0175, 3).
+            // Some clients cannot answer a challenge. What they say of themselves is of no use
+            // (XEP-0175, 3).
             return Ok(self.anonymous(out));
         }
         self.is_somebody = true;

@@ -1,6 +1,8 @@
-//! The element `<authenticate/>` of SASL2 (XEP-0388), with the requests of Bind2 (XEP-0386), FAST (XEP-0484) and XEP-0198 in it.
+//! The element `<authenticate/>` of SASL2 (XEP-0388), with the requests of Bind2 (XEP-0386), FAST
+//! (XEP-0484) and XEP-0198 in it.
 //!
-//! The mechanisms are those of [`super::sasl`]. [`super::inline`] serves the requests once the client has authenticated.
+//! The mechanisms are those of [`super::sasl`]. [`super::inline`] serves the requests once the
+//! client has authenticated.
 
 use super::sasl::Offer;
 use super::{ClientStream, Directory, State};
@@ -35,7 +37,8 @@ struct Agent {
     name: String,
 }
 
-/// The session to resume, and the number of stanzas that the client has handled; `None` if either is malformed.
+/// The session to resume, and the number of stanzas that the client has handled; `None` if either
+/// is malformed.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Resume(pub(super) Option<(SessionId, u32)>);
 
@@ -50,7 +53,8 @@ pub(super) struct Bind {
 }
 
 impl Request {
-    /// The client has proved a token. It gets the next one, unless it logs out (XEP-0484, 3.5 and 3.6).
+    /// The client has proved a token. It gets the next one, unless it logs out (XEP-0484, 3.5 and
+    /// 3.6).
     pub(super) fn used_token(&mut self, nonce: u64, mechanism: Mechanism) {
         self.tokens = TokenChange {
             used: Some(nonce),
@@ -75,7 +79,8 @@ impl ClientStream {
         has_accounts && self.server.level >= Level::SASL2
     }
 
-    /// The stream feature, or nothing. A client that polls by HTTP is offered neither XEP-0198 nor XEP-0352.
+    /// The stream feature, or nothing. A client that polls by HTTP is offered neither XEP-0198 nor
+    /// XEP-0352.
     pub(super) fn sasl2_feature(&self) -> Xml {
         if !self.offers_sasl2() {
             return Xml::default();

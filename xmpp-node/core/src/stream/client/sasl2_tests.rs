@@ -45,7 +45,8 @@ fn signed(token: &str, text: &str) -> hmac::Tag {
     )
 }
 
-/// Proves a token with this channel binding. The device has the token `good`, and `old`, which has expired.
+/// Proves a token with this channel binding. The device has the token `good`, and `old`, which has
+/// expired.
 fn fast(run: &mut Run, token: &str, binding: &str, more: &str) -> String {
     let proof = signed(token, &format!("Initiator{binding}"));
     let first = [b"juliet\0", proof.as_ref()].concat();

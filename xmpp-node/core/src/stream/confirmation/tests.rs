@@ -312,7 +312,8 @@ fn a_reader_finds_a_request_in_every_part_of_a_flood() {
     }
 }
 
-/// The milliseconds at which a client is asked that gets so many stanzas of this size, one in each `apart` milliseconds.
+/// The milliseconds at which a client is asked that gets so many stanzas of this size, one in each
+/// `apart` milliseconds.
 fn questions(mut client: Confirmation, stanzas: u32, apart: u32, size: u64) -> Vec<u32> {
     let mut times = Vec::new();
     for now in 0..stanzas * apart + 2000 {

@@ -1,7 +1,7 @@
 //! The keys of server dialback (XEP-0220), generated as XEP-0185 recommends.
 //!
-//! A key is a MAC of the two domains and the stream id. All nodes have the same secret, so any node can verify a key that another
-//! node has sent.
+//! A key is a MAC of the two domains and the stream id. All nodes have the same secret, so any node
+//! can verify a key that another node has sent.
 
 use std::fmt::Write as _;
 
@@ -20,7 +20,8 @@ impl DialbackSecret {
         Self(hmac::Key::new(hmac::HMAC_SHA256, hashed.as_bytes()))
     }
 
-    /// The key for a stream from `originating` to `receiving`, which has assigned `stream_id` to it. The domains are normalised.
+    /// The key for a stream from `originating` to `receiving`, which has assigned `stream_id` to
+    /// it. The domains are normalised.
     #[must_use]
     pub fn key(&self, receiving: &str, originating: &str, stream_id: &str) -> String {
         let text = format!("{receiving} {originating} {stream_id}");

@@ -11,9 +11,9 @@
 //! | any | `<r/>`, accepted stanzas | | write `<a/>` |
 //! | any | the peer closes, a fault, abort | `Ended` | none until [`IncomingStream::finish`] |
 //!
-//! The stream inside TLS is a new machine, so nothing that was sent in plain text has an effect there. Only the peer's certificate
-//! authenticates a domain, also with dialback: this server never calls back. XEP-0198 has no resumption, and counts only stanzas
-//! that the cluster has accepted.
+//! The stream inside TLS is a new machine, so nothing that was sent in plain text has an effect
+//! there. Only the peer's certificate authenticates a domain, also with dialback: this server never
+//! calls back. XEP-0198 has no resumption, and counts only stanzas that the cluster has accepted.
 //!
 //! Limits: [`MAX_PAIRS`] pairs of domains on one stream.
 //!
@@ -68,7 +68,8 @@ enum State {
 pub struct Settings {
     /// Whether the stream is inside TLS. Otherwise it offers only STARTTLS.
     pub is_secure: bool,
-    /// A longer stanza is bounced, and a longer answer becomes an error. The framer may allow more.
+    /// A longer stanza is bounced, and a longer answer becomes an error. The framer may allow
+    /// more.
     pub max_stanza_bytes: usize,
     /// The time without a stanza after which the caller closes the stream, in seconds (XEP-0478).
     pub idle_seconds: u64,
@@ -131,12 +132,13 @@ impl From<&Refusal> for StreamError {
 pub enum Input {
     /// The peer sent a frame.
     Frame(Frame),
-    /// The peer began an element that is too long to be read, so the stream ends with this error. The bytes are its beginning.
+    /// The peer began an element that is too long to be read, so the stream ends with this error.
+    /// The bytes are its beginning.
     Overflow(Vec<u8>, StreamError),
     /// The cluster has accepted this many of the submitted stanzas.
     Accepted(u64),
-    /// The server closes the stream. A peer without XEP-0198 does not send anything again, so its stanzas are still read until it
-    /// closes too (RFC 6120, 4.4), or until [`Self::Abort`].
+    /// The server closes the stream. A peer without XEP-0198 does not send anything again, so its
+    /// stanzas are still read until it closes too (RFC 6120, 4.4), or until [`Self::Abort`].
     Close(Option<StreamError>),
     /// Nothing more is read.
     Abort(Option<StreamError>),
@@ -147,18 +149,20 @@ pub enum Input {
 pub enum Action {
     /// Write this to the peer.
     Write(String),
-    /// Begin the TLS handshake for this local domain after everything is written. Close the connection instead if more input has
-    /// arrived (RFC 6120, 5.4.3.3).
+    /// Begin the TLS handshake for this local domain after everything is written. Close the
+    /// connection instead if more input has arrived (RFC 6120, 5.4.3.3).
     StartTls(String),
     /// Expect a new stream header (RFC 6120, 4.3.3).
     Restart,
     /// The stream has a further pair. Pairs are numbered from 0 in this order.
     Authenticated(Pair),
-    /// A pair was refused; a domain that the peer has not named is empty. This is for the status and the log.
+    /// A pair was refused; a domain that the peer has not named is empty. This is for the status
+    /// and the log.
     Refused(Pair, Refusal),
     /// The peer has violated the protocol. This is for the status and the log.
     Faulted(StreamError),
-    /// The next stanza is not passed on as it was sent, and its sender gets no error. This is for the metrics.
+    /// The next stanza is not passed on as it was sent, and its sender gets no error. This is for
+    /// the metrics.
     Dropped(Dropped),
     /// Propose a stanza for the log.
     Submit {
@@ -209,7 +213,8 @@ impl IncomingStream {
         self.management.is_some()
     }
 
-    /// Whether the machine takes no more frames. The caller then waits for the submitted stanzas, and calls [`Self::finish`].
+    /// Whether the machine takes no more frames. The caller then waits for the submitted stanzas,
+    /// and calls [`Self::finish`].
     #[must_use]
     pub fn has_ended(&self) -> bool {
         matches!(self.state, State::Ended(_))
@@ -244,7 +249,8 @@ impl IncomingStream {
             State::Ended(error) => error,
             State::AwaitHeader | State::Open => None,
         };
-        // Without XEP-0198, a peer may take a closing tag without an error as a confirmation of all its stanzas.
+        // Without XEP-0198, a peer may take a closing tag without an error as a confirmation of all
+        // its stanzas.
         let is_unconfirmed = self.management.is_none() && self.accepted < self.submitted;
         let error =
             error.or_else(|| is_unconfirmed.then(|| StreamCondition::InternalServerError.into()));
@@ -305,7 +311,8 @@ impl IncomingStream {
             let required = element("required").empty();
             return element("starttls").ns(ns::TLS).child(required);
         }
-        // EXTERNAL is offered for any certificate, so that its failure can tell the peer what is wrong.
+        // EXTERNAL is offered for any certificate, so that its failure can tell the peer what is
+        // wrong.
         let external = element("mechanism").text("EXTERNAL");
         let step = match (self.pairs.is_empty(), &self.remote) {
             (true, Some(_)) => element("mechanisms").ns(ns::SASL).child(external),
@@ -313,7 +320,8 @@ impl IncomingStream {
             (false, _) => element("sm").ns(ns::SM).empty(),
         };
         let errors = element("errors").empty();
-        // After dialback there are no new features, so these are the limits of an authenticated stream.
+        // After dialback there are no new features, so these are the limits of an authenticated
+        // stream.
         let limits = element("max-bytes").text(self.settings.max_stanza_bytes)
             + element("idle-seconds").text(self.settings.idle_seconds);
         step + element("dialback").ns(ns::DIALBACK_FEATURE).child(errors)

@@ -1,4 +1,5 @@
-//! The stream that this server opens to another one (RFC 6120, XEP-0178, XEP-0220, XEP-0198, XEP-0478).
+//! The stream that this server opens to another one (RFC 6120, XEP-0178, XEP-0220, XEP-0198,
+//! XEP-0478).
 //!
 //! | State | Input | Next state |
 //! |---|---|---|
@@ -10,9 +11,11 @@
 //! | `Dialback`, or `Features` after SASL | a valid result; features | `Enabling` if XEP-0198 is offered, else `Established` |
 //! | `Enabling` | `<enabled/>` or `<failed/>` | `Established` |
 //!
-//! TLS is required, and the caller verifies the certificate. Streams are never resumed. [`InFlight`] tracks what the peer has confirmed.
+//! TLS is required, and the caller verifies the certificate. Streams are never resumed.
+//! [`InFlight`] tracks what the peer has confirmed.
 //!
-//! The stream has one direction, but ejabberd returns an error on it for a stanza that it cannot decode. Nothing else is taken from it.
+//! The stream has one direction, but ejabberd returns an error on it for a stanza that it cannot
+//! decode. Nothing else is taken from it.
 
 mod fault;
 mod in_flight;
@@ -75,7 +78,8 @@ pub enum Step {
     Continue,
     /// The peer has sent its header. Wait for another frame.
     Opened,
-    /// Perform the TLS handshake, then call [`OutgoingStream::open`]. The caller must fail if it has already received more bytes.
+    /// Perform the TLS handshake, then call [`OutgoingStream::open`]. The caller must fail if it
+    /// has already received more bytes.
     StartTls,
     /// Expect a new stream header (RFC 6120, 4.3.3).
     Restart,
@@ -103,8 +107,8 @@ pub struct Negotiated {
 impl OutgoingStream {
     /// A stream from the `local` domain to the `remote` one. [`Self::open`] must follow.
     ///
-    /// The stream keeps the spelling of `remote`. Prosody and ejabberd know an internationalised domain only in the form that their
-    /// configuration has, which may be A-labels (RFC 5890).
+    /// The stream keeps the spelling of `remote`. Prosody and ejabberd know an internationalised
+    /// domain only in the form that their configuration has, which may be A-labels (RFC 5890).
     #[must_use]
     pub fn new(local: &str, remote: &str) -> Self {
         Self {
@@ -136,8 +140,8 @@ impl OutgoingStream {
         Some([bare.strip_suffix(&self.remote)?, &self.spelled, resource].concat())
     }
 
-    /// What the peer has returned in the frame that was just handled: an error without the stanza that it quotes, or anything else,
-    /// which is dropped.
+    /// What the peer has returned in the frame that was just handled: an error without the stanza
+    /// that it quotes, or anything else, which is dropped.
     pub fn take_returned(&mut self) -> Option<Result<Stanza, Dropped>> {
         let received = self.returned.take()?;
         Some(self.error_of_pair(&received).ok_or(Dropped::Unexpected))
@@ -277,7 +281,8 @@ impl OutgoingStream {
         }
         self.offers_management = offered("sm", ns::SM).is_some();
         if self.is_authenticated {
-            // An earlier limit may be that for unauthenticated peers, so none is known after dialback.
+            // An earlier limit may be that for unauthenticated peers, so none is known after
+            // dialback.
             self.max_bytes = offered("limits", ns::STREAM_LIMITS)
                 .and_then(|limits| limits.text_of("max-bytes")?.trim().parse().ok())
                 .map(|bytes: usize| bytes.max(MIN_STANZA_BYTES));
@@ -332,7 +337,8 @@ impl OutgoingStream {
         })
     }
 
-    /// The reason why the certificate was rejected is usually more useful than the failure of the fallback.
+    /// The reason why the certificate was rejected is usually more useful than the failure of the
+    /// fallback.
     fn with_sasl_failure(&self, fault: Fault) -> Fault {
         match &self.sasl_failure {
             Some(reason) => Fault::Rejected(format!(

@@ -1,4 +1,5 @@
-//! Which clusters are told to get a floating address. The other findings are tested with keepalived.
+//! Which clusters are told to get a floating address. The other findings are tested with
+//! keepalived.
 
 use super::*;
 

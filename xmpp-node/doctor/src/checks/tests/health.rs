@@ -1,4 +1,5 @@
-//! Members that answer and cannot be relied on: hanging disks, nodes that are not ready, long round trips.
+//! Members that answer and cannot be relied on: hanging disks, nodes that are not ready, long round
+//! trips.
 
 use xmpp_node_api::status::{DiskFile, Health, PendingWrite, TimingStatus, reason};
 

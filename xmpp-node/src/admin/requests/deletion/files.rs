@@ -1,4 +1,5 @@
-//! The requests `show_file` and `delete_file`. A URL grants access to its file and may contain a key, so no error or log repeats it.
+//! The requests `show_file` and `delete_file`. A URL grants access to its file and may contain a
+//! key, so no error or log repeats it.
 
 use std::time::Duration;
 
@@ -56,7 +57,8 @@ impl Node {
         Ok(found)
     }
 
-    /// Only the segment with the id counts, so scheme and host may be any, such as `aesgcm://` of an encrypted file.
+    /// Only the segment with the id counts, so scheme and host may be any, such as `aesgcm://` of
+    /// an encrypted file.
     fn file_id(&self, url: &Secret) -> Result<FileId, AdminError> {
         let keys = uploads(&self.streams.applied.router()).keys();
         url.expose()

@@ -64,7 +64,8 @@ impl Node {
         };
         self.delete_found(find, no_message("id", owner, id)).await?;
 
-        // The leader removes corrections and files. It continues after this wait if the store is slow.
+        // The leader removes corrections and files. It continues after this wait if the store is
+        // slow.
         let (applied, end) = (&self.streams.applied, Instant::now() + REMAINS_TIMEOUT);
         while retraction::is_pending(&applied.router(), id) && Instant::now() < end {
             sleep(Duration::from_millis(20)).await;
@@ -72,7 +73,8 @@ impl Node {
         Ok(())
     }
 
-    /// The owner, a page of the messages that fit, and whether there may be more. An unknown id is an error.
+    /// The owner, a page of the messages that fit, and whether there may be more. An unknown id is
+    /// an error.
     async fn search_messages(
         &self,
         search: &MessageSearch,
@@ -194,7 +196,8 @@ impl Node {
         Ok(page.rows.first().map(|it| it.id))
     }
 
-    /// At least as many messages as the query asks for, if they exist, and whether there may be more.
+    /// At least as many messages as the query asks for, if they exist, and whether there may be
+    /// more.
     async fn archived_messages(
         &self,
         mut query: Query,

@@ -1,4 +1,5 @@
-//! The request `change_federation`. It becomes one command, which names single entries, so that it never reverts a concurrent change.
+//! The request `change_federation`. It becomes one command, which names single entries, so that it
+//! never reverts a concurrent change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -148,7 +149,8 @@ fn of_domain(
         || listed
             .iter()
             .any(|(it, allows)| old.allowed.contains(it) != *allows);
-    // Otherwise all fields are sent, because those that are equal now may differ when the command is applied.
+    // Otherwise all fields are sent, because those that are equal now may differ when the command
+    // is applied.
     if !differs {
         return Ok(Vec::new());
     }

@@ -1,7 +1,8 @@
 //! Requests that change groups.
 //!
 //! A request is checked as a whole first. Then each member gets a command of its own, since one new
-//! member can already mean thousands of stanzas. If a request is interrupted, repeating it completes it.
+//! member can already mean thousands of stanzas. If a request is interrupted, repeating it
+//! completes it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

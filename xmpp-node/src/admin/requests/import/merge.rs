@@ -1,7 +1,8 @@
 //! The requests `merge_import` and `list_imported`. Any member fulfils them.
 //!
-//! The node reports the plan that each command had before it was proposed, and what a refused command has left undone.
-//! `apply` decides again, so it never overwrites a change that somebody makes in between.
+//! The node reports the plan that each command had before it was proposed, and what a refused
+//! command has left undone. `apply` decides again, so it never overwrites a change that somebody
+//! makes in between.
 
 use std::collections::BTreeSet;
 use std::mem::take;
@@ -131,7 +132,8 @@ impl Node {
         Ok(done)
     }
 
-    /// Proposes the commands, and disables the `removed` users once they are added. Each comes with the index of its record.
+    /// Proposes the commands, and disables the `removed` users once they are added. Each comes with
+    /// the index of its record.
     async fn propose_merges(
         &self,
         commands: &[(usize, origins::Command)],

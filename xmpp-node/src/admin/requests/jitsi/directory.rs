@@ -20,7 +20,8 @@ pub(super) fn keep_settings(wanted: &Jitsi, new: &mut Domain, present: &Domain) 
     }
 }
 
-/// How the new directory would change the users of the present one. The way to the servers of LDAP may differ.
+/// How the new directory would change the users of the present one. The way to the servers of LDAP
+/// may differ.
 pub(super) fn change(present: &Directory, new: Option<&Directory>) -> Option<String> {
     let fields = |it: &Ldap| {
         [

@@ -1,4 +1,5 @@
-//! Copies the rules of conferences between the type of the admin API and those of the router, which know nothing of each other.
+//! Copies the rules of conferences between the type of the admin API and those of the router, which
+//! know nothing of each other.
 
 use xmpp_core::modules::jitsi::rules::{self, Rules};
 use xmpp_core::modules::jitsi::{Features, Site};

@@ -1,4 +1,5 @@
-//! Reads the settings of an installation back from the domains, room services and users that they have made.
+//! Reads the settings of an installation back from the domains, room services and users that they
+//! have made.
 
 use xmpp_core::modules::accounts;
 use xmpp_core::modules::jitsi::{self, Site};
@@ -47,7 +48,8 @@ impl Node {
         })
     }
 
-    /// Checks the passwords that a request sets, and returns them with the addresses of their accounts.
+    /// Checks the passwords that a request sets, and returns them with the addresses of their
+    /// accounts.
     pub(super) fn jitsi_passwords(
         &self,
         wanted: &Jitsi,

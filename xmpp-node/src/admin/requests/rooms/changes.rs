@@ -94,7 +94,8 @@ impl Node {
         )
     }
 
-    /// The archive switch that a command must carry. Below its level, every room is archived anyway.
+    /// The archive switch that a command must carry. Below its level, every room is archived
+    /// anyway.
     pub(super) fn archive_switch(&self, settings: &RoomSettings) -> Option<bool> {
         let has_switch = self.streams.applied.router().level() >= Level::ROOM_ARCHIVE_SWITCH;
         settings.archived.filter(|is_on| has_switch || !is_on)

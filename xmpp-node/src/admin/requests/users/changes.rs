@@ -1,4 +1,5 @@
-//! Requests that disable and enable a user, end a session, or change a user's display name and groups.
+//! Requests that disable and enable a user, end a session, or change a user's display name and
+//! groups.
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::accounts::{self, DisabledBy};

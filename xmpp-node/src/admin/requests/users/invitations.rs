@@ -1,4 +1,5 @@
-//! Requests about invitations and password resets. A token leaves the node only in the response that creates it.
+//! Requests about invitations and password resets. A token leaves the node only in the response
+//! that creates it.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +22,8 @@ use crate::node::Node;
 use crate::replication::consensus::ConsensusError;
 use crate::security::sealing;
 
-/// The default lifetime of a reset in seconds. It is shorter than that of an invitation, since the link opens an existing account.
+/// The default lifetime of a reset in seconds. It is shorter than that of an invitation, since the
+/// link opens an existing account.
 const RESET_SECONDS: u32 = 86_400;
 
 /// What a new user gets.
@@ -197,7 +199,8 @@ impl Node {
     ) -> Result<UserInvitation, AdminError> {
         let id = TokenHash::of_link(id.expose())
             .map_or_else(|| id.expose().to_ascii_lowercase(), TokenHash::id);
-        // An invitation that permits nothing now can become valid again, such as when its creator is enabled.
+        // An invitation that permits nothing now can become valid again, such as when its creator
+        // is enabled.
         let found = {
             let router = self.streams.applied.router();
             let table = invitations::table(&router);

@@ -1,4 +1,5 @@
-//! Keeps a trial from locking the bind account. It binds at all addresses, and a domain counts the wrong passwords of all its controllers.
+//! Keeps a trial from locking the bind account. It binds at all addresses, and a domain counts the
+//! wrong passwords of all its controllers.
 
 use tokio::sync::Mutex;
 use xmpp_node_api::admin::DirectoryFault;

@@ -30,7 +30,8 @@ pub(super) fn is_refusal(fault: &DirectoryFault) -> bool {
     fault.field != "ldap.urls"
 }
 
-/// One fault for those of several servers. A refusal comes first and determines the field, because it says more about the settings.
+/// One fault for those of several servers. A refusal comes first and determines the field, because
+/// it says more about the settings.
 pub(super) fn combined(mut all: Vec<DirectoryFault>) -> DirectoryFault {
     all.sort_by_key(|it| !is_refusal(it));
     let joined = |part: fn(&DirectoryFault) -> &str| {

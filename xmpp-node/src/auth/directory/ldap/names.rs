@@ -1,4 +1,5 @@
-//! Filters (RFC 4515), distinguished names (RFC 4514), and the one name that an entry has as a user (XEP-0106) or as a group.
+//! Filters (RFC 4515), distinguished names (RFC 4514), and the one name that an entry has as a user
+//! (XEP-0106) or as a group.
 
 use std::collections::{HashMap, HashSet};
 
@@ -61,7 +62,8 @@ impl UserFilter {
         self.text.replace("%u", "*")
     }
 
-    /// The localpart of the entry with these values of the attribute. Of several, the one in the DN counts, or else the first.
+    /// The localpart of the entry with these values of the attribute. Of several, the one in the DN
+    /// counts, or else the first.
     pub(super) fn name(&self, dn: &str, values: &[String]) -> Option<String> {
         let dn = normal_dn(dn);
         let is_in_dn =
@@ -113,7 +115,8 @@ pub(super) fn member_condition(dn: &str, uid: &str) -> String {
     format!("(member={dn})(uniqueMember={dn})(memberUid={uid})")
 }
 
-/// A distinct name for each group, given its DN and its `cn`. Groups with the same `cn` get the names of their units appended.
+/// A distinct name for each group, given its DN and its `cn`. Groups with the same `cn` get the
+/// names of their units appended.
 pub(super) fn group_names(groups: &[(&str, &str)]) -> Vec<String> {
     let mut by_cn = HashMap::<&str, Vec<usize>>::new();
     for (at, (_, cn)) in groups.iter().enumerate() {

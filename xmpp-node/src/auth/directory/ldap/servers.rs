@@ -1,6 +1,7 @@
 //! The addresses of an LDAP server, and the order in which they are tried.
 //!
-//! The name of an Active Directory domain has an address for each domain controller, and some of them may be unreachable from a node.
+//! The name of an Active Directory domain has an address for each domain controller, and some of
+//! them may be unreachable from a node.
 //!
 //! Bounds: [`ADDRESSES`] addresses of a name are used.
 
@@ -43,7 +44,8 @@ impl Server {
         }
     }
 
-    /// The servers in the order of their last failures, beginning with those that have never failed.
+    /// The servers in the order of their last failures, beginning with those that have never
+    /// failed.
     pub(super) fn in_order(all: &[Self]) -> Vec<&Self> {
         let mut all: Vec<_> = all.iter().collect();
         all.sort_by_cached_key(|it| lock(&it.history).given_up);
@@ -57,7 +59,8 @@ impl Server {
             .await
     }
 
-    /// Domain controllers are also name servers, so a silent one slows down each lookup. Then the last answer stays in use.
+    /// Domain controllers are also name servers, so a silent one slows down each lookup. Then the
+    /// last answer stays in use.
     async fn resolve(
         &self,
         lookup: impl Future<Output = io::Result<Vec<SocketAddr>>>,
@@ -91,7 +94,8 @@ impl Server {
         addresses
     }
 
-    /// Records the outcome of a call. If the server has several addresses, a fault then names the one that has failed.
+    /// Records the outcome of a call. If the server has several addresses, a fault then names the
+    /// one that has failed.
     pub(super) fn record<T>(
         &self,
         address: SocketAddr,

@@ -61,7 +61,8 @@ impl Session<'_> {
             entries.push(entry)
         })
         .await?;
-        // Servers ignore spaces and accents, and an entry may have several values. Only its one name counts.
+        // Servers ignore spaces and accents, and an entry may have several values. Only its one
+        // name counts.
         entries.retain(|entry| {
             self.name(entry).as_deref() == Some(local) && !closed::is_closed(entry)
         });
@@ -128,7 +129,8 @@ impl Session<'_> {
         }
     }
 
-    /// All who may log in, by their localparts, and descriptions of the entries that cannot get a JID.
+    /// All who may log in, by their localparts, and descriptions of the entries that cannot get a
+    /// JID.
     pub(in crate::auth::directory) async fn everybody(
         &self,
     ) -> Result<(BTreeMap<String, Person>, Vec<String>), DirectoryFault> {
@@ -183,7 +185,8 @@ impl Session<'_> {
             .name(&entry.dn, values(entry, &self.ldap.users.attribute))
     }
 
-    /// What `memberUid` has for an entry, with its capitals. The name for log-ins may be of another attribute, and be another person's `uid`.
+    /// What `memberUid` has for an entry, with its capitals. The name for log-ins may be of another
+    /// attribute, and be another person's `uid`.
     fn uid<'a>(&self, entry: &'a SearchEntry, local: &'a str) -> &'a str {
         let (uids, names) = (
             values(entry, "uid"),

@@ -1,8 +1,8 @@
 //! Reads a user from the claims of a token whose signature is valid. Pure.
 //!
-//! The subject of an account names the claim by which it was linked: `ISSUER ID` for `sub`, and otherwise `ISSUER#CLAIM ID`. After the
-//! setting `id_claim` has changed, a token must therefore still match that former claim once, and only then does the account move to the new
-//! one.
+//! The subject of an account names the claim by which it was linked: `ISSUER ID` for `sub`, and
+//! otherwise `ISSUER#CLAIM ID`. After the setting `id_claim` has changed, a token must therefore
+//! still match that former claim once, and only then does the account move to the new one.
 
 use std::borrow::Cow;
 
@@ -200,7 +200,8 @@ impl Claims<'_> {
         }))
     }
 
-    /// Whether the claim, or an element of it, is one of these. Numbers and booleans count as their text.
+    /// Whether the claim, or an element of it, is one of these. Numbers and booleans count as their
+    /// text.
     fn has_any(&self, name: &str, allowed: &[String]) -> bool {
         let is_allowed = |value: &Value| match value {
             Value::String(text) => allowed.contains(text),

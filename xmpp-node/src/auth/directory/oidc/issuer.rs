@@ -1,8 +1,9 @@
 //! The signing keys of an issuer, found by its configuration (OpenID Connect Discovery, 4).
 //!
-//! The last keys stay in force until the issuer publishes another set, and a token that they verify never waits for the issuer.
-//! Anybody can cause a fetch with an unknown `kid`, so all callers share one fetch, and at most one begins in each [`MIN_INTERVAL`].
-//! Wrong signatures cause at most one in each [`DOUBT_INTERVAL`].
+//! The last keys stay in force until the issuer publishes another set, and a token that they verify
+//! never waits for the issuer. Anybody can cause a fetch with an unknown `kid`, so all callers
+//! share one fetch, and at most one begins in each [`MIN_INTERVAL`]. Wrong signatures cause at most
+//! one in each [`DOUBT_INTERVAL`].
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -28,7 +29,8 @@ pub(super) struct Issuer {
     url: String,
     client: HttpClient,
     keys: Mutex<Option<Arc<Tokens>>>,
-    /// The response from which `keys` were read. Reading it again would repeat the warnings about skipped keys.
+    /// The response from which `keys` were read. Reading it again would repeat the warnings about
+    /// skipped keys.
     published: Mutex<Vec<u8>>,
     /// Why the last fetch has failed.
     fault: Mutex<Option<DirectoryFault>>,
@@ -130,7 +132,8 @@ impl Issuer {
             return Ok(keys);
         }
         let keys = Tokens::of_key_set(&set).map(Arc::new);
-        // A set without a usable key revokes the former ones. Any other response, such as a proxy's error page, does not.
+        // A set without a usable key revokes the former ones. Any other response, such as a proxy's
+        // error page, does not.
         if keys.is_ok()
             || serde_json::from_slice::<Value>(&set).is_ok_and(|it| it["keys"].is_array())
         {

@@ -1,4 +1,5 @@
-//! Copies stanzas from the queue of a route to the write buffer of its link. Unlike those for clients, they get no `<stanza-id/>`.
+//! Copies stanzas from the queue of a route to the write buffer of its link. Unlike those for
+//! clients, they get no `<stanza-id/>`.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ use xmpp_core::xml::element;
 use super::{ERROR_BYTES, IDLE_TIMEOUT, Link, MAX_ALLOWANCE};
 
 impl Link<'_> {
-    /// Appends stanzas until the buffer or the window is full, or a deferred reply must wait for its rows.
+    /// Appends stanzas until the buffer or the window is full, or a deferred reply must wait for
+    /// its rows.
     pub(super) fn fill(&mut self, router: &Router, session: &Session, now: Duration) {
         let Some(route) = session.route() else { return };
         let clock = self.attachment.links.applied.stamp();
@@ -79,7 +81,8 @@ impl Link<'_> {
         Some(bytes)
     }
 
-    /// Appends an error in place of an answer that exceeds the peer's limit. Nobody may bounce an answer, and its recipient waits for it.
+    /// Appends an error in place of an answer that exceeds the peer's limit. Nobody may bounce an
+    /// answer, and its recipient waits for it.
     fn write_error_instead(&mut self, item: &Item) -> Option<usize> {
         let text = "The answer exceeds the size limit of your server";
         let mut error = item.clone();
@@ -93,10 +96,12 @@ impl Link<'_> {
     }
 }
 
-/// The `<delay/>` (XEP-0203) for a stanza that has waited, or nothing. An IQ has exactly one child, and an earlier delay stays the only one.
+/// The `<delay/>` (XEP-0203) for a stanza that has waited, or nothing. An IQ has exactly one child,
+/// and an earlier delay stays the only one.
 ///
-/// A remote room passes the element on. So it has no `from`, which would reveal the server of an anonymous occupant, and a user's message
-/// to a room has none at all, because the occupants would take it for history.
+/// A remote room passes the element on. So it has no `from`, which would reveal the server of an
+/// anonymous occupant, and a user's message to a room has none at all, because the occupants would
+/// take it for history.
 fn delay(item: &Item, clock: u64) -> String {
     let stanza = &item.stanza;
     let has_waited = clock.saturating_sub(item.stamp) >= LATE_MILLISECONDS;
@@ -118,5 +123,6 @@ fn delay(item: &Item, clock: u64) -> String {
 }
 
 const FILL_BYTES: usize = 64 << 10;
-/// Clients take a delayed message of a room for history, so the time to establish a link does not count as a delay.
+/// Clients take a delayed message of a room for history, so the time to establish a link does not
+/// count as a delay.
 const LATE_MILLISECONDS: u64 = 5000;

@@ -1,7 +1,8 @@
 //! Decides when a link that has fallen behind lets the senders in its queue take turns.
 //!
-//! The link writes nothing while its command is under way, because positions after the last written stanza change. A link that catches
-//! up within [`INTERVAL`], or has only one sender, proposes nothing.
+//! The link writes nothing while its command is under way, because positions after the last written
+//! stanza change. A link that catches up within [`INTERVAL`], or has only one sender, proposes
+//! nothing.
 
 use std::time::Duration;
 
@@ -20,7 +21,8 @@ pub(super) struct Turns {
 }
 
 impl Link<'_> {
-    /// Writes what it can, unless the queue must be sorted first. The caller holds the lock of the router.
+    /// Writes what it can, unless the queue must be sorted first. The caller holds the lock of the
+    /// router.
     pub(super) fn fill_in_turns(&mut self, router: &Router, session: &Session, now: Duration) {
         let (turns, queue) = (&mut self.turns, &session.queue);
         let pause = INTERVAL + PER_STANZA * u32::try_from(queue.len()).unwrap_or(u32::MAX);
@@ -31,7 +33,8 @@ impl Link<'_> {
             (turns.request, turns.due) = (None, Some(now + pause));
         }
         if turns.due.is_some_and(|it| now >= it) && self.in_flight.has_room() {
-            // The last sorted stanza has the latest turn, so further ones of its sender belong behind it.
+            // The last sorted stanza has the latest turn, so further ones of its sender belong
+            // behind it.
             let written = self.in_flight.written();
             let checked = written.max(turns.sorted.saturating_sub(1));
             turns.sorted = queue.end();

@@ -1,4 +1,5 @@
-//! Two nodes with real links and routers, and a log that commits at once. A third node has the client.
+//! Two nodes with real links and routers, and a log that commits at once. A third node has the
+//! client.
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -202,7 +202,8 @@ impl Job<'_> {
         let former = self.record.certificate.as_ref();
         let former =
             former.filter(|it| it.suggested.is_some() && it.directory == settings.directory);
-        // A renewal that names its predecessor is exempt from rate limits (RFC 9773, 5), but the CA may refuse that.
+        // A renewal that names its predecessor is exempt from rate limits (RFC 9773, 5), but the CA
+        // may refuse that.
         let renewal = match former.and_then(|it| identifier(it).ok()) {
             Some(id) => Some(
                 account
@@ -291,7 +292,8 @@ impl Job<'_> {
         })
     }
 
-    /// Without an answer, the former time of renewal stays, and the CA is asked again in six hours (RFC 9773, 4.3.3).
+    /// Without an answer, the former time of renewal stays, and the CA is asked again in six hours
+    /// (RFC 9773, 4.3.3).
     async fn ask(&mut self) -> Result<(), ConsensusError> {
         let Some(mut certificate) = self.record.certificate.clone() else {
             return Ok(());

@@ -1,7 +1,9 @@
-//! What a node remembers of its capacities across restarts, and the estimate of the days left. Pure.
+//! What a node remembers of its capacities across restarts, and the estimate of the days left.
+//! Pure.
 //!
-//! A sample is what was free of each resource, once a day. The growth is the mean of the daily changes without their highest and lowest
-//! quarter. So an import, an erasure or a larger limit does not count as growth, and does not hide it either.
+//! A sample is what was free of each resource, once a day. The growth is the mean of the daily
+//! changes without their highest and lowest quarter. So an import, an erasure or a larger limit
+//! does not count as growth, and does not hide it either.
 //!
 //! Bounds: [`SAMPLES`] samples, each with one number for each capacity.
 
@@ -54,7 +56,8 @@ impl History {
         self.samples.drain(..surplus);
     }
 
-    /// The days until a resource is full, if it grows. One whose data expires after `retention` days may level off below its limit.
+    /// The days until a resource is full, if it grows. One whose data expires after `retention`
+    /// days may level off below its limit.
     pub(super) fn days_left(
         &self,
         capacity: &Capacity,
@@ -95,7 +98,8 @@ impl History {
         report.filter(|it| is_current(it, now))
     }
 
-    /// Takes a new report. It replaces the last one also if the member that got that one has a clock that is ahead.
+    /// Takes a new report. It replaces the last one also if the member that got that one has a
+    /// clock that is ahead.
     pub(super) fn report(&mut self, now: Timestamp, needed_bytes: u64, available_bytes: u64) {
         let last = self.backup_volume(now);
         let after_last = last.map(|it| Timestamp::from_unix_ms(it.reported.unix_ms() + 1));
@@ -106,7 +110,8 @@ impl History {
         });
     }
 
-    /// Takes the report that another member has, if it is newer. One from a clock that is far ahead would hide all later ones.
+    /// Takes the report that another member has, if it is newer. One from a clock that is far ahead
+    /// would hide all later ones.
     pub(super) fn adopt(&mut self, report: BackupVolume, now: Timestamp) {
         if is_current(&report, now) {
             self.backup_volume = self.backup_volume(now).max(Some(report));

@@ -1,11 +1,13 @@
-//! What the state machine notes while it applies entries, so that members can compare their states later.
+//! What the state machine notes while it applies entries, so that members can compare their states
+//! later.
 //!
-//! Members apply entries at different times and in different groups. So each takes a digest after the first entry of each
-//! second, by the leader's time stamps: that is the same entry on all of them. The second also selects the part of the state.
-//! At rest, all members are at the same entry, and take the digest when they are asked.
+//! Members apply entries at different times and in different groups. So each takes a digest after
+//! the first entry of each second, by the leader's time stamps: that is the same entry on all of
+//! them. The second also selects the part of the state. At rest, all members are at the same entry,
+//! and take the digest when they are asked.
 //!
-//! The [`Terms`] are written to `terms.json` before each snapshot; the log has the rest. The file is not synced, since
-//! without it a node merely knows less.
+//! The [`Terms`] are written to `terms.json` before each snapshot; the log has the rest. The file
+//! is not synced, since without it a node merely knows less.
 //!
 //! Bounds: the last [`KEPT`] digests, and at most one in [`PAUSE`] while entries are applied.
 
@@ -27,7 +29,8 @@ use crate::replication::consensus::member_reports::LogPosition;
 use crate::replication::consensus::types::{Entry, Payload};
 use crate::security::identity::TERMS;
 
-/// See the module documentation. All changes of the applied state go through this, so a digest and its index belong together.
+/// See the module documentation. All changes of the applied state go through this, so a digest and
+/// its index belong together.
 #[derive(Debug)]
 pub(in crate::replication::consensus) struct Samples {
     applied: Arc<AppliedState>,
@@ -48,7 +51,8 @@ struct Noted {
 }
 
 impl Samples {
-    /// Reads the terms that are kept in `dir` for this node. A file that cannot be read is as good as none.
+    /// Reads the terms that are kept in `dir` for this node. A file that cannot be read is as good
+    /// as none.
     pub(in crate::replication::consensus) fn open(dir: &Path, applied: Arc<AppliedState>) -> Self {
         let file = dir.join(TERMS);
         let text = fs::read(&file).unwrap_or_default();
@@ -172,7 +176,8 @@ impl Noted {
 
 /// A member that is about a minute behind can still be compared.
 const KEPT: usize = 64;
-/// A node that catches up passes many seconds of the log in one of its own, and leaves their digests out.
+/// A node that catches up passes many seconds of the log in one of its own, and leaves their
+/// digests out.
 const PAUSE: Duration = Duration::from_millis(100);
 
 #[cfg(test)]

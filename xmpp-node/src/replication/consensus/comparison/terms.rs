@@ -1,8 +1,9 @@
 //! Which entries of each term this node has applied. Pure.
 //!
-//! Raft takes two entries with the same term and index for equal. After an old copy of a directory has voted, one term can
-//! have had two leaders, so a term is also known by a checksum of its first batch, which contains the leader's time. Two
-//! nodes can compare this at any index that both have passed, long after the log has dropped the entry.
+//! Raft takes two entries with the same term and index for equal. After an old copy of a directory
+//! has voted, one term can have had two leaders, so a term is also known by a checksum of its first
+//! batch, which contains the leader's time. Two nodes can compare this at any index that both have
+//! passed, long after the log has dropped the entry.
 //!
 //! Bounds: the last [`KEPT`] terms.
 
@@ -35,7 +36,8 @@ pub(super) enum FirstBatch {
 }
 
 impl Term {
-    /// Whether two logs are the same up to an index that both of these contain; none if that cannot be told.
+    /// Whether two logs are the same up to an index that both of these contain; none if that cannot
+    /// be told.
     pub(super) fn is_same(&self, other: &Self) -> Option<bool> {
         match (self.first_batch, other.first_batch) {
             _ if self.number != other.number => Some(false),
@@ -100,8 +102,8 @@ const KEPT: usize = 1000;
 mod tests {
     use super::*;
 
-    /// The terms after these entries: term, index and batch. A snapshot has skipped the indexes that are missing, and ended
-    /// in the term of the entry after it.
+    /// The terms after these entries: term, index and batch. A snapshot has skipped the indexes
+    /// that are missing, and ended in the term of the entry after it.
     fn after(entries: &[(u64, u64, &str)]) -> Terms {
         let (mut terms, mut before) = (Terms::default(), None::<LogPosition>);
         for &(term, index, batch) in entries {

@@ -49,7 +49,8 @@ pub(super) enum Relation {
 }
 
 impl Relation {
-    /// Compares an answer with this node's `digest` at the point of its question, and with its terms.
+    /// Compares an answer with this node's `digest` at the point of its question, and with its
+    /// terms.
     pub(super) fn of(
         question: &Question,
         digest: Option<&str>,
@@ -89,8 +90,8 @@ pub(super) enum Verdict {
 }
 
 impl Verdict {
-    /// `voters` counts all voters, and `votes` says whether this node is one. `others` has the relation of each other
-    /// voter that answered, and whether that one has stopped for good.
+    /// `voters` counts all voters, and `votes` says whether this node is one. `others` has the
+    /// relation of each other voter that answered, and whether that one has stopped for good.
     pub(super) fn of(voters: usize, votes: bool, others: &[(Relation, bool)]) -> Self {
         let count = |relation| others.iter().filter(|(it, _)| *it == relation).count();
         let differing = count(Relation::OtherState) + count(Relation::OtherLog);

@@ -1,9 +1,10 @@
 //! Keeps rivals from splitting the votes.
 //!
-//! On a long way, several members ask for pre-votes before they hear of each other. Each can get a quorum of them, and
-//! then none gets a quorum of votes. So a member *backs* one candidate: itself when it asks, or the last one that it has
-//! granted a pre-vote. Its own pre-votes count only while it backs itself. For a round trip, which the candidate needs
-//! for its next step, it refuses rivals of a lower [`Rank`], and does not begin to ask.
+//! On a long way, several members ask for pre-votes before they hear of each other. Each can get a
+//! quorum of them, and then none gets a quorum of votes. So a member *backs* one candidate: itself
+//! when it asks, or the last one that it has granted a pre-vote. Its own pre-votes count only while
+//! it backs itself. For a round trip, which the candidate needs for its next step, it refuses
+//! rivals of a lower [`Rank`], and does not begin to ask.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -13,7 +14,8 @@ use tokio::time::Instant;
 
 use crate::replication::consensus::types::LogId;
 
-/// How often a candidate is backed for one term. One that cannot reach a quorum asks for ever, and would hold up the others.
+/// How often a candidate is backed for one term. One that cannot reach a quorum asks for ever, and
+/// would hold up the others.
 const CHANCES: u8 = 2;
 
 /// The order of candidates: the longer log goes first, then the lower id.

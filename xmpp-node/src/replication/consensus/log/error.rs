@@ -128,8 +128,8 @@ pub enum Damage {
 }
 
 impl Damage {
-    /// Whether a newer build wrote this. It passed its checksum, and has a version or kind that comes after those that
-    /// this build knows.
+    /// Whether a newer build wrote this. It passed its checksum, and has a version or kind that
+    /// comes after those that this build knows.
     pub(super) fn is_newer(self) -> bool {
         match self {
             Self::Version(version) => version > format::VERSION,
@@ -139,8 +139,8 @@ impl Damage {
         }
     }
 
-    /// Whether an interrupted write can look like this. A group or record that passes its checksum was
-    /// written completely.
+    /// Whether an interrupted write can look like this. A group or record that passes its checksum
+    /// was written completely.
     pub(super) fn may_be_torn(self) -> bool {
         matches!(self, Self::Group | Self::Record)
     }

@@ -1,9 +1,9 @@
 //! The format of a segment: reads and writes head, groups and records as bytes, without any file.
 //!
 //! All integers are little-endian; the module above shows the layout. Checksums are CRC-32, started
-//! from the segment's salt: so neither remains of another segment nor the content of a stanza can pass
-//! for a group. The checksum of a record also starts from its offset, so that a block that was written
-//! to the wrong place does not pass either.
+//! from the segment's salt: so neither remains of another segment nor the content of a stanza can
+//! pass for a group. The checksum of a record also starts from its offset, so that a block that was
+//! written to the wrong place does not pass either.
 
 use std::io::IoSlice;
 
@@ -28,8 +28,8 @@ pub(super) const HEAD_BYTES: usize = 32;
 pub(super) const GROUP_HEADER_BYTES: usize = 32;
 /// Length of a record before its body, bytes.
 const RECORD_HEADER_BYTES: usize = 9;
-/// Payloads shorter than this, in bytes, are copied beside their header, which is cheaper than another slice in the
-/// write.
+/// Payloads shorter than this, in bytes, are copied beside their header, which is cheaper than
+/// another slice in the write.
 const COPY_BELOW: usize = 1024;
 
 /// Flag of a group: the segment ends here, the next one exists and is durable.

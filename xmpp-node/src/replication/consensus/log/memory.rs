@@ -1,7 +1,7 @@
 //! The log in memory: every entry that is not purged. All reads are answered from here.
 //!
-//! It grows until [`Memory::purge`], which follows a snapshot. Each entry has a weight, so that snapshots can be taken
-//! by bytes. Indices are contiguous from the first entry to the last.
+//! It grows until [`Memory::purge`], which follows a snapshot. Each entry has a weight, so that
+//! snapshots can be taken by bytes. Indices are contiguous from the first entry to the last.
 
 use std::collections::VecDeque;
 use std::ops::{Bound, RangeBounds};
@@ -13,7 +13,8 @@ use super::super::types::{Entry, LogId, Payload};
 use super::error::Damage;
 use super::state::State;
 
-/// Bytes that each entry counts besides its payload: the entry itself, its framing, the allocator's overhead.
+/// Bytes that each entry counts besides its payload: the entry itself, its framing, the allocator's
+/// overhead.
 const ENTRY_OVERHEAD: u64 = 128;
 /// Freeing more bytes of entries than this would delay the serving thread by milliseconds.
 const LARGE_PURGE: u64 = 16 << 20;
@@ -95,7 +96,8 @@ impl Memory {
     }
 
     /// The entries from `start` on and before `end` that together weigh at most `limit` bytes, and
-    /// always the first. Empty if the entry `start` is not there: the caller takes the first entry for `start`.
+    /// always the first. Empty if the entry `start` is not there: the caller takes the first entry
+    /// for `start`.
     pub(super) fn limited(&self, start: u64, end: u64, limit: u64) -> Vec<Entry> {
         let from = self.position(start);
         if self

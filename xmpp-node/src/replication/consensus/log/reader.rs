@@ -58,7 +58,8 @@ impl LogReader {
         found.first().map(|entry| entry.log_id)
     }
 
-    /// Waits until every entry that the log has now is on disk. It writes and syncs even if they are there already.
+    /// Waits until every entry that the log has now is on disk. It writes and syncs even if they
+    /// are there already.
     ///
     /// # Errors
     /// The log has failed, and the process ends.
@@ -66,7 +67,8 @@ impl LogReader {
         self.shared.sync(false)?.await.map_err(io::Error::other)?
     }
 
-    /// Begins a new segment. The older ones are deleted as soon as the entries that the log has afterwards are purged.
+    /// Begins a new segment. The older ones are deleted as soon as the entries that the log has
+    /// afterwards are purged.
     pub(crate) async fn begin_segment(&self) -> io::Result<()> {
         self.shared.sync(true)?.await.map_err(io::Error::other)?
     }
@@ -76,8 +78,8 @@ impl LogReader {
         self.shared.read(|log| log.state.purged).map(|it| it.index)
     }
 
-    /// For how long the write or sync that is under way has run; `None` while the writer rests. Entries, votes, new
-    /// segments and deletions all count. This never waits for the disk.
+    /// For how long the write or sync that is under way has run; `None` while the writer rests.
+    /// Entries, votes, new segments and deletions all count. This never waits for the disk.
     #[must_use]
     pub fn syncing_for(&self) -> Option<Duration> {
         self.shared.writing.age()
@@ -88,12 +90,14 @@ impl LogReader {
         index < self.shared.durable_end.load(Ordering::Relaxed)
     }
 
-    /// The entries up to this index are committed, so those that are appended from now on may wait for others.
+    /// The entries up to this index are committed, so those that are appended from now on may wait
+    /// for others.
     pub(crate) fn defer_upto(&self, index: u64) {
         self.shared.defer_upto(index);
     }
 
-    /// Another voter has the entries up to this index. Until one has later entries, this leader need not hear of their sync.
+    /// Another voter has the entries up to this index. Until one has later entries, this leader
+    /// need not hear of their sync.
     pub(crate) fn copied_upto(&self, index: u64) {
         self.shared.copied_upto(index);
     }
@@ -129,7 +133,8 @@ impl Flush for LogReader {
         let Ok(mut synced) = self.shared.sync(false) else {
             return;
         };
-        // The caller blocks a thread of the runtime, so it can use neither `await` nor `blocking_recv`.
+        // The caller blocks a thread of the runtime, so it can use neither `await` nor
+        // `blocking_recv`.
         let start = Instant::now();
         while matches!(synced.try_recv(), Err(TryRecvError::Empty)) && start.elapsed() < timeout {
             std::thread::sleep(Duration::from_millis(1));

@@ -1,8 +1,8 @@
-//! Recovery of the log when a node starts: it restores everything, drops an unfinished write at the end, or refuses a
-//! damaged log.
+//! Recovery of the log when a node starts: it restores everything, drops an unfinished write at the
+//! end, or refuses a damaged log.
 //!
-//! The module above has the rules. Nothing is written before the whole log has been read and found good, except that
-//! segments which never got their name are deleted.
+//! The module above has the rules. Nothing is written before the whole log has been read and found
+//! good, except that segments which never got their name are deleted.
 
 use std::collections::VecDeque;
 use std::fs;
@@ -99,7 +99,8 @@ pub(super) fn recover(dir: &Path, must_exist: bool) -> Result<Recovered, LogErro
     })
 }
 
-/// The entries of the log in `dir`, without a change to that directory, which a running node may use.
+/// The entries of the log in `dir`, without a change to that directory, which a running node may
+/// use.
 pub(in crate::replication::consensus) fn read(dir: &Path) -> Result<Vec<Entry>, LogError> {
     let numbers = list_with(dir, |_| Ok(()))?;
     let last = numbers.last().copied().unwrap_or(1);
@@ -109,13 +110,15 @@ pub(in crate::replication::consensus) fn read(dir: &Path) -> Result<Vec<Entry>, 
 
 /// The segments in front of the last gap, and those behind it.
 fn split(numbers: &[u64]) -> (&[u64], &[u64]) {
-    // Purging deletes segments from the front. If a crash undoes some of the deletions, older segments
-    // remain in front of a gap. Whether the rest is complete shows when it has been read.
+    // Purging deletes segments from the front. If a crash undoes some of the deletions, older
+    // segments remain in front of a gap. Whether the rest is complete shows when it has been
+    // read.
     let leftover = numbers.windows(2).rposition(|pair| pair[0] + 1 != pair[1]);
     numbers.split_at(leftover.map_or(0, |at| at + 1))
 }
 
-/// Reads and checks consecutive segments up to `last`. Returns their content, the last one, and one that lacks its seal.
+/// Reads and checks consecutive segments up to `last`. Returns their content, the last one, and one
+/// that lacks its seal.
 fn replay(
     dir: &Path,
     numbers: &[u64],
@@ -147,8 +150,8 @@ fn replay(
     }
     scan.check_tail()?;
     if replay.lacks_entries() {
-        // Segments are deleted only after a durable purge mark. If it is missing, it was in the tail that looked
-        // unfinished.
+        // Segments are deleted only after a durable purge mark. If it is missing, it was in the
+        // tail that looked unfinished.
         return Err(match scan.fault {
             Some(fault) => scan.damaged(fault.offset, fault.damage),
             None => LogError::Missing {
@@ -184,7 +187,8 @@ struct Scan {
     path: PathBuf,
     file: Bytes,
     head: Head,
-    /// Behind this there are only zeros, written ahead of what was to come. A group may end in zeros itself.
+    /// Behind this there are only zeros, written ahead of what was to come. A group may end in
+    /// zeros itself.
     written: usize,
     /// Everything before this offset is good. A seal does not count.
     end: usize,

@@ -1,4 +1,5 @@
-//! Segment files: their names, creation, appending and syncing. This module does not know what records mean.
+//! Segment files: their names, creation, appending and syncing. This module does not know what
+//! records mean.
 
 use std::fs::{self, File, OpenOptions};
 use std::hash::{BuildHasher as _, RandomState};
@@ -13,8 +14,8 @@ use super::state::State;
 /// Slices handed to one `writev` at most: `IOV_MAX` of Linux.
 const SLICES_AT_ONCE: usize = 1024;
 
-/// Zeros are written ahead for so many groups. The group that needs them waits for all of them, and a MiB takes
-/// milliseconds.
+/// Zeros are written ahead for so many groups. The group that needs them waits for all of them, and
+/// a MiB takes milliseconds.
 const GROUPS_AHEAD: u64 = 256;
 /// No zeros are written for a group of this length.
 const LARGE_GROUP_BYTES: u64 = 48 << 10;
@@ -80,8 +81,9 @@ pub(super) struct Segment {
 }
 
 impl Segment {
-    /// Creates segment `number` with the state that it begins with. When this returns, the segment is
-    /// durable under its name with head and state. So every segment that exists was complete once.
+    /// Creates segment `number` with the state that it begins with. When this returns, the segment
+    /// is durable under its name with head and state. So every segment that exists was complete
+    /// once.
     pub(super) fn create(
         dir: &Path,
         number: u64,
@@ -92,7 +94,8 @@ impl Segment {
         let path = path_of(dir, number);
         let unfinished = path.with_extension("tmp");
         let file = File::create(&unfinished).map_err(LogError::io("creating", &unfinished))?;
-        // The hash of the number, with the random keys of this process. It is no secret, but cannot be guessed.
+        // The hash of the number, with the random keys of this process. It is no secret, but cannot
+        // be guessed.
         let salt = RandomState::new().hash_one(number) as u32;
         let mut segment = Self {
             file,
@@ -127,8 +130,9 @@ impl Segment {
     /// Opens an existing segment of which `content` is good, drops the rest, and makes sure that
     /// everything is on disk.
     ///
-    /// The bytes behind `durable` may be in the page cache only. After a sync that failed, the kernel
-    /// takes them for written. So they are written once more, and this sync cannot skip them.
+    /// The bytes behind `durable` may be in the page cache only. After a sync that failed, the
+    /// kernel takes them for written. So they are written once more, and this sync cannot skip
+    /// them.
     pub(super) fn reopen(
         path: PathBuf,
         head: &Head,
@@ -158,8 +162,9 @@ impl Segment {
         Ok(segment)
     }
 
-    /// Writes zeros ahead of the content from now on, up to so many bytes at a time. Length and blocks of the file then
-    /// stay as they are while groups are appended. A sync writes data alone, about half of the work.
+    /// Writes zeros ahead of the content from now on, up to so many bytes at a time. Length and
+    /// blocks of the file then stay as they are while groups are appended. A sync writes data
+    /// alone, about half of the work.
     pub(super) fn write_ahead(&mut self, bytes: u64) {
         self.ahead = bytes;
     }
@@ -204,7 +209,8 @@ impl Segment {
     /// Writes zeros for further groups of about this length.
     fn fill(&mut self, group: u64) -> io::Result<()> {
         let end = self.len + self.ahead.min(group * GROUPS_AHEAD);
-        // Linux caches a file in pieces as large as the writes that made them, and a sync works through a whole piece.
+        // Linux caches a file in pieces as large as the writes that made them, and a sync works
+        // through a whole piece.
         let size = group
             .next_power_of_two()
             .clamp(PAGE_BYTES, ZEROS.len() as u64);
@@ -227,7 +233,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Uses the disk as an append does, without making the log longer: writes a zero behind the last group, and syncs.
+    /// Uses the disk as an append does, without making the log longer: writes a zero behind the
+    /// last group, and syncs.
     pub(super) fn probe(&mut self) -> Result<(), LogError> {
         let written = self.file.write_all_at(&[0], self.len);
         written.map_err(LogError::io("writing", &self.path))?;

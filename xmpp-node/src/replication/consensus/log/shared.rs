@@ -1,5 +1,6 @@
-//! Shared by the async side and the writer's thread: the log in memory, and the queue of operations that are not on
-//! disk yet. One mutex guards both. It is held only for work in memory, never across I/O or `.await`.
+//! Shared by the async side and the writer's thread: the log in memory, and the queue of operations
+//! that are not on disk yet. One mutex guards both. It is held only for work in memory, never
+//! across I/O or `.await`.
 
 use std::collections::VecDeque;
 use std::io;
@@ -362,8 +363,8 @@ impl Inner {
 
     /// The committed log id for the group that was just taken.
     ///
-    /// Returned only when the queue is empty: the id may cover any entry in the queue, and must not be
-    /// written before such an entry.
+    /// Returned only when the queue is empty: the id may cover any entry in the queue, and must not
+    /// be written before such an entry.
     fn take_committed(&mut self) -> Option<Option<LogId>> {
         let take = self.committed_changed && self.queue.is_empty();
         if take {

@@ -1,4 +1,5 @@
-//! The writer of a simulated node: a task on the node's clock, whose disk takes a random time for each sync.
+//! The writer of a simulated node: a task on the node's clock, whose disk takes a random time for
+//! each sync.
 //!
 //! If the node is killed, everything that still waits here is lost, as in a power cut.
 

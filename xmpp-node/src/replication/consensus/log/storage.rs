@@ -1,5 +1,5 @@
-//! The log as openraft's storage. Each operation changes the log in memory at once, and is queued for the writer. Only
-//! a vote waits until it is on disk.
+//! The log as openraft's storage. Each operation changes the log in memory at once, and is queued
+//! for the writer. Only a vote waits until it is on disk.
 
 use std::io;
 
@@ -28,14 +28,14 @@ impl RaftLogStorage<TypeConfig> for SegmentLog {
         saved.await.map_err(io::Error::other)?
     }
 
-    /// Written to disk with the next operation, or after the idle time, so it costs no write of its own.
-    /// If it is lost, the next start takes a little longer, and nothing else happens.
+    /// Written to disk with the next operation, or after the idle time, so it costs no write of its
+    /// own. If it is lost, the next start takes a little longer, and nothing else happens.
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
         self.shared.save_committed(committed)
     }
 
-    /// `None` if it lies beyond the log. It was written for a snapshot that was not installed then, and
-    /// entries of ours with that index need not be the same ones.
+    /// `None` if it lies beyond the log. It was written for a snapshot that was not installed then,
+    /// and entries of ours with that index need not be the same ones.
     async fn read_committed(&mut self) -> Result<Option<LogId>, io::Error> {
         Ok(self.shared.read(|log| {
             let held = log.state.committed.next_index() <= log.state.last.next_index();
@@ -55,8 +55,8 @@ impl RaftLogStorage<TypeConfig> for SegmentLog {
         self.shared.append(entries.into_iter().collect(), callback)
     }
 
-    /// Does not wait for the disk. The mark is in the file before any entry that is appended later. Until
-    /// there is one, it does no harm if the old entries come back.
+    /// Does not wait for the disk. The mark is in the file before any entry that is appended later.
+    /// Until there is one, it does no harm if the old entries come back.
     async fn truncate_after(&mut self, last_log_id: Option<LogId>) -> Result<(), io::Error> {
         self.shared.truncate_after(last_log_id)
     }

@@ -1,4 +1,5 @@
-//! The thread that writes the log. Everything that waits becomes one group, which takes one write and one sync.
+//! The thread that writes the log. Everything that waits becomes one group, which takes one write
+//! and one sync.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -197,8 +198,8 @@ struct Files {
 impl Files {
     /// Makes `operations` durable.
     ///
-    /// Returns whether a durable mark follows them. A vote is acknowledged only when there is one, so that
-    /// it can never pass for an unfinished write.
+    /// Returns whether a durable mark follows them. A vote is acknowledged only when there is one,
+    /// so that it can never pass for an unfinished write.
     fn write(
         &mut self,
         operations: &[Operation],
@@ -289,16 +290,16 @@ impl Files {
         }
     }
 
-    /// Writes a durable mark, without syncing it: a group without operations, whose header says that
-    /// everything before it is durable.
+    /// Writes a durable mark, without syncing it: a group without operations, whose header says
+    /// that everything before it is durable.
     fn mark(&mut self, committed: Option<Option<LogId>>, flags: u32) -> Result<(), LogError> {
         self.active.begin(&mut self.group);
         self.add_committed(committed);
         self.active.append(&mut self.group, flags)
     }
 
-    /// Starts a new segment. The old one is sealed only when the new one is durable. A seal without a
-    /// successor therefore means damage.
+    /// Starts a new segment. The old one is sealed only when the new one is durable. A seal without
+    /// a successor therefore means damage.
     fn roll(&mut self) -> Result<(), LogError> {
         if self.active.is_dirty() {
             self.sync()?;

@@ -1,10 +1,12 @@
-//! The messages of the membership check, and when an answer shows that a node's persistent state is outdated. Pure.
+//! The messages of the membership check, and when an answer shows that a node's persistent state is
+//! outdated. Pure.
 
 use serde::{Deserialize, Serialize};
 
 use crate::replication::consensus::member_reports::{LogPosition, MemberReport};
 
-/// The last run and request of a member that the cluster was recovered without. Any memory is older.
+/// The last run and request of a member that the cluster was recovered without. Any memory is
+/// older.
 pub(super) const LEFT_BEHIND: (u64, u64) = (u64::MAX, u64::MAX);
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -43,7 +45,8 @@ pub(super) struct Memory {
 }
 
 impl Memory {
-    /// How the answer of a member shows that this memory is outdated, if it does. `process_of` knows this node's earlier runs.
+    /// How the answer of a member shows that this memory is outdated, if it does. `process_of`
+    /// knows this node's earlier runs.
     pub(super) fn outdated(
         &self,
         answer: &Answer,

@@ -1,7 +1,8 @@
-//! Nodes of this cluster that take this node for a member, although it does not know them as members.
+//! Nodes of this cluster that take this node for a member, although it does not know them as
+//! members.
 //!
-//! An old copy of a directory may be from before they joined. Then none of the members that it knows can tell it that it is
-//! outdated, so it asks these nodes too. They count for no quorum.
+//! An old copy of a directory may be from before they joined. Then none of the members that it
+//! knows can tell it that it is outdated, so it asks these nodes too. They count for no quorum.
 //!
 //! Bounds: [`MAX_MEMBERS`] nodes, each for [`KEPT`] after its last question.
 

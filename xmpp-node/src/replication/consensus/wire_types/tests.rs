@@ -1,5 +1,5 @@
-//! The bytes of each form, as the releases write them: a build that reads or writes others cannot open its own log, or form
-//! a cluster with members of another release.
+//! The bytes of each form, as the releases write them: a build that reads or writes others cannot
+//! open its own log, or form a cluster with members of another release.
 
 use std::fmt::Debug;
 

@@ -1,6 +1,8 @@
-//! The domain CA in a backup. Clients and bridges have it installed, so a restored cluster needs the same one.
+//! The domain CA in a backup. Clients and bridges have it installed, so a restored cluster needs
+//! the same one.
 //!
-//! The internal CA is not in a backup: with a new one, members of the former cluster cannot connect to the restored one.
+//! The internal CA is not in a backup: with a new one, members of the former cluster cannot connect
+//! to the restored one.
 
 use std::path::Path;
 
@@ -40,8 +42,9 @@ pub fn export_files(certificate: &Path, key: &Path) -> Result<DomainCa> {
     Ok(ca)
 }
 
-/// Makes the CA of a backup the node's domain CA, and issues the node's certificate again unless that is from a third CA. The CA that is
-/// replaced stays in `replaced-<fingerprint>-domain-ca.*`. After a crash this can be repeated.
+/// Makes the CA of a backup the node's domain CA, and issues the node's certificate again unless
+/// that is from a third CA. The CA that is replaced stays in `replaced-<fingerprint>-domain-ca.*`.
+/// After a crash this can be repeated.
 pub(crate) fn adopt(dir: &Path, domain: &str, ca: &DomainCa, now: Timestamp) -> Result<()> {
     let new = Authority {
         certificate: ca.certificate.clone(),

@@ -1,8 +1,8 @@
 //! The exchange by which an invited host gets its certificate, and the side of that host.
 //!
-//! It takes place at the peer port, in TLS 1.3 with the ALPN [`PROTOCOL`]. The member shows its certificate and that of the internal
-//! CA, which must be the one that the invitation pins. Only then does the host send a request. Each side sends one JSON text
-//! and closes its direction.
+//! It takes place at the peer port, in TLS 1.3 with the ALPN [`PROTOCOL`]. The member shows its
+//! certificate and that of the internal CA, which must be the one that the invitation pins. Only
+//! then does the host send a request. Each side sends one JSON text and closes its direction.
 //!
 //! Bounds: [`TIMEOUT`] for the whole exchange, and [`MAX_ANSWER_BYTES`].
 
@@ -58,7 +58,8 @@ pub enum EnrolmentError {
     /// Somebody else answers there. The secret was not sent.
     #[error("the host is not a member of the cluster that created the invitation")]
     OtherCluster,
-    /// The certificate is of that cluster and is not accepted, or TLS failed otherwise. The secret was not sent.
+    /// The certificate is of that cluster and is not accepted, or TLS failed otherwise. The secret
+    /// was not sent.
     #[error("the handshake failed: {0}")]
     Handshake(rustls::Error),
     /// The member refuses.
@@ -70,7 +71,8 @@ pub enum EnrolmentError {
 }
 
 impl Invitation {
-    /// Asks the member for the certificate of the node `name`. Also returns the address from which this host reaches the member.
+    /// Asks the member for the certificate of the node `name`. Also returns the address from which
+    /// this host reaches the member.
     ///
     /// # Errors
     /// All of [`EnrolmentError`].
@@ -115,7 +117,8 @@ impl Invitation {
     }
 }
 
-/// Accepts the nodes of the pinned CA. Everybody can send the certificate of that CA, so it must also have issued the node's.
+/// Accepts the nodes of the pinned CA. Everybody can send the certificate of that CA, so it must
+/// also have issued the node's.
 impl Judge for Invitation {
     fn judge(&self, shown: &Shown<'_>) -> Result<(), rustls::Error> {
         let ca = shown.intermediates.iter().find(|it| self.pins(it));

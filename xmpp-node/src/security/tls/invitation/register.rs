@@ -1,10 +1,10 @@
 //! The invitations that this node has made, and the wrong ones that it was shown.
 //!
-//! They are in memory only, as hashes, so a restart ends them. Those that have expired or were revoked stay, so that the refusal
-//! can say why.
+//! They are in memory only, as hashes, so a restart ends them. Those that have expired or were
+//! revoked stay, so that the refusal can say why.
 //!
-//! Bounds: the last [`KEPT`] invitations. After [`FREE_ATTEMPTS`] wrong ones an address must wait, first a second and at most a
-//! minute; [`SOURCES`] addresses are remembered.
+//! Bounds: the last [`KEPT`] invitations. After [`FREE_ATTEMPTS`] wrong ones an address must wait,
+//! first a second and at most a minute; [`SOURCES`] addresses are remembered.
 
 use std::collections::VecDeque;
 use std::hash::{BuildHasher as _, RandomState};

@@ -35,7 +35,8 @@ async fn a_renewed_certificate_is_found_by_looking_again() {
         .expect("it ends by itself");
 }
 
-/// As a kubelet does it: the files of a volume are links through `..data`, and that link is replaced by another one.
+/// As a kubelet does it: the files of a volume are links through `..data`, and that link is
+/// replaced by another one.
 #[test]
 fn files_behind_a_link_that_was_swapped_are_found() {
     use std::os::unix::fs::symlink;

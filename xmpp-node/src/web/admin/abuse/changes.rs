@@ -1,4 +1,5 @@
-//! The dialogs that delete a message, a file, or the rooms of a creator. The last two ask for their object, then show it and ask again.
+//! The dialogs that delete a message, a file, or the rooms of a creator. The last two ask for their
+//! object, then show it and ask again.
 
 use axum::routing::get;
 use bytesize::ByteSize;

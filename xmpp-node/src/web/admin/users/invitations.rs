@@ -176,7 +176,8 @@ fn lifetime(form: &Form) -> Result<Option<u32>, AdminError> {
         .map_err(|_| invalid("valid_seconds", "must be a number"))
 }
 
-/// The response to the POST itself, since a redirection would put the token into a URL of these pages.
+/// The response to the POST itself, since a redirection would put the token into a URL of these
+/// pages.
 async fn show(admin: &Admin, link: &InvitationLink) -> Page {
     // The link cannot be shown again, so a failure here must not hide it.
     let status = admin.request(call::Status {}).await.ok();

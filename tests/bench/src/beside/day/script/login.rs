@@ -1,4 +1,5 @@
-//! The login of one device: roster and PEP nodes, then presence and rooms, then last night's messages.
+//! The login of one device: roster and PEP nodes, then presence and rooms, then last night's
+//! messages.
 
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};

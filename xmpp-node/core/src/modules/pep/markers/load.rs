@@ -11,7 +11,8 @@ use crate::stanza::{Kind, RoutedStanza};
 #[derive(Serialize, Deserialize)]
 pub(in crate::modules::pep) struct Load {
     pub(super) owner: Jid,
-    /// The IQ that waits, as the length of its start tag and its bytes. Without one, the chunks are only merged.
+    /// The IQ that waits, as the length of its start tag and its bytes. Without one, the chunks
+    /// are only merged.
     pub(super) request: Option<(u32, Data)>,
 }
 
@@ -21,7 +22,8 @@ impl Load {
         Some(RoutedStanza::restored(Kind::Iq, *tag_len, text.0.to_vec()))
     }
 
-    /// Whether the request may give the node other settings or a large item. Its markers then stay in memory.
+    /// Whether the request may give the node other settings or a large item. Its markers then stay
+    /// in memory.
     pub(super) fn may_prevent_move(&self) -> bool {
         let request = self.request().filter(|_| self.is_change());
         request.is_some_and(|request| {

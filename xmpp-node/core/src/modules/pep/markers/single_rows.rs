@@ -1,6 +1,8 @@
-//! Converts small markers that have a row each. Below level 6, they were stored like that once their user had much in memory.
+//! Converts small markers that have a row each. Below level 6, they were stored like that once
+//! their user had much in memory.
 //!
-//! A request of the owner starts the conversion, since a lookup needs a session. The markers return to memory, and then move to a chunk.
+//! A request of the owner starts the conversion, since a lookup needs a session. The markers return
+//! to memory, and then move to a chunk.
 
 use super::super::directory::{Item, Payload};
 use super::super::publishing::{INLINE_BYTES, check_growth, remove_items};

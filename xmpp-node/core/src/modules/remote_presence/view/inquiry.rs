@@ -1,4 +1,5 @@
-//! Asks the rooms and the contacts of one client for their state after a gap, and corrects what the client has seen.
+//! Asks the rooms and the contacts of one client for their state after a gap, and corrects what the
+//! client has seen.
 
 use std::collections::BTreeSet;
 
@@ -18,8 +19,8 @@ use crate::xml::{Xml, element};
 const SELF_PING: &str = "server-self-ping";
 const LOST: &str = "The room has lost this client while its server was unreachable";
 
-/// Asks the rooms and the contacts of a client at a remote domain for their state. Returns the number of JIDs there, and whether a
-/// room is among them.
+/// Asks the rooms and the contacts of a client at a remote domain for their state. Returns the
+/// number of JIDs there, and whether a room is among them.
 pub(in crate::modules::remote_presence) fn check(
     cx: &mut Effects<'_>,
     session: SessionId,
@@ -43,8 +44,8 @@ pub(in crate::modules::remote_presence) fn check(
     (work, all.iter().any(|(_, it)| it.is_joined()))
 }
 
-/// Hides the contacts at a remote domain that have not answered their probes: servers need not say who is offline. Returns the number of
-/// JIDs there.
+/// Hides the contacts at a remote domain that have not answered their probes: servers need not say
+/// who is offline. Returns the number of JIDs there.
 pub(in crate::modules::remote_presence) fn sweep(
     cx: &mut Effects<'_>,
     session: SessionId,
@@ -60,7 +61,8 @@ pub(in crate::modules::remote_presence) fn sweep(
     all.len()
 }
 
-/// Takes the answer to a [`self_ping`]. Some rooms pass the ping on to the client instead, which may be asleep.
+/// Takes the answer to a [`self_ping`]. Some rooms pass the ping on to the client instead, which
+/// may be asleep.
 pub(in crate::modules::remote_presence) fn see_self_ping(
     cx: &mut Effects<'_>,
     session: SessionId,
@@ -85,7 +87,8 @@ pub(in crate::modules::remote_presence) fn see_self_ping(
         Some(nick) if is_not_joined(stanza) => {
             put(cx, session, key_of(&nick), None);
             cx.send(session, removal(&nick, &client, LOST));
-            // A room that has ended would answer with an error, which the client would take for that of its next join.
+            // A room that has ended would answer with an error, which the client would take for
+            // that of its next join.
             match has_ended(stanza) {
                 true => forget_room(cx, session, &nick),
                 false => leave(cx, (session, &client), &nick),
@@ -97,8 +100,9 @@ pub(in crate::modules::remote_presence) fn see_self_ping(
     Some(Outcome::Handled)
 }
 
-/// Whether the answer to a self-ping says that the client is not in the room (XEP-0410, 3.2). Unlike a client, the server has seen any
-/// change of the nick before this answer, so `item-not-found` means that the room has ended.
+/// Whether the answer to a self-ping says that the client is not in the room (XEP-0410, 3.2).
+/// Unlike a client, the server has seen any change of the nick before this answer, so
+/// `item-not-found` means that the room has ended.
 fn is_not_joined(answer: &RoutedStanza) -> bool {
     let error = answer.children().find(|it| it.name == "error");
     error.is_some_and(|error| {

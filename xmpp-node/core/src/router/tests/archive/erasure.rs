@@ -275,7 +275,8 @@ fn what_is_not_pending_is_not_erased_on_request() {
 #[test]
 fn a_shorter_retention_hides_history_and_a_later_setting_decides_its_fate() {
     let all = ["oldest", "older", "newest"];
-    // The retention that is set afterwards; then how many of the notes can be read, are stored, and are stored after the deadline.
+    // The retention that is set afterwards; then how many of the notes can be read, are stored, and
+    // are stored after the deadline.
     for (days, read, stored, left) in [
         (None, 3, 3, 3),
         (Some(3650), 3, 3, 3),

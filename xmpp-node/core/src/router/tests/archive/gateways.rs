@@ -23,7 +23,8 @@ fn set(chat: &mut Chat, is_on: bool) {
     chat.harness.propose(1, &command.into());
 }
 
-/// Sends a stanza as the connection of the gateway does, and returns all that the gateway gets for it.
+/// Sends a stanza as the connection of the gateway does, and returns all that the gateway gets for
+/// it.
 fn send(chat: &mut Chat, text: &str) -> String {
     let (stream, end) = (chat.bridge, chat.harness.session(SESSION).queue.end());
     chat.harness.acknowledge(1, SESSION, stream, end);

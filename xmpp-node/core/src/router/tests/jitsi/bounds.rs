@@ -1,4 +1,5 @@
-//! What participants can take of the space of their conference and of all others, and of its rights.
+//! What participants can take of the space of their conference and of all others, and of its
+//! rights.
 
 use super::components::{metadata, moderation, new_poll, poll};
 use super::*;

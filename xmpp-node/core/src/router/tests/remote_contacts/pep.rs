@@ -19,7 +19,8 @@ fn with_pep() -> Place {
     place
 }
 
-/// A remote client sends its presence with an interest, and answers the question if there is one. Returns whether there was.
+/// A remote client sends its presence with an interest, and answers the question if there is one.
+/// Returns whether there was.
 pub(super) fn announce(place: &mut Place, client: &str, node: &str) -> bool {
     announce_as(place, client, node, node)
 }

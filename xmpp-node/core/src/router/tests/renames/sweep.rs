@@ -1,4 +1,5 @@
-//! The lists of users who are no contacts of a renamed user, in a cluster that is too large for one command.
+//! The lists of users who are no contacts of a renamed user, in a cluster that is too large for one
+//! command.
 
 use super::*;
 
@@ -9,7 +10,8 @@ fn block(place: &mut Place, user: &str, blocked: &str) {
     own(place, user, "set", &block);
 }
 
-/// Bob is no contact of Ann, but has labelled and blocked her. So many users come before him that one command does not reach him.
+/// Bob is no contact of Ann, but has labelled and blocked her. So many users come before him that
+/// one command does not reach him.
 fn large_cluster() -> Place {
     let mut place = without_dan(Place::new());
     place.harness.twins = None;

@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// A room with an owner (`ann`), an admin (`bob`), a moderator without affiliation (`cat`) and a participant (`dan`).
+/// A room with an owner (`ann`), an admin (`bob`), a moderator without affiliation (`cat`) and a
+/// participant (`dan`).
 fn ranks() -> Place {
     let mut place = Place::with_room(&USERS);
     let items =

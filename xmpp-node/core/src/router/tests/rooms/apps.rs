@@ -1,4 +1,5 @@
-//! What apps get from Prosody and ejabberd, and from level 6 on from this server too. Each case also shows that level 5 stays as it was.
+//! What apps get from Prosody and ejabberd, and from level 6 on from this server too. Each case
+//! also shows that level 5 stays as it was.
 
 use super::*;
 

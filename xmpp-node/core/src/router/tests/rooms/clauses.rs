@@ -1,4 +1,5 @@
-//! The clauses of XEP-0045 that rooms follow from level 5 on. Each case also shows that level 4 stays as it was.
+//! The clauses of XEP-0045 that rooms follow from level 5 on. Each case also shows that level 4
+//! stays as it was.
 
 use super::*;
 

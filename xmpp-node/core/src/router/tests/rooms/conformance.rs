@@ -1,4 +1,5 @@
-//! The rules of rooms at level 4. Each case says what happens below that level, and what from it on.
+//! The rules of rooms at level 4. Each case says what happens below that level, and what from it
+//! on.
 
 use super::*;
 

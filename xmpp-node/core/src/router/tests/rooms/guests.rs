@@ -34,7 +34,8 @@ impl Guest {
         }
     }
 
-    /// Sends a stanza; `rest` is what follows `from` in it. Returns the last one that waits for the guest then.
+    /// Sends a stanza; `rest` is what follows `from` in it. Returns the last one that waits for the
+    /// guest then.
     fn say(&self, place: &mut Place, kind: &str, rest: &str) -> String {
         let text = format!("<{kind} from='{}' {rest}</{kind}>", self.address);
         place.harness.send(2, self.session, self.stream, &[&text]);

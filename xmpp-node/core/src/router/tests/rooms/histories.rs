@@ -1,5 +1,5 @@
-//! Generated histories of rooms. Whatever happens, each occupant sees the same as all others, in the same order, and nodes
-//! that began with a snapshot have the same state.
+//! Generated histories of rooms. Whatever happens, each occupant sees the same as all others, in
+//! the same order, and nodes that began with a snapshot have the same state.
 
 use proptest::prelude::*;
 
@@ -98,7 +98,8 @@ impl Story {
                 let there: Vec<bool> = (0..USERS.len()).map(|one| self.inside(one)).collect();
                 self.place.chat(name(user), &body);
                 for (one, there) in there.into_iter().enumerate() {
-                    // Whoever has no space leaves instead, either for the message or for what follows from it.
+                    // Whoever has no space leaves instead, either for the message or for what
+                    // follows from it.
                     if there && (self.inside(one) || self.waits(one, &body)) {
                         self.said[one].push(body.clone());
                     }

@@ -147,7 +147,8 @@ fn at_level_4_a_second_client_gets_a_nick_with_a_number_or_replaces_one_that_wai
     let leave = format!("<presence from='ann@{DOMAIN}/phone' to='{ROOM}' type='unavailable'/>");
     place.harness.send(3, second, stream, &[&leave]);
     place.forget();
-    // The first client loses its stream, and the second one takes its place: nobody sees anybody leave.
+    // The first client loses its stream, and the second one takes its place: nobody sees anybody
+    // leave.
     let first = place.streams[0];
     place.harness.detach(2, session("ann"), first, false);
     place.harness.send(3, second, stream, &[&enter]);

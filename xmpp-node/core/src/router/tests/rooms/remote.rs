@@ -72,7 +72,8 @@ impl Place {
         self.harness.take_routed(ROOMS, domain(client)).concat()
     }
 
-    /// What the rooms have sent to a server since the last call, each in short form after its recipient.
+    /// What the rooms have sent to a server since the last call, each in short form after its
+    /// recipient.
     fn routed(&mut self, remote: &str) -> Vec<String> {
         let route = self.harness.route(ROOMS, remote).into_iter();
         let items = route.flat_map(|it| it.queue.after(0));

@@ -3,7 +3,8 @@
 use super::*;
 use crate::router::{OnConflict, Poll};
 
-/// A client at node 2 whose request 10 is recorded, and for which five messages wait. Returns its stream.
+/// A client at node 2 whose request 10 is recorded, and for which five messages wait. Returns its
+/// stream.
 fn polling(cluster: &mut Harness) -> u64 {
     cluster.raise();
     let (name, session) = ("u", id(1));

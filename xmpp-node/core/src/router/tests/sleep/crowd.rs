@@ -9,7 +9,8 @@ const ROOM_SIZE: usize = 40;
 const DESKTOPS: usize = PHONES / ROOM_SIZE;
 const NODE: u64 = 3;
 
-/// Clients by their numbers, phones first. The harness would take hours to check a state of this size after each entry.
+/// Clients by their numbers, phones first. The harness would take hours to check a state of this
+/// size after each entry.
 struct Crowd {
     harness: Harness,
     app_server: u64,

@@ -1,5 +1,6 @@
-//! Random traffic with all that level 5 has brought: the store, archives, PEP, push, files, domains, room services, and the commands
-//! that change or remove them. Days pass, so that retentions end.
+//! Random traffic with all that level 5 has brought: the store, archives, PEP, push, files,
+//! domains, room services, and the commands that change or remove them. Days pass, so that
+//! retentions end.
 
 use super::*;
 use crate::modules::accounts::{Command as Account, DisabledBy};

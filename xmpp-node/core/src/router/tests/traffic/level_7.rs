@@ -1,4 +1,5 @@
-//! Random traffic with what level 7 has brought: applications, events, groups, gateways, and the rules for rooms and other servers.
+//! Random traffic with what level 7 has brought: applications, events, groups, gateways, and the
+//! rules for rooms and other servers.
 
 use super::super::accounts::jid;
 use super::super::events::subscribe;

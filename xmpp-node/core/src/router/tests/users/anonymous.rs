@@ -253,8 +253,8 @@ fn a_restored_cluster_has_none() {
 }
 
 proptest! {
-    /// Whatever happens to their streams and nodes, each of them has its session, and there are never too many. The
-    /// harness checks the whole state after each step.
+    /// Whatever happens to their streams and nodes, each of them has its session, and there are
+    /// never too many. The harness checks the whole state after each step.
     #[test]
     fn they_are_as_many_as_their_sessions(steps in prop::collection::vec((0_u8..6, 1_u128..7, 1_u64..3), 1..40)) {
         let mut guests = Guests::new();

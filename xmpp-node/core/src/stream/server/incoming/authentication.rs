@@ -1,4 +1,5 @@
-//! Authenticates pairs of domains by SASL EXTERNAL (XEP-0178, 3) and by dialback (XEP-0220), and verifies our own dialback keys.
+//! Authenticates pairs of domains by SASL EXTERNAL (XEP-0178, 3) and by dialback (XEP-0220), and
+//! verifies our own dialback keys.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

@@ -1,4 +1,5 @@
-//! Checks the stanzas of a remote server against its pairs (RFC 6120, 8.1.1.2 and 8.1.2.2), and counts them (XEP-0198).
+//! Checks the stanzas of a remote server against its pairs (RFC 6120, 8.1.1.2 and 8.1.2.2), and
+//! counts them (XEP-0198).
 
 use super::{Action, IncomingStream};
 use crate::error::{StanzaCondition, StreamCondition, StreamError};
@@ -18,7 +19,8 @@ const INVALID: &str = "The answer of the other server is not valid";
 /// The counter of a peer that has enabled XEP-0198.
 #[derive(Debug)]
 pub(super) struct Management {
-    /// The stanzas before `<enable/>`, which the peer does not count. Prosody first sends all that has waited for the stream.
+    /// The stanzas before `<enable/>`, which the peer does not count. Prosody first sends all that
+    /// has waited for the stream.
     uncounted: u64,
     counting: Counting,
 }
@@ -73,7 +75,8 @@ impl IncomingStream {
         Ok(())
     }
 
-    /// Handles a stanza of which only the beginning was read, so that its sender or whoever waits for it gets an error.
+    /// Handles a stanza of which only the beginning was read, so that its sender or whoever waits
+    /// for it gets an error.
     pub(super) fn overflow(&mut self, beginning: &[u8], out: &mut Vec<Action>) {
         if let Some(start) = without_content(beginning)
             && let Ok(Some(stanza)) = Stanza::parse(&start, None, ns::SERVER, "")
@@ -178,8 +181,9 @@ fn without_content(beginning: &[u8]) -> Option<Element> {
     }
 }
 
-/// Whether a remote room passes on a stanza of an occupant. Rooms remove a recipient who answers that with an error, so any occupant
-/// could remove our users with a nick or a stanza that we reject.
+/// Whether a remote room passes on a stanza of an occupant. Rooms remove a recipient who answers
+/// that with an error, so any occupant could remove our users with a nick or a stanza that we
+/// reject.
 fn is_from_occupant(stanza: &Stanza, received: &Element) -> bool {
     let is_marked = || {
         let mut children = received.children();

@@ -19,7 +19,8 @@ const ASK: &str = "<r xmlns='urn:xmpp:sm:3'/>";
 const MESSAGE: &str = "<message from='bob@b.test/x' to='ann@a.test'><body>hi</body></message>";
 const MAX_BYTES: usize = 10_000;
 
-/// Serves `a.test` and its subdomains. The certificate is for `b.test` and its subdomains, of which one is blocked.
+/// Serves `a.test` and its subdomains. The certificate is for `b.test` and its subdomains, of which
+/// one is blocked.
 struct Facts;
 
 impl Authority for Facts {

@@ -45,7 +45,8 @@ impl Fault {
         )
     }
 
-    /// Whether a stanza may have caused this, so that sending it again would end the next stream too.
+    /// Whether a stanza may have caused this, so that sending it again would end the next stream
+    /// too.
     #[must_use]
     pub const fn blames_stanza(&self) -> bool {
         use StreamCondition as It;

@@ -1,20 +1,25 @@
-//! Tracks the stanzas that were written to another server and are not confirmed, and decides when to ask for confirmation.
+//! Tracks the stanzas that were written to another server and are not confirmed, and decides when
+//! to ask for confirmation.
 //!
-//! Each answer becomes a command, and a ping also costs the peer a stanza in each direction. So one request covers all stanzas of 100 ms
-//! (XEP-0198) or 500 ms (pings), or half a window up to 64 KiB. An unanswered request is repeated every 5 s.
+//! Each answer becomes a command, and a ping also costs the peer a stanza in each direction. So one
+//! request covers all stanzas of 100 ms (XEP-0198) or 500 ms (pings), or half a window up to 64
+//! KiB. An unanswered request is repeated every 5 s.
 //!
-//! Servers throttle their peers, to 30 kB/s in Prosody's example configuration. The timeout therefore grows with the bytes that the peer must
-//! read before the next request, and restarts with each confirmation.
+//! Servers throttle their peers, to 30 kB/s in Prosody's example configuration. The timeout
+//! therefore grows with the bytes that the peer must read before the next request, and restarts
+//! with each confirmation.
 //!
-//! No stanza can overtake those in flight. So the *window* is what the peer has confirmed in the last second, from 32 to 512 KiB, and one
-//! more stanza. It doubles with each round trip to a fast peer. A peer that answers no pings gets the maximum, since its rate is unknown.
+//! No stanza can overtake those in flight. So the *window* is what the peer has confirmed in the
+//! last second, from 32 to 512 KiB, and one more stanza. It doubles with each round trip to a fast
+//! peer. A peer that answers no pings gets the maximum, since its rate is unknown.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::stream::confirmation::Mode;
 
-/// The unconfirmed stanzas of one stream. Positions are those of the route's queue, and times have any fixed origin.
+/// The unconfirmed stanzas of one stream. Positions are those of the route's queue, and times have
+/// any fixed origin.
 #[derive(Debug)]
 pub struct InFlight {
     mode: Mode,
@@ -89,20 +94,23 @@ impl InFlight {
         self.largest = self.largest.max(bytes);
     }
 
-    /// The next stanza has left the queue without being written, so the peer does not count it. Nothing may be in flight.
+    /// The next stanza has left the queue without being written, so the peer does not count it.
+    /// Nothing may be in flight.
     pub fn skip(&mut self) {
         self.base += 1;
         self.confirmed += 1;
     }
 
-    /// Makes a request due at once if it would cover further stanzas, because the caller waits until all are confirmed.
+    /// Makes a request due at once if it would cover further stanzas, because the caller waits
+    /// until all are confirmed.
     pub fn hurry(&mut self) {
         if self.asked < self.written() {
             self.ask_at = Duration::ZERO;
         }
     }
 
-    /// Whether a request is due. If so, the caller must write one after the stanzas that it has reported.
+    /// Whether a request is due. If so, the caller must write one after the stanzas that it has
+    /// reported.
     pub fn take_request(&mut self, now: Duration) -> bool {
         let is_enough = self.unasked_bytes >= REQUEST_BYTES.min(self.window / 2);
         let is_due = !self.is_empty() && (now >= self.ask_at || is_enough);
@@ -136,7 +144,8 @@ impl InFlight {
         time_to_read(self.bytes)
     }
 
-    /// The peer has received everything up to `position`. This also updates the window, so call it before writing.
+    /// The peer has received everything up to `position`. This also updates the window, so call it
+    /// before writing.
     pub fn confirm(&mut self, position: u64, now: Duration) {
         let before = self.bytes;
         while self.confirmed < position
@@ -177,7 +186,8 @@ impl InFlight {
     /// The peer sent `<a h='…'/>`. Returns the position that this confirms, if it is a later one.
     ///
     /// # Errors
-    /// The number of stanzas sent, modulo 2^32, if `h` is greater, or less than before (XEP-0198, 4).
+    /// The number of stanzas sent, modulo 2^32, if `h` is greater, or less than before (XEP-0198,
+    /// 4).
     pub fn acknowledged(&mut self, h: u32, now: Duration) -> Result<Option<u64>, u32> {
         let step = u64::from(h.wrapping_sub((self.confirmed - self.base) as u32));
         if step > self.sizes.len() as u64 {
@@ -204,7 +214,8 @@ fn time_to_read(bytes: usize) -> Duration {
 const MIN_WINDOW: usize = 32 << 10;
 const MAX_WINDOW: usize = 512 << 10;
 const RATE_PERIOD: Duration = Duration::from_secs(1);
-/// Even the slowest peer reaches the first ping in this time. It is shorter than [`REPEAT`], whose timer wakes the link.
+/// Even the slowest peer reaches the first ping in this time. It is shorter than [`REPEAT`], whose
+/// timer wakes the link.
 const SILENCE: Duration = Duration::from_secs(4);
 const REQUEST_BYTES: usize = 64 << 10;
 const ACK_DELAY: Duration = Duration::from_millis(100);
@@ -242,7 +253,8 @@ mod tests {
         }
     }
 
-    /// Fills the window after a confirmation of so many stanzas. Returns the KiB written, and the number of requests.
+    /// Fills the window after a confirmation of so many stanzas. Returns the KiB written, and the
+    /// number of requests.
     fn fill(flight: &mut InFlight, confirmed: u64, now: u64) -> (u64, usize) {
         flight.confirm(confirmed, ms(now));
         let (before, mut requests) = (flight.written(), 0);

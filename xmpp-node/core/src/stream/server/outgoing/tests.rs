@@ -27,7 +27,8 @@ fn limit(bytes: &str) -> String {
     format!("<limits xmlns='urn:xmpp:stream-limits:0'><max-bytes>{bytes}</max-bytes></limits>")
 }
 
-/// Handles all that a peer sends. Returns the last result, and what was written after the first header.
+/// Handles all that a peer sends. Returns the last result, and what was written after the first
+/// header.
 fn run(is_secure: bool, script: &[&str]) -> (Result<Step, Fault>, String) {
     run_on(
         &mut OutgoingStream::new("a.test", "b.test"),

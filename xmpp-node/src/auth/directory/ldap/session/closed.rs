@@ -1,6 +1,7 @@
 //! Recognizes the entries that the directory has disabled, or whose validity has ended.
 //!
-//! A lockout after wrong passwords does not count, because anybody can cause one. Neither does an expired password.
+//! A lockout after wrong passwords does not count, because anybody can cause one. Neither does an
+//! expired password.
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
@@ -16,7 +17,8 @@ enum Rule {
     Is(&'static str),
     /// It is a number with this bit.
     HasBit(i64),
-    /// It is a generalized time (RFC 4517, 3.3.13) that has passed. Kerberos writes the start of 1970 for never.
+    /// It is a generalized time (RFC 4517, 3.3.13) that has passed. Kerberos writes the start of
+    /// 1970 for never.
     Ended,
     /// It is a generalized time in the future.
     NotStarted,
@@ -31,7 +33,8 @@ const RULES: [(&str, Rule); 16] = [
     ("userAccountControl", Rule::HasBit(2)),
     ("accountExpires", Rule::FileTimeEnded),
     ("msDS-UserAccountDisabled", Rule::Is("true")),
-    // The password policy of OpenLDAP and ApacheDS. Any other time is that of a lockout after wrong passwords.
+    // The password policy of OpenLDAP and ApacheDS. Any other time is that of a lockout after
+    // wrong passwords.
     ("pwdAccountLockedTime", Rule::Is("000001010000Z")),
     ("pwdStartTime", Rule::NotStarted),
     ("pwdEndTime", Rule::Ended),

@@ -1,12 +1,14 @@
 //! Group membership: of one user at a login, and of all users for a listing.
 //!
-//! In Active Directory, a user also belongs to its primary group, and to each group that contains one of its groups. The node follows these
-//! links itself, because the server's rule for that (`LDAP_MATCHING_RULE_IN_CHAIN`) is slow in large domains and omits primary groups.
+//! In Active Directory, a user also belongs to its primary group, and to each group that contains
+//! one of its groups. The node follows these links itself, because the server's rule for that
+//! (`LDAP_MATCHING_RULE_IN_CHAIN`) is slow in large domains and omits primary groups.
 //!
 //! Active Directory is detected from the root DSE. That needs no setting, so release 0.3.0 can
 //! still read the stored settings.
 //!
-//! Bounds: [`ANCESTORS`] groups of one user are followed, and [`ENTRIES`] values of an attribute are read.
+//! Bounds: [`ANCESTORS`] groups of one user are followed, and [`ENTRIES`] values of an attribute
+//! are read.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fmt::Write as _;
@@ -144,7 +146,8 @@ impl Session<'_> {
         Ok(groups)
     }
 
-    /// The names that a listing gives these groups. They depend on the other groups with the same `cn`.
+    /// The names that a listing gives these groups. They depend on the other groups with the same
+    /// `cn`.
     async fn names_of(
         &self,
         filter: &str,
@@ -161,7 +164,8 @@ impl Session<'_> {
         Ok(names(&groups).into_iter().take(own).collect())
     }
 
-    /// The DNs of all groups that contain a user, directly or not. They may be outside the base for groups.
+    /// The DNs of all groups that contain a user, directly or not. They may be outside the base for
+    /// groups.
     async fn ancestors(
         &self,
         domain: &str,
@@ -213,7 +217,8 @@ impl Session<'_> {
         Ok(Some(all))
     }
 
-    /// Windows returns at most 1500 values of an attribute, under a name such as `member;range=0-1499` (MS-ADTS 3.1.1.3.1.3.3).
+    /// Windows returns at most 1500 values of an attribute, under a name such as
+    /// `member;range=0-1499` (MS-ADTS 3.1.1.3.1.3.3).
     async fn read_ranges(&self, group: &mut SearchEntry) -> Result<(), DirectoryFault> {
         let dn = &group.dn;
         for (name, all) in &mut group.attrs {
@@ -239,7 +244,8 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// The DN of the domain that has the groups, if the server is a domain controller of Active Directory.
+    /// The DN of the domain that has the groups, if the server is a domain controller of Active
+    /// Directory.
     pub(in crate::auth::directory::ldap) async fn active_directory(
         &self,
     ) -> Result<Option<&str>, DirectoryFault> {
@@ -251,7 +257,8 @@ impl Session<'_> {
         let attributes = ["supportedCapabilities", "namingContexts"].map(str::to_owned);
         let root = match self.read("", &attributes).await {
             Ok(root) => root,
-            // Other servers may hide their root entry. Active Directory fails only if it is busy or unavailable.
+            // Other servers may hide their root entry. Active Directory fails only if it is busy or
+            // unavailable.
             Err(LdapError::LdapResult { result }) if !matches!(result.rc, 3 | 51 | 52) => None,
             Err(error) => return Err(faults::of(self.url, "ldap.base", &error)),
         };
@@ -341,7 +348,8 @@ fn domain_of(root: &SearchEntry, base: &str) -> Option<String> {
         })
 }
 
-/// The attribute, and the index of its next value, if this is the name of a range other than the last.
+/// The attribute, and the index of its next value, if this is the name of a range other than the
+/// last.
 fn next_range(name: &str) -> Option<(&str, usize)> {
     let (attribute, range) = name.split_once(";range=")?;
     let last: usize = range.split_once('-')?.1.parse().ok()?;
@@ -357,7 +365,8 @@ fn sid(entry: &SearchEntry) -> Option<&[u8]> {
     }
 }
 
-/// The SID of a user's primary group differs from the user's own in the last number (MS-DTYP 2.4.2.2).
+/// The SID of a user's primary group differs from the user's own in the last number (MS-DTYP
+/// 2.4.2.2).
 fn primary_group(user: &SearchEntry) -> Option<Vec<u8>> {
     let rid: u32 = values(user, "primaryGroupID").first()?.parse().ok()?;
     let (domain, _) = sid(user)?.split_last_chunk::<4>()?;

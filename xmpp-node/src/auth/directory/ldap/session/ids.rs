@@ -1,4 +1,5 @@
-//! The ids of entries. An id stays the same when an entry is renamed or moved, and no later entry gets it.
+//! The ids of entries. An id stays the same when an entry is renamed or moved, and no later entry
+//! gets it.
 
 use std::collections::HashMap;
 
@@ -10,8 +11,8 @@ use xmpp_node_api::admin::DirectoryFault;
 use super::{MATCHES, Session, closed, values};
 use crate::auth::directory::fault;
 
-/// The attributes in which servers keep an id, in order of preference: Active Directory, `FreeIPA`, RFC 4530, 389 Directory Server,
-/// eDirectory, IBM and Oracle.
+/// The attributes in which servers keep an id, in order of preference: Active Directory, `FreeIPA`,
+/// RFC 4530, 389 Directory Server, eDirectory, IBM and Oracle.
 pub(super) const ATTRIBUTES: [&str; 7] = [
     "objectGUID",
     "ipaUniqueID",

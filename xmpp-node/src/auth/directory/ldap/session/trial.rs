@@ -12,7 +12,8 @@ use super::unusable::Unusable;
 use super::{MATCHES, Session};
 use crate::auth::directory::fault;
 
-/// A trial lists more users than servers usually allow, to find that limit. It ends with a whole page.
+/// A trial lists more users than servers usually allow, to find that limit. It ends with a whole
+/// page.
 const SAMPLE: usize = 2500;
 /// The maximum number of searches for a member of the login groups that is not in the sample.
 const PROBES: usize = 20;

@@ -6,7 +6,8 @@ use super::*;
 
 const ISSUER: &str = "https://id.test";
 
-/// The person of a token that has usual claims but for `changes`, in which `null` removes a claim. Or the whole text of the refusal.
+/// The person of a token that has usual claims but for `changes`, in which `null` removes a claim.
+/// Or the whole text of the refusal.
 fn read(settings: Value, changes: Value, linked: Option<&str>) -> Result<Person, String> {
     let merged = |mut base: Value, changes: Value| {
         let all = base.as_object_mut().expect("an object");

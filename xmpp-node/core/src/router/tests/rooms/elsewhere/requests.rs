@@ -29,7 +29,8 @@ fn asked(place: &mut Place, service: &str) -> Vec<String> {
     texts.iter().map(to).map(short).collect()
 }
 
-/// A service answers each of its requests at once with `size` stanzas, and those that end the answer. It must get no error.
+/// A service answers each of its requests at once with `size` stanzas, and those that end the
+/// answer. It must get no error.
 fn serve(place: &mut Place, service: &str, size: usize) {
     for text in place.harness.take_routed(DOMAIN, service) {
         let request = stanza(&text).to_routed();
