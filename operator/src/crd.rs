@@ -5,8 +5,6 @@
 //! which `kubectl explain` shows. The API server checks as much as it can: each string, list and
 //! number has bounds, and CEL rules say what may not change. Everything that depends on other
 //! objects is checked in a reconciliation ([`crate::reconcile`]).
-//!
-//! Length: one struct has all fields of the spec.
 
 mod applications;
 mod backups;

@@ -17,8 +17,6 @@
 //! | input | one stanza (64 KiB at most before the peer has authenticated) and one read |
 //! | output | [`FILL_BYTES`], one stanza, and [`UNREAD_BYTES`] of the machine's own short answers |
 //! | stanzas that are not yet accepted | the session's window |
-//!
-//! Length: the loop, and one arm for each action of the stream machines.
 
 mod authentication;
 mod bound;

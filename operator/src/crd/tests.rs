@@ -2,8 +2,6 @@
 //!
 //! Patterns and bounds are part of the same schema; here a small reader of OpenAPI checks them. The
 //! API server has the last word.
-//!
-//! Length: its tables have each rule of the resource.
 
 use std::sync::LazyLock;
 

@@ -1,7 +1,5 @@
 //! Names, labels, annotations and ports of everything that belongs to one cluster. No other module
 //! builds a name.
-//!
-//! Length: it lists all names in one place, so that a collision is easy to see.
 
 use std::collections::BTreeMap;
 

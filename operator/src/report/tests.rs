@@ -1,6 +1,4 @@
 //! Conditions and events of a cluster in each kind of trouble.
-//!
-//! Length: one world, and what each kind of trouble makes of it.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,5 @@
-//! Every public item of `callbridge` None. Written by `scripts/record-libraries`: do not edit.
-//!
-//! Length: one line for each use.
+//! Every public item of `callbridge` 0.4.0.
+//! Written by `scripts/record-libraries`: do not edit.
 
 use super::*;
 

@@ -1,6 +1,5 @@
-//! The new public items of `xmpp_node_api` 0.5.0. Written by `scripts/record-libraries`: do not edit.
-//!
-//! Length: one line for each use.
+//! The new public items of `xmpp_node_api` 0.5.0.
+//! Written by `scripts/record-libraries`: do not edit.
 
 use super::*;
 

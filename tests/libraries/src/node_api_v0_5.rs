@@ -1,6 +1,5 @@
-//! Every public item of `xmpp_node_api` 0.5.0. Written by `scripts/record-libraries`: do not edit.
-//!
-//! Length: one line for each use.
+//! Every public item of `xmpp_node_api` 0.5.0.
+//! Written by `scripts/record-libraries`: do not edit.
 
 use super::*;
 

@@ -23,8 +23,6 @@
 //! `"150ms"` or `"30s"`. No field holds a secret: keys are named by their files, and bridge secrets
 //! are in the replicated state. [`Config::faults`] checks everything that needs no file; the node's
 //! `Settings` checks the rest.
-//!
-//! Length: one type for each section of the file.
 
 mod browsers;
 mod check;

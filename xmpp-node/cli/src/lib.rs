@@ -11,8 +11,6 @@
 //! | 1 | something was found: a refusal, a node that is not ready, a stanza unaccounted for |
 //! | 2 | the command line, or a file that it names, cannot be used |
 //! | 3 | the node was not reached |
-//!
-//! Length: one list of all commands, and how each ends.
 
 pub mod bundle;
 pub mod migration;

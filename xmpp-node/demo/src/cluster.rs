@@ -4,8 +4,6 @@
 //!
 //! The demo uses it, and so do tests and benchmarks that kill nodes. All files are below one
 //! directory, see [`super::site`]. Dropping the value ends the processes.
-//!
-//! Length: one handle with many short methods.
 
 mod nodes;
 

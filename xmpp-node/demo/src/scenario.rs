@@ -1,7 +1,5 @@
 //! Runs one demo: starts cluster and traffic, causes faults, and checks the delivery log at the
 //! end.
-//!
-//! Length: a demo is read from start to end.
 
 mod ending;
 mod showing;

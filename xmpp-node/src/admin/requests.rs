@@ -2,8 +2,6 @@
 //!
 //! Any node takes any request. Changes of bridges and users go through the log; `forwarding` sends
 //! changes of membership to the leader.
-//!
-//! Length: one `match` leads each request to what fulfils it.
 
 mod acme;
 pub(super) mod applications;

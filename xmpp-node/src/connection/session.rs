@@ -1,6 +1,4 @@
 //! The session that a stream serves: requests it, works with it while it is bound, and gives it up.
-//!
-//! Length: one method for each event of a session, for all three states.
 
 use std::sync::Arc;
 use std::time::Duration;

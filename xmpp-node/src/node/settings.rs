@@ -4,8 +4,6 @@
 //! All faults are reported together, each with file, key and reason. Code takes the part that it
 //! needs, not the whole. The bounds of the values are in [`xmpp_node_api::config`], where they are
 //! declared.
-//!
-//! Length: one field and one check for each part of the file.
 
 mod size_keys;
 

@@ -1,7 +1,5 @@
 //! The status of a node and of the cluster as this node sees it, for the command line, the metrics
 //! and the operator.
-//!
-//! Length: one function for each part of the status.
 
 mod apps;
 mod capacity;

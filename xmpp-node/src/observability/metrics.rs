@@ -3,8 +3,6 @@
 //! Labels have few values: conditions, roles, names of limits, of members, and of shared bridges.
 //! No address is a label. Values that are also in the status are taken from it by
 //! [`Metrics::observe`], so the two cannot differ. The others are counted where they occur.
-//!
-//! Length: one field for each metric.
 
 mod acme;
 mod api;

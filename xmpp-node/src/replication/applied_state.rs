@@ -4,8 +4,6 @@
 //! Consensus applies entries under one lock. Streams on any thread share that lock, and copy out
 //! the stanzas that they write. It is held briefly, never across an await. The router bounds its
 //! own size; besides it there is one entry for each local stream and for each request that waits.
-//!
-//! Length: each applied entry notifies all that wait, partly under the same lock.
 
 mod commit_interest;
 mod metering;

@@ -48,8 +48,6 @@
 //! 3. Make sure that the new build opens a data directory of the old one, and that nodes of both
 //!    form one cluster.
 //! 4. Run `make bench-failover` and compare the gaps.
-//!
-//! Length: the guide to this folder.
 
 pub mod encoding;
 pub mod health;

@@ -4,8 +4,6 @@
 //! Bytes take one to a few milliseconds and the time for their distance, in order; [`super::ways`]
 //! has what else can happen to them. A machine without power neither answers nor closes its
 //! connections; once it runs again, it resets the connections that it no longer knows.
-//!
-//! Length: sockets and machines change together.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;

@@ -1,6 +1,4 @@
 //! The cluster: its machines, its bridges, and how everything comes to rest at the end.
-//!
-//! Length: each step of time moves all of these parts.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -16,8 +16,6 @@
 //! A new request, or a new field of a released one, has `#[cfg(feature = "v0_5")]` directly after
 //! its comment. Without the feature, `check`, `object` and `change` see the default of such a
 //! field.
-//!
-//! Length: one table of all requests.
 
 use std::collections::BTreeSet;
 

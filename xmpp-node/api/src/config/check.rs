@@ -1,6 +1,4 @@
 //! Checks of a configuration that open no file: ranges, names, rules between fields.
-//!
-//! Length: all rules, in the order of the file.
 
 use std::fmt;
 use std::net::SocketAddr;

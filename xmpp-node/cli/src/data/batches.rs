@@ -1,6 +1,4 @@
 //! Sends the records of a source to a node. A thread makes the next batch while the node takes one.
-//!
-//! Length: the batches, and what is counted while they are made.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;

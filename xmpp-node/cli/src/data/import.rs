@@ -1,7 +1,5 @@
 //! `xmpp data import`: reads the whole source, asks the node whether the cluster can take it, and
 //! only then imports it.
-//!
-//! Length: the command, and the checks of the cluster that precede it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

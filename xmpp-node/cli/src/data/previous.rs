@@ -4,8 +4,6 @@
 //! Sources have no identity of their own, and their paths change. So a source is taken for an
 //! earlier one if the users and rooms that are in both make up more than half of the smaller one,
 //! or half of each.
-//!
-//! Length: the comparison, and the confirmations that follow from it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -18,8 +18,6 @@
 //!
 //! While the journal is full, or its sender has exceeded the quota of the day, a message that would
 //! be archived is refused. Anonymous users and the rooms of Jitsi have no archives.
-//!
-//! Length: the stored types and all hooks of the module.
 
 mod deletion;
 mod entry;

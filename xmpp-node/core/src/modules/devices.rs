@@ -14,8 +14,6 @@
 //! Bounds: a device has two tokens, and a user has [`DEVICES`] devices. A further one replaces the
 //! device that has not logged in for the longest time, preferably one without a session. A device
 //! with a push registration stays, so that it can be revoked.
-//!
-//! Length: tokens, resources and revocation change one record of a device.
 
 use serde::{Deserialize, Serialize};
 

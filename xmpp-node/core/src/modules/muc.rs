@@ -66,8 +66,6 @@
 //! rooms, or in [`ROOMS_OF_ANONYMOUS`] if its user is temporary, unless it owns all rooms. A room
 //! has [`AFFILIATIONS`] affiliations of at most [`AFFILIATION_BYTES`], and a history as `history`
 //! says.
-//!
-//! Length: the list of its parts, all of its hooks, and the routing of a stanza to a room.
 
 mod admin;
 mod blocking;

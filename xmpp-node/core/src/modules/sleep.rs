@@ -17,8 +17,6 @@
 //!
 //! An IQ request to a sleeper gets an error after [`REQUEST_TIMEOUT`]. The module also remembers
 //! the `h` of a user's last [`ENDED_SESSIONS`] resumable sessions, for `<failed/>` (XEP-0198, 5).
-//!
-//! Length: the thresholds and the timers change one record of a sleeper.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -1,6 +1,4 @@
 //! Applies log entries: changes the state, and reports the events for streams.
-//!
-//! Length: one arm for each command, and what the arms share.
 
 use bytes::Bytes;
 

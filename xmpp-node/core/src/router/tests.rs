@@ -1,6 +1,4 @@
 //! Tests of the router, in the order of its modules. The simulation covers all of them together.
-//!
-//! Length: the harness that all tests of the router share.
 
 mod accounts;
 mod any_domain;

@@ -1,6 +1,4 @@
 //! Tests of stanzas.
-//!
-//! Length: one test for each clause.
 
 use super::*;
 use crate::framer::{Frame, Framer, Limits};

@@ -48,8 +48,6 @@
 //!
 //! Bounds: after [`MAX_FAILURES`] failed attempts to authenticate, or [`MAX_BINDS`] to bind a
 //! resource, the stream ends with `policy-violation`.
-//!
-//! Length: the states, and one arm for each transition.
 
 mod anonymous;
 mod bearer;

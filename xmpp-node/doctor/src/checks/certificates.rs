@@ -1,7 +1,5 @@
 //! Checks certificates in files and at ports: keys, names, dates, chains, and differences between
 //! nodes.
-//!
-//! Length: files and ports share the checks of a chain.
 
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::time::Timestamp;

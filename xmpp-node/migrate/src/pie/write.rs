@@ -1,7 +1,5 @@
 //! Writes records as XEP-0227. Prosody reads only the first element of each kind, so all nodes of a
 //! user are gathered in memory.
-//!
-//! Length: one small function for each kind of record.
 
 use std::fmt::Display;
 use std::io::{self, Write};

@@ -1,6 +1,4 @@
 //! A good configuration loads; each bad one is refused with its key and reason.
-//!
-//! Length: one table of bad configurations.
 
 use crate::security::tls::Role;
 use crate::security::tls::test_pki::{Leaf, TestPki};

@@ -1,6 +1,4 @@
 //! Commands: all that can change the replicated state.
-//!
-//! Length: one enum, whose order is the format of the log.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,5 @@
 //! Contact lists, subscriptions and presence: between two users, and between a user and addresses
 //! at a bridge.
-//!
-//! Length: one harness, and both sides of each rule on it.
 
 mod versions;
 

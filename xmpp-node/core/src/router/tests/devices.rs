@@ -1,7 +1,5 @@
 //! Several devices of one user: copies of messages, blocked addresses, sessions that wait for long,
 //! and what is in force from level 2 on.
-//!
-//! Length: one harness, and each rule on it.
 
 mod blocking;
 mod carbons;

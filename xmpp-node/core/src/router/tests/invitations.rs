@@ -1,6 +1,4 @@
 //! Invitations and password resets.
-//!
-//! Length: one list of cases, with the helpers that they share.
 
 mod handover;
 mod revoked_devices;

@@ -1,6 +1,4 @@
 //! What must hold for every module, and the modules that need no file of tests of their own.
-//!
-//! Length: `used` gives every module some state.
 
 use super::rooms::{Place, full, session};
 use super::*;

@@ -1,6 +1,4 @@
 //! Offline messages in the store.
-//!
-//! Length: the harness that `bounds` shares, and the tests of order and delivery.
 
 mod bounds;
 mod gaps;

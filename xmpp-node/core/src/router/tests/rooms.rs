@@ -1,6 +1,4 @@
 //! Chat rooms. The tests of each subject are in the files of this folder.
-//!
-//! Length: the harness that all tests of rooms share.
 
 mod admin;
 mod administration;

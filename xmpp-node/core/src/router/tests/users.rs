@@ -1,6 +1,4 @@
 //! Users and their clients: delivery to them, and what happens to their queues when they go.
-//!
-//! Length: one test a rule of RFC 6121, 8.5 and of XEP-0198, on one harness.
 
 mod anonymous;
 mod order;

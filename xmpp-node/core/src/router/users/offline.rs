@@ -11,8 +11,6 @@
 //! again. In addition, each user has a share of the space that is left for all: see `quota`.
 //! Stanzas that have moved to the store count for the queue and for their sender, but not for that
 //! share.
-//!
-//! Length: every change of these queues is here, with the bookkeeping that it needs.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};

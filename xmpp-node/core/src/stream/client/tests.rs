@@ -1,6 +1,4 @@
 //! The stream machine of a client: each input with the actions that must follow.
-//!
-//! Length: one test a state of the stream, on one harness.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;

@@ -16,8 +16,6 @@
 //! calls back. XEP-0198 has no resumption, and counts only stanzas that the cluster has accepted.
 //!
 //! Limits: [`MAX_PAIRS`] pairs of domains on one stream.
-//!
-//! Length: the inputs and actions of the machine, and its states.
 
 mod authentication;
 mod stanzas;

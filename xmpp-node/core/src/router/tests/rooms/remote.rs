@@ -1,6 +1,4 @@
 //! Users of other servers in our rooms.
-//!
-//! Length: all tests share the methods that act as those servers.
 
 mod closing;
 mod moderation;

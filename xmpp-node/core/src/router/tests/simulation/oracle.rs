@@ -1,8 +1,6 @@
 //! Checks the invariants. The oracle follows the log with two routers of its own. One applies whole
 //! entries, as every replica must. The other applies one command at a time, so that the effect of
 //! each command can be checked.
-//!
-//! Length: one check after another of the same two routers.
 
 use std::collections::{BTreeMap, BTreeSet};
 

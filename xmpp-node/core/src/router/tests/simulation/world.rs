@@ -1,6 +1,4 @@
 //! Decides what happens next, and how often.
-//!
-//! Length: all events, beside the state that they change.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,6 +1,4 @@
 //! Dialogues with the incoming machine, as other servers have them, and properties of random ones.
-//!
-//! Length: all tests share one scripted peer.
 
 use proptest::prelude::*;
 
