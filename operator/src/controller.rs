@@ -106,7 +106,8 @@ pub async fn run(
     };
     let controller = Controller::new(clusters, watcher::Config::default()).with_config(config);
     let store = controller.store();
-    let (known, maps) = (store.clone(), store.clone());
+    let known = store.clone();
+    let maps = store.clone();
     let [of_sets, of_maps, of_secrets] = [(); 3].map(|()| Arc::clone(&context));
     // Only metadata is watched. The content is read in each reconciliation, so memory does not grow
     // with it.
@@ -250,7 +251,9 @@ impl Context {
     where
         K: Resource<DynamicType = ()>,
     {
-        let (kind, name, namespace) = (K::kind(&()), object.name_any(), object.namespace());
+        let kind = K::kind(&());
+        let name = object.name_any();
+        let namespace = object.namespace();
         let follows = |it: &Watched| it.followed.iter().any(|it| kind == it.0 && name == it.1);
         let watched = self.watched();
         let found = watched
@@ -338,7 +341,8 @@ fn by_name<K>(
 where
     K: Resource<DynamicType = ()>,
 {
-    let (name, namespace) = (object.name_any(), object.namespace());
+    let name = object.name_any();
+    let namespace = object.namespace();
     let naming = store.state().into_iter();
     let naming = naming.filter(|one| one.namespace() == namespace && names(one, &name));
     let naming = naming.map(|cluster| ObjectRef::from_obj(&*cluster));

@@ -247,7 +247,8 @@ impl Keyring {
         let mut data = Data::from([("ca.crt".to_owned(), ca.as_bytes().to_vec())]);
         for ordinal in 0..MOST_MEMBERS {
             let pod = cluster.names.pod(ordinal);
-            let (crt, key) = (format!("{pod}.crt"), format!("{pod}.key"));
+            let crt = format!("{pod}.crt");
+            let key = format!("{pod}.key");
             match (found.get(&crt), found.get(&key)) {
                 (Some(old), Some(old_key)) if same_ca && is_good(old, now) => {
                     data.insert(crt, old.clone());

@@ -121,10 +121,8 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let health = tokio::spawn(metrics::serve(listener, metrics.clone()));
     let stop = CancellationToken::new();
     let asked = stop.clone();
-    let (mut terminate, mut interrupt) = (
-        signal(SignalKind::terminate())?,
-        signal(SignalKind::interrupt())?,
-    );
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
     tokio::spawn(async move {
         tokio::select! {
             _ = terminate.recv() => {}

@@ -63,7 +63,8 @@ impl Members {
 
     async fn ask(&self, addresses: &[(String, String)]) -> Answers {
         let ask = |(pod, address): &(String, String)| {
-            let (pod, address) = (pod.clone(), address.clone());
+            let pod = pod.clone();
+            let address = address.clone();
             async move {
                 let answer = match self.client(&pod, &address) {
                     Some(client) => timeout(STATUS_TIMEOUT, client.status()).await.map_or_else(

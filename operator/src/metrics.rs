@@ -48,8 +48,11 @@ pub struct Metrics {
 impl Default for Metrics {
     fn default() -> Self {
         let mut registry = Registry::with_prefix("xmpp_operator");
-        let (requests, passes, steps) = (Family::default(), Family::default(), Family::default());
-        let (writes, leads) = (Counter::default(), Gauge::default());
+        let requests = Family::default();
+        let passes = Family::default();
+        let steps = Family::default();
+        let writes = Counter::default();
+        let leads = Gauge::default();
         registry.register(
             "api_requests",
             "Requests to the API server, by verb",

@@ -51,7 +51,8 @@ pub struct Observed {
 /// [`ApiError`].
 pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, ApiError> {
     let names = &cluster.names;
-    let (namespace, labels) = (names.namespace.as_str(), names.selector_text());
+    let namespace = names.namespace.as_str();
+    let labels = names.selector_text();
     let list = |kind: &'static str| access.list(kind, namespace, &labels);
     let (maps, secrets, services, sets, budgets, policies, claims, pods) = tokio::try_join!(
         list("ConfigMap"),
@@ -214,9 +215,11 @@ impl Observed {
     #[must_use]
     pub fn misfit(&self, cluster: &Cluster) -> Option<String> {
         let record = &self.object("ConfigMap", &cluster.names.record())?.0["data"];
-        let (id, domain) = (record["clusterId"].as_str()?, record["domain"].as_str()?);
+        let id = record["clusterId"].as_str()?;
+        let domain = record["domain"].as_str()?;
         let started = record["started"] == "true";
-        let (names, wanted) = (&cluster.names, &cluster.spec.domain);
+        let names = &cluster.names;
+        let wanted = &cluster.spec.domain;
         (started && domain != wanted).then(|| {
             format!(
                 "spec.domain is {wanted}, but the volumes of {} hold cluster {id} of the domain \

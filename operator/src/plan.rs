@@ -141,7 +141,8 @@ fn next(names: &Names, view: &View) -> Next {
     ];
     // A step that is possible now comes before one that has to wait. Otherwise two steps could wait
     // for each other for ever.
-    let (mut waits, mut failing) = (None, Vec::new());
+    let mut waits = None;
+    let mut failing = Vec::new();
     for step in steps {
         let next = step(names, view, &group).map(|next| divergence::guard(names, view, next));
         match next.map(|next| stores::guard(view, &group, next)) {

@@ -129,11 +129,9 @@ impl Node {
         let refusals = Arc::new(Refusals::default());
         let applied = AppliedState::new(at, Arc::clone(&metrics), Arc::clone(&refusals));
         let applied = applied.with_guard(Guard::open(&settings.dir)?);
-        let (applied, proposals, contact) = (
-            Arc::new(applied.with_windows(&settings.limits)),
-            Arc::new(Proposals::new(at)),
-            Arc::new(LeaderContact::new(settings.timing.silence)),
-        );
+        let applied = Arc::new(applied.with_windows(&settings.limits));
+        let proposals = Arc::new(Proposals::new(at));
+        let contact = Arc::new(LeaderContact::new(settings.timing.silence));
         let local = local(at.node, &settings);
         let parts = Parts {
             applied: Arc::clone(&applied),
@@ -292,7 +290,8 @@ impl Node {
 
     /// Answers a halted member.
     pub(crate) fn exchange_skips(&self, body: &[u8]) -> io::Result<Bytes> {
-        let (dir, applied) = (&self.settings.dir, &self.streams.applied);
+        let dir = &self.settings.dir;
+        let applied = &self.streams.applied;
         let index = *applied.index().borrow();
         let own = Report::read(dir, applied.run().node, &self.settings.name, index)?;
         for fault in own.adopt(dir, &serde_json::from_slice(body)?)? {

@@ -52,7 +52,8 @@ pub async fn run(settings: Settings, shutdown: CancellationToken) -> anyhow::Res
             return Ok(());
         }
     }
-    let (mut seeded, mut starting) = (true, Starting::begin(&settings));
+    let mut seeded = true;
+    let mut starting = Starting::begin(&settings);
     while let Some(removed) = live(Arc::clone(&settings), seeded, starting, &shutdown).await? {
         starting = Starting::begin(&settings);
         seeded = removed != Removed::Running;
@@ -120,14 +121,12 @@ impl Node {
             limits.handshake_timeout,
             tasks.clone(),
         );
-        let (peers, service) = (
-            self.peers.clone(),
-            Arc::new(Answers {
-                node: Arc::clone(self),
-                bosh: Arc::clone(&bosh),
-                consensus: self.consensus.service(),
-            }),
-        );
+        let peers = self.peers.clone();
+        let service = Arc::new(Answers {
+            node: Arc::clone(self),
+            bosh: Arc::clone(&bosh),
+            consensus: self.consensus.service(),
+        });
         tasks.spawn(async move { peers.serve(peer, service).await });
         self.consensus.run(tasks, &self.stop);
         if let Some(ports) = ports {
@@ -194,14 +193,16 @@ impl Node {
             let listener = admin::listen::tcp(address)
                 .await
                 .with_context(|| format!("admin.listen: cannot listen on {address}"))?;
-            let (tls, control) = (Arc::clone(&self.settings.tls), self.clone());
+            let tls = Arc::clone(&self.settings.tls);
+            let control = self.clone();
             tasks.spawn(admin::serve_tls(listener, tls, control, self.stop.clone()));
         }
         if let Some(address) = listen.metrics {
             let listener = admin::listen::tcp(address)
                 .await
                 .with_context(|| format!("metrics.listen: cannot listen on {address}"))?;
-            let (health, stop) = (self.health(), self.stop.clone());
+            let health = self.health();
+            let stop = self.stop.clone();
             tasks.spawn(admin::health::serve(listener, health, stop));
         }
         self.serve_pages(tasks).await;
@@ -219,7 +220,8 @@ impl Node {
         tasks: &TaskTracker,
         task: impl FnOnce(Arc<Self>) -> F,
     ) {
-        let (stop, task) = (self.stop.clone(), task(Arc::clone(self)));
+        let stop = self.stop.clone();
+        let task = task(Arc::clone(self));
         tasks.spawn(async move {
             stop.run_until_cancelled(task).await;
         });
@@ -229,7 +231,8 @@ impl Node {
 /// Keeps a task for each directory. It rests while the log does not grow.
 async fn sync_directories(node: Arc<Node>) {
     let context = &node.streams;
-    let (mut applied, mut tasks) = (context.applied.index(), HashMap::new());
+    let mut applied = context.applied.index();
+    let mut tasks = HashMap::new();
     applied.mark_changed();
     while applied.changed().await.is_ok() {
         let all: Vec<_> = {

@@ -89,7 +89,8 @@ pub(super) fn failed(
     kind: &str,
     name: &str,
 ) -> impl FnOnce(kube::Error) -> ApiError {
-    let (kind, name) = (kind.to_owned(), name.to_owned());
+    let kind = kind.to_owned();
+    let name = name.to_owned();
     move |error| ApiError::Kube {
         verb,
         kind,

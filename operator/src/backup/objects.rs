@@ -115,10 +115,8 @@ fn cron_job(
     schedule: &str,
     pod: Pod<'_>,
 ) -> anyhow::Result<Value> {
-    let (labels, template) = (
-        cluster.names.backup_labels(component),
-        pod.template(component)?,
-    );
+    let labels = cluster.names.backup_labels(component);
+    let template = pod.template(component)?;
     let mut of_job = json!({ "labels": labels, "annotations": { REVISION: hash(&template) } });
     add_metadata(&cluster.spec, &mut of_job)?;
 

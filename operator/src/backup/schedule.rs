@@ -66,7 +66,8 @@ impl Schedule {
     }
 
     fn runs_on(&self, date: Date) -> bool {
-        let (month, day) = (unsigned(date.month()), unsigned(date.day()));
+        let month = unsigned(date.month());
+        let day = unsigned(date.day());
         let weekday =
             Weekday::from_days_from_sunday(unsigned(date.weekday().to_sunday_zero_offset()));
         self.pattern.month_match(month).unwrap_or(false)

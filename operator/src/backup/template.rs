@@ -77,10 +77,8 @@ pub(super) fn resources(spec: &XmppClusterSpec) -> ResourceRequirements {
         .as_ref()
         .and_then(|it| it.resources.clone())
         .unwrap_or_default();
-    let (requests, limits) = (
-        given.requests.unwrap_or_default(),
-        given.limits.unwrap_or_default(),
-    );
+    let requests = given.requests.unwrap_or_default();
+    let limits = given.limits.unwrap_or_default();
     // A quota that requires a CPU limit of the members requires one of every pod.
     let members = spec
         .resources
@@ -99,7 +97,8 @@ pub(super) fn resources(spec: &XmppClusterSpec) -> ResourceRequirements {
             Some("1Gi"),
         ),
     ] {
-        let (request, limit) = (request.as_deref(), limit.as_deref());
+        let request = request.as_deref();
+        let limit = limit.as_deref();
         let raised = default_limit.map(|default| {
             request
                 .filter(|it| quantity(it) > quantity(default))
@@ -133,7 +132,8 @@ fn check(ours: &Value, merged: &Value) -> anyhow::Result<()> {
         bail!("{POD_FIELD}.spec.restartPolicy: managed by the operator: remove it");
     }
 
-    let (ours, merged) = (&ours["containers"][0], &merged["containers"][0]);
+    let ours = &ours["containers"][0];
+    let merged = &merged["containers"][0];
     for field in ["command", "args"] {
         if merged[field] != ours[field] {
             bail!(

@@ -74,7 +74,8 @@ pub(super) fn config_map(
 /// The keys that must be left out, because a node treats even a default value in its file as the
 /// owner's choice.
 fn unset_keys(cluster: &Cluster) -> Vec<(&'static str, &'static str)> {
-    let (spec, mut keys) = (&cluster.spec, Vec::new());
+    let spec = &cluster.spec;
+    let mut keys = Vec::new();
     if leaves_detach_timeout_unset(cluster) {
         keys.push(("timing", "detach_timeout"));
     }
@@ -216,7 +217,8 @@ fn ca_file(key: &str) -> PathBuf {
 }
 
 fn limits(cluster: &Cluster) -> (Limits, Timing) {
-    let (mut limits, mut timing) = (Limits::default(), Timing::default());
+    let mut limits = Limits::default();
+    let mut timing = Timing::default();
     let Some(asked) = &cluster.spec.limits else {
         return (limits, timing);
     };

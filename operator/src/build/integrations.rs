@@ -113,10 +113,8 @@ pub fn integrations(
 
 /// The paths below which members serve files and pages.
 fn prefixes(cluster: &Cluster) -> impl Iterator<Item = &'static str> {
-    let (has_files, has_client) = (
-        cluster.spec.upload().is_some(),
-        cluster.spec.has_web_client(),
-    );
+    let has_files = cluster.spec.upload().is_some();
+    let has_client = cluster.spec.has_web_client();
     let paths = [
         has_files.then_some(UPLOAD),
         (has_files || has_client).then_some(INVITE),

@@ -49,7 +49,8 @@ pub fn decorate<'a>(cluster: &Cluster, objects: impl IntoIterator<Item = &'a mut
 /// *Pure.* The merge patch that brings a Secret or claim in line with its template, if it differs.
 #[must_use]
 pub fn correction(cluster: &Cluster, object: &Value) -> Option<Value> {
-    let (wanted, found) = (template_for(cluster, object)?, &object["metadata"]);
+    let wanted = template_for(cluster, object)?;
+    let found = &object["metadata"];
     if added(found) == wanted {
         return None;
     }

@@ -68,7 +68,8 @@ pub(super) fn disruption_budgets(cluster: &Cluster, replicas: i32) -> [Value; 2]
             },
         })
     };
-    let (names, others) = (&cluster.names, (replicas - 1).max(0));
+    let names = &cluster.names;
+    let others = (replicas - 1).max(0);
     [
         budget(
             &names.protected(),
@@ -310,10 +311,8 @@ pub fn container_security() -> Value {
 
 fn resources(cluster: &Cluster, inputs: &Inputs) -> Value {
     let asked = cluster.spec.resources.clone().unwrap_or_default();
-    let (requests, limits) = (
-        asked.requests.unwrap_or_default(),
-        asked.limits.unwrap_or_default(),
-    );
+    let requests = asked.requests.unwrap_or_default();
+    let limits = asked.limits.unwrap_or_default();
     // Kubernetes refuses a request above the limit.
     let request = |asked: Option<String>, default: &str, limit: Option<&str>| {
         let lower = limit.filter(|limit| quantity(limit) < quantity(default));

@@ -35,7 +35,8 @@ const FIELD: &str = "spec.jitsi";
 /// DaemonSet stays as it is.
 #[must_use]
 pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
-    let (names, spec) = (&cluster.names, &cluster.spec);
+    let names = &cluster.names;
+    let spec = &cluster.spec;
     let asked = spec
         .jitsi
         .as_ref()

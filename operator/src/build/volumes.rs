@@ -67,7 +67,9 @@ impl<'a> Wanted<'a> {
     #[must_use]
     pub fn size_fault(&self, claim: &Object) -> Option<VolumeFault> {
         let Self { field, size, .. } = self;
-        let (name, has, asked) = (claim.name(), capacity(claim)?, request(claim));
+        let name = claim.name();
+        let has = capacity(claim)?;
+        let asked = request(claim);
         if quantity(has) < quantity(size) {
             let conditions = claim.0["status"]["conditions"].as_array();
             let mut said = conditions.into_iter().flatten();

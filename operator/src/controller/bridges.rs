@@ -46,7 +46,8 @@ impl BridgeWatch {
         let all = namespaces.contains("*");
         namespaces.retain(|it| !it.is_empty() && (!all || *it == "*"));
 
-        let (mut cache, changes) = (BridgeCache::default(), Changes::new(256));
+        let mut cache = BridgeCache::default();
+        let changes = Changes::new(256);
         for namespace in namespaces {
             let bridges = match all {
                 true => Api::all(client.clone()),

@@ -181,7 +181,8 @@ impl XmppBridge {
     /// The namespace and the name of its cluster.
     #[must_use]
     pub fn cluster(&self) -> (&str, &str) {
-        let (cluster, own) = (&self.spec.cluster_ref, self.key().0);
+        let cluster = &self.spec.cluster_ref;
+        let own = self.key().0;
         (cluster.namespace.as_deref().unwrap_or(own), &cluster.name)
     }
 }

@@ -136,7 +136,8 @@ impl XmppClusterSpec {
     /// The URL for files, if the spec asks for files and tells how clients reach the members.
     #[must_use]
     pub fn upload_url(&self) -> Option<String> {
-        let (asked, port) = (self.upload()?, self.web_socket()?);
+        let asked = self.upload()?;
+        let port = self.web_socket()?;
         let of_ingress = port.ingress.as_ref().map(|it| &it.host);
         let host = of_ingress.or_else(|| port.http_route.as_ref().map(|it| &it.host));
         asked.url.or_else(|| {

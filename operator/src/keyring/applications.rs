@@ -90,7 +90,8 @@ pub(crate) fn corrections(
 
     let url = cluster.spec.web_socket().map(|it| {
         let scheme = if it.plain_http { "http" } else { "https" };
-        let (host, port) = (cluster.names.service_host(), it.port());
+        let host = cluster.names.service_host();
+        let port = it.port();
         format!("{scheme}://{host}:{port}{path}")
     });
     let exposed = cluster.spec.exposed_api();

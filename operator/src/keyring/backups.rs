@@ -16,10 +16,8 @@ impl Keyring {
         secrets: &Secrets,
         now: Timestamp,
     ) -> Result<Option<Value>, KeyError> {
-        let (name, ca) = (
-            cluster.names.backup_certificate(),
-            self.internal.certificate(),
-        );
+        let name = cluster.names.backup_certificate();
+        let ca = self.internal.certificate();
         let good = |found: &Data| {
             let certificate = found.get("tls.crt");
             text(found, "ca.crt") == Some(ca) && certificate.is_some_and(|old| is_good(old, now))

@@ -217,7 +217,8 @@ pub fn certificate_ends(cluster: &Cluster, secrets: &Secrets, now: Timestamp) ->
     let name = cluster.spec.tls_secret()?;
     let given = secrets.given.get(name)?.as_ref()?;
     let facts = Facts::read_as(reading(given), given.get("tls.crt")?)?;
-    let (from, to) = (facts.not_before.as_second(), facts.not_after.as_second());
+    let from = facts.not_before.as_second();
+    let to = facts.not_after.as_second();
     let last = to - (to - from) / 10;
     (now.as_second() >= last).then(|| {
         format!(

@@ -9,10 +9,12 @@ impl Observed {
     /// The addresses at which programs outside the Kubernetes network reach the members.
     #[must_use]
     pub fn outside(&self, cluster: &Cluster) -> Vec<ExternalAddress> {
-        let (names, spec) = (&cluster.names, &cluster.spec);
+        let names = &cluster.names;
+        let spec = &cluster.spec;
         let mut found = Vec::new();
         for ordinal in 0..spec.replicas {
-            let (pod, service) = (names.pod(ordinal), names.outside(ordinal));
+            let pod = names.pod(ordinal);
+            let service = names.outside(ordinal);
             let given = spec
                 .exposed_member(ordinal)
                 .and_then(|it| it.host.as_deref());

@@ -14,7 +14,8 @@ use crate::observe::{self, Observed};
 #[must_use]
 pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, String)> {
     let origin = cluster.origin.as_ref()?;
-    let (original, here) = (&origin.original, cluster.names.resource());
+    let original = &origin.original;
+    let here = cluster.names.resource();
     let is_copied = |pod: &Value| made_for(pod).is_some_and(|it| it != here);
     let pods = observed.pods.iter();
     let copied: Vec<&Pod> = pods.filter(|it| is_copied(&json!(it))).collect();

@@ -70,7 +70,8 @@ pub(crate) fn former_home(
 
 /// The home according to the StatefulSet, or else to the members' configuration.
 fn unrecorded_home(cluster: &Cluster, observed: &Observed) -> Option<String> {
-    let (names, set) = (&cluster.names, observed.stateful_set(cluster));
+    let names = &cluster.names;
+    let set = observed.stateful_set(cluster);
     if let Some(home) = set.and_then(|it| made_for(&it.0["spec"]["template"])) {
         return Some(home.to_owned());
     }

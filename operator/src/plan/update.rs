@@ -138,7 +138,8 @@ impl Running<'_> {
             None => covers(wanted, found),
         };
         let id = &built[..ID_DIGITS];
-        let (old, new) = (self.image(), image(wanted));
+        let old = self.image();
+        let new = image(wanted);
         let impossible = self.lacks_level(new);
         let doubt = impossible.clone().or_else(|| doubt(old, new));
         let automatic = cluster.spec.update_policy == Some(UpdatePolicy::Automatic);
@@ -250,7 +251,8 @@ pub fn has_same_pods(built: &Value, found: &Object) -> bool {
 
 /// Why an update to another image can hardly be meant.
 fn doubt(old: &str, new: &str) -> Option<String> {
-    let (old, new) = (Release::of_image(old)?, Release::of_image(new)?);
+    let old = Release::of_image(old)?;
+    let new = Release::of_image(new)?;
     if new < old {
         return Some(format!("which is a downgrade from {old} to {new}"));
     }

@@ -296,7 +296,8 @@ impl Access {
             .stderr(true);
         let mut running = self.api::<Pod>().exec(pod, command, &params).await?;
         let status = running.take_status();
-        let (stdout, stderr) = (running.stdout(), running.stderr());
+        let stdout = running.stdout();
+        let stderr = running.stderr();
         let (stdout, stderr) = tokio::join!(read(stdout), read(stderr));
         let ended = match status {
             Some(status) => status.await,

@@ -42,7 +42,8 @@ impl Picture {
         resource.status = resource.status.filter(|status| !status.is_made_up());
         let cluster = Cluster::new(&resource, &unknown_settings());
         let names = &cluster.names;
-        let (labels, record) = (names.selector_text(), names.record());
+        let labels = names.selector_text();
+        let record = names.record();
         let (pods, set, record, claims, events) = tokio::join!(
             access.pods(&labels),
             access.find("StatefulSet", names.cluster()),

@@ -155,7 +155,8 @@ fn pack(directory: &Path) -> io::Result<File> {
     let mut archive = tar::Builder::new(tempfile::tempfile()?);
     archive.sparse(false);
     let name = PathBuf::from(directory.file_name().unwrap_or_default());
-    let (mut pending, mut followed) = (vec![(directory, name)], BTreeSet::new());
+    let mut pending = vec![(directory, name)];
+    let mut followed = BTreeSet::new();
     while let Some((path, name)) = pending.pop() {
         // Prosody may have the socket of its admin shell here.
         if path.symlink_metadata()?.file_type().is_socket() {

@@ -201,7 +201,8 @@ async fn logs(access: &Access, pods: &[Pod]) -> (Vec<File>, Vec<Failure>) {
         };
         Ok::<File, Failure>(File::new(&format!("logs/{pod}{end}.log"), found))
     };
-    let (mut files, mut silent) = (Vec::new(), Vec::new());
+    let mut files = Vec::new();
+    let mut silent = Vec::new();
     for found in join_all(wanted.into_iter().map(read)).await {
         match found {
             Ok(file) => files.push(file),

@@ -66,7 +66,8 @@ pub(super) fn options_first(arguments: &[OsString]) -> Vec<OsString> {
         .filter_map(|it| Some(format!("-{}", it.get_short()?)))
         .collect();
     let mut words = arguments.iter().cloned();
-    let (mut first, mut rest) = (Vec::from_iter(words.next()), Vec::new());
+    let mut first = Vec::from_iter(words.next());
+    let mut rest = Vec::new();
     while let Some(word) = words.next() {
         let text = word.to_string_lossy().into_owned();
         let name = text.split('=').next().unwrap_or_default();

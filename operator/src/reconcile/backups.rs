@@ -19,7 +19,8 @@ use crate::report::BackupFindings;
 impl Reconciler {
     /// *Writes.* Brings the objects for backups in line with the spec. Returns what was refused.
     pub(super) async fn reconcile_backups(&self, ctx: &ReconcileContext<'_>) -> Result<Refusals> {
-        let (cluster, found) = (ctx.cluster, &ctx.backup_jobs);
+        let cluster = ctx.cluster;
+        let found = &ctx.backup_jobs;
         let mut refused = self.end_jobs(ctx).await?;
         if let Some(mut claim) = objects::claim(cluster).filter(|_| found.claim.is_none()) {
             decorate(cluster, [&mut claim]);
@@ -33,7 +34,8 @@ impl Reconciler {
         let verification = backup
             .filter(|_| has_backup || found.cron_job(VERIFY).is_some())
             .and_then(|it| {
-                let (verify, id) = (it.verify.as_ref()?, ctx.view.record.id()?);
+                let verify = it.verify.as_ref()?;
+                let id = ctx.view.record.id()?;
                 Some(objects::verification(cluster, it, &verify.schedule, id))
             });
 
@@ -45,13 +47,15 @@ impl Reconciler {
 
     /// Ends the Jobs that are outdated or stuck.
     async fn end_jobs(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Refusal>> {
-        let (cluster, found) = (ctx.cluster, &ctx.backup_jobs);
+        let cluster = ctx.cluster;
+        let found = &ctx.backup_jobs;
         let namespace = &cluster.names.namespace;
         let outdated = restoring::outdated(cluster, found, &ctx.view.record);
 
         let mut refused = None;
         for job in &found.jobs {
-            let (name, uid) = (job.name(), job.uid());
+            let name = job.name();
+            let uid = job.uid();
             let remedy = match outdated.iter().any(|it| it.name() == name) {
                 true => Some(Remedy::Delete),
                 false => remedy(cluster, job, found, ctx.now),

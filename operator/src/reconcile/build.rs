@@ -148,7 +148,8 @@ fn stateful_set<'a>(ctx: &'a ReconcileContext<'_>) -> Option<Cow<'a, Object>> {
 
 /// The members on which an update has an effect.
 fn running<'a>(ctx: &'a ReconcileContext<'_>, set: &'a Object) -> Running<'a> {
-    let (cluster, observed) = (ctx.cluster, &ctx.observed);
+    let cluster = ctx.cluster;
+    let observed = &ctx.observed;
     Running {
         set,
         config: observed.object("ConfigMap", &cluster.names.config()),

@@ -25,7 +25,9 @@ pub(super) fn conclude<'a>(
     done: Done,
     dns: Option<DnsFinding>,
 ) -> Findings<'a> {
-    let (cluster, secrets, now) = (ctx.cluster, &ctx.observed.secrets, ctx.now);
+    let cluster = ctx.cluster;
+    let secrets = &ctx.observed.secrets;
+    let now = ctx.now;
     let cas = ctx.observed.cas(cluster);
     let mut backup_findings = backups::backup_findings(ctx, plan, &done.backups);
     backup_findings.told.extend(erasure::condition(ctx, &done));

@@ -114,7 +114,8 @@ fn pause(tries: u32) -> Duration {
 fn conflict(wanted: &Value, found: &Object) -> Option<Conflict> {
     let kind = wanted["kind"].as_str().unwrap_or_default();
     let of = |object: &Value| object["metadata"]["annotations"][OPERATOR].clone();
-    let (ours, theirs) = (of(wanted), of(&found.0));
+    let ours = of(wanted);
+    let theirs = of(&found.0);
     if let (Value::String(ours), Value::String(theirs)) = (ours, theirs)
         && ours != theirs
     {

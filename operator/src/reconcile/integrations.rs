@@ -39,7 +39,9 @@ impl Reconciler {
             std::mem::take(&mut memory.absent_integrations)
         });
         let mut gone = looked.clone();
-        let (mut found_ingress, mut found_route, mut found_policy) = (None, None, None);
+        let mut found_ingress = None;
+        let mut found_route = None;
+        let mut found_policy = None;
         for one in integrations(cluster, trusted, &ctx.observed.outside(cluster)) {
             let Some(field) = one.field.filter(|_| !cluster.withholds(one.kind)) else {
                 if !looked.contains(one.kind) {

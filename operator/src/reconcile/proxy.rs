@@ -77,7 +77,8 @@ fn state(cluster: &Cluster, set: Option<&Object>) -> (Option<bool>, &'static str
         set.and_then(|set| set.0["status"][key].as_u64())
             .unwrap_or(0)
     };
-    let (ready, nodes) = (count("numberReady"), count("desiredNumberScheduled"));
+    let ready = count("numberReady");
+    let nodes = count("desiredNumberScheduled");
     let names = &cluster.names;
     let name = names.jitsi_proxy();
     let look = format!(

@@ -39,7 +39,8 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         found: &Findings<'_>,
     ) -> Result<bool> {
-        let (resource, cluster) = (ctx.resource, ctx.cluster);
+        let resource = ctx.resource;
+        let cluster = ctx.cluster;
         if stands_back(cluster, &found.conflicts) {
             return Ok(true);
         }
@@ -64,7 +65,8 @@ impl Reconciler {
         cluster: &Cluster,
         error: &ReconcileError,
     ) {
-        let (reason, text) = (error.reason(), error.to_string());
+        let reason = error.reason();
+        let text = error.to_string();
         let before = resource.status.as_ref();
         let status = report::failed(cluster, reason, &text, before, Timestamp::now());
         if let Err(error) = self.write_status(resource, cluster, &status).await {

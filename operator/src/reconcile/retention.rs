@@ -49,7 +49,8 @@ impl Reconciler {
     }
 
     async fn keep_record(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
-        let (cluster, observed) = (ctx.cluster, &ctx.observed);
+        let cluster = ctx.cluster;
+        let observed = &ctx.observed;
         let namespace = cluster.names.namespace.as_str();
         let Record::Started(id) = &ctx.view.record else {
             return Ok(());
@@ -97,7 +98,8 @@ fn release(ctx: &ReconcileContext<'_>) -> Map<String, Value> {
 /// Whether the cluster cannot do without the object, even if its resource is deleted and created
 /// anew.
 fn is_kept(cluster: &Cluster, object: &Object) -> bool {
-    let (names, name) = (&cluster.names, object.name());
+    let names = &cluster.names;
+    let name = object.name();
     match object.0["kind"].as_str() {
         Some("PersistentVolumeClaim") => names.ordinal_of_claim(name).is_some(),
         Some("ConfigMap") => name == names.record(),

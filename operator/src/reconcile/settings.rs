@@ -181,7 +181,8 @@ impl<'a> Driver<'a> {
         setting: &mut S,
         leader: &'a NodeStatus,
     ) -> Result<(State<'a>, bool)> {
-        let (reconciler, ctx) = (self.reconciler, self.ctx);
+        let reconciler = self.reconciler;
+        let ctx = self.ctx;
         let inputs = setting
             .inputs(ctx, leader)
             .map(|it| hash(&(it, self.inputs)));

@@ -30,7 +30,8 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         plan: Plan,
     ) -> Result<(Plan, bool)> {
-        let (cluster, step) = (&ctx.cluster.names.cluster, plan.step.name());
+        let cluster = &ctx.cluster.names.cluster;
+        let step = plan.step.name();
         let taken = self.perform(ctx, &plan.step).await;
         self.memory.of(ctx.cluster, |memory| match taken {
             Ok(_) => memory.failures.passed(&plan.step),
@@ -170,7 +171,8 @@ impl Reconciler {
                 let claim = names.claim(names.ordinal(pod).unwrap_or(-1));
                 let mut claims = ctx.observed.claims.iter();
                 if let Some(claim) = claims.find(|found| found.name() == claim) {
-                    let (kind, name) = ("PersistentVolumeClaim", claim.name());
+                    let kind = "PersistentVolumeClaim";
+                    let name = claim.name();
                     self.access
                         .delete(kind, namespace, name, claim.uid())
                         .await?;

@@ -12,7 +12,8 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         done: &mut Done,
     ) -> Result<()> {
-        let (names, observed) = (&ctx.cluster.names, &ctx.observed);
+        let names = &ctx.cluster.names;
+        let observed = &ctx.observed;
         let claims = observed.claims.iter().chain(&ctx.backup_jobs.claim);
         let objects = observed.objects.values().chain(claims);
 

@@ -43,7 +43,8 @@ impl Reconciler {
 
     /// *Writes.* Replaces or removes each `ca.crt` with which a bridge would refuse the members.
     pub(super) async fn correct_trust(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
-        let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
+        let cluster = ctx.cluster;
+        let secrets = &ctx.observed.secrets;
         let known = keyring::trust(cluster, secrets);
         let known = known.as_deref();
         let is_applied = known.is_some() && !cluster.spec.paused;

@@ -52,7 +52,8 @@ fn fate(
     wanted: &[Value],
     now: Timestamp,
 ) -> Fate {
-    let (kind, meta) = (&object.0["kind"], &object.0["metadata"]);
+    let kind = &object.0["kind"];
+    let meta = &object.0["metadata"];
     let at_once = |is_unused| if is_unused { Fate::Delete } else { Fate::Keep };
     match kind.as_str() {
         _ if !meta["deletionTimestamp"].is_null() => Fate::Keep,
@@ -79,7 +80,8 @@ fn fate(
 
 /// Whether a generated Secret is needed; `None` if the operator never deletes this Secret.
 fn is_used(cluster: &Cluster, secrets: &Secrets, secret: &Object) -> Option<bool> {
-    let (names, spec) = (&cluster.names, &cluster.spec);
+    let names = &cluster.names;
+    let spec = &cluster.spec;
     if secret.name() == names.user_record() {
         return Some(keyring::needs_user_record(cluster, secrets));
     }

@@ -29,7 +29,8 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
     ) -> Result<Option<VolumeFault>> {
-        let (spec, namespace) = (&ctx.cluster.spec, &ctx.cluster.names.namespace);
+        let spec = &ctx.cluster.spec;
+        let namespace = &ctx.cluster.names.namespace;
         let claims = ctx.observed.claims.iter();
         let claims = claims.map(|claim| (Wanted::of_members(spec), claim));
         let mut fault = None;
@@ -56,7 +57,8 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         update_waits: bool,
     ) -> Result<bool> {
-        let (cluster, view) = (ctx.cluster, &ctx.view);
+        let cluster = ctx.cluster;
+        let view = &ctx.view;
         let namespace = &cluster.names.namespace;
         if let Some((wanted, claim)) = backup_claim(ctx)
             && is_blank(claim)
@@ -100,7 +102,8 @@ impl Reconciler {
 /// Whether the next reconciliation can create the StatefulSet. Without one, nothing would replace a
 /// pod that ends.
 fn can_create_stateful_set(ctx: &ReconcileContext<'_>) -> bool {
-    let (cluster, observed) = (ctx.cluster, &ctx.observed);
+    let cluster = ctx.cluster;
+    let observed = &ctx.observed;
     let mut conditions = ctx.resource.status.iter().flat_map(|it| &it.conditions);
     conditions.any(|it| it.type_ == "Reconciled" && it.status == "True")
         && ctx.view.record != Record::Lost
@@ -152,7 +155,8 @@ fn describe(template: &ClaimTemplate) -> String {
 /// *Pure.* Gives a StatefulSet that is about to be created the template for new claims, and notes
 /// it in the annotation [`CLAIMS`].
 pub(super) fn complete_stateful_set(ctx: &ReconcileContext<'_>, objects: &mut [Value]) {
-    let (cluster, observed) = (ctx.cluster, &ctx.observed);
+    let cluster = ctx.cluster;
+    let observed = &ctx.observed;
     let Some(set) = objects.iter_mut().find(|it| it["kind"] == "StatefulSet") else {
         return;
     };
@@ -200,7 +204,8 @@ pub(super) fn backup_fault(ctx: &ReconcileContext<'_>) -> Option<VolumeFault> {
 
 /// Volumes move to another class only on request: a mistyped class would cost the cluster a member.
 fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
-    let (names, wanted) = (&cluster.names, Wanted::of_members(&cluster.spec));
+    let names = &cluster.names;
+    let wanted = Wanted::of_members(&cluster.spec);
     let claims = observed.claims.iter();
     let claims = claims.filter(|it| capacity(it).is_some() && wanted.has_other_class(it));
     let ordinals = claims.filter_map(|it| names.ordinal_of_claim(it.name()));

@@ -218,11 +218,9 @@ fn postgresql(
     asked: &PostgresqlSpec,
     secrets: &Secrets,
 ) -> Result<(Request, StoreBackend, BTreeSet<u16>), Fault> {
-    let (at, name, key) = (
-        "spec.chat.postgresql",
-        &asked.secret_name,
-        asked.key.as_deref().unwrap_or("uri"),
-    );
+    let at = "spec.chat.postgresql";
+    let name = &asked.secret_name;
+    let key = asked.key.as_deref().unwrap_or("uri");
     let url = value(&format!("{at}.secretName"), secrets, name, key)?;
     let ca = asked.ca.as_ref().map(|ca| {
         let (kind, name, _) = ca.place();

@@ -67,7 +67,8 @@ impl Wanted {
         };
 
         // Older members reject this setting, and newer ones keep its value if it is omitted.
-        let (archived, needed) = (&mut service.defaults.archived, Level::ROOM_ARCHIVE_SWITCH);
+        let archived = &mut service.defaults.archived;
+        let needed = Level::ROOM_ARCHIVE_SWITCH;
         if Level(level) >= needed {
             archived.get_or_insert(true);
         } else if archived.take() == Some(false) {
@@ -83,7 +84,8 @@ impl Wanted {
     fn new(thing: Thing, request: Result<Request, Fault>) -> Self {
         let checked = request.and_then(|request| match request.fault() {
             Some(fault) => {
-                let (at, field) = (thing.field(), field_of(&fault.key));
+                let at = thing.field();
+                let field = field_of(&fault.key);
                 Err(("InvalidSpec", format!("{at}.{field}: {}", fault.reason)))
             }
             None => Ok(request),

@@ -23,7 +23,8 @@ pub(crate) fn wanted(
     held: &Federation,
     level: Level,
 ) -> (Federation, Vec<Fault>) {
-    let (spec, mut faults) = (&cluster.spec, Vec::new());
+    let spec = &cluster.spec;
+    let mut faults = Vec::new();
     let Some(asked) = &spec.federation else {
         return (Federation::default(), faults);
     };
@@ -46,7 +47,8 @@ pub(crate) fn wanted(
         });
     }
     for entry in &asked.trusted {
-        let (domain, needed) = (remote(&entry.domain), Level::DOMAIN_TRUST);
+        let domain = remote(&entry.domain);
+        let needed = Level::DOMAIN_TRUST;
         if level < needed {
             let message = format!(
                 "spec.federation.trusted: requires cluster level {needed} (release 0.5.0), but the \
@@ -76,7 +78,8 @@ pub(crate) fn wanted(
         }
     }
     for entry in &asked.addresses {
-        let (domain, direct_tls) = (remote(&entry.domain), entry.direct_tls);
+        let domain = remote(&entry.domain);
+        let direct_tls = entry.direct_tls;
         match HostPort::new(&entry.host.to_ascii_lowercase(), entry.port()) {
             Ok(address) => drop(wanted.addresses.insert(
                 domain,
@@ -155,7 +158,8 @@ pub(crate) fn parts(change: FederationChange) -> Vec<FederationChange> {
 /// What keeps other servers from connecting to a member.
 pub(crate) fn member_fault(cluster: &Cluster, members: &[&NodeStatus]) -> Option<Fault> {
     members.iter().find_map(|node| {
-        let (member, status) = (&node.name, node.federation.as_ref()?);
+        let member = &node.name;
+        let status = node.federation.as_ref()?;
         let mut closed = status
             .ports
             .iter()

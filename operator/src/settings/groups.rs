@@ -77,7 +77,8 @@ impl Entry {
 
     /// The request that adds or removes it.
     pub(crate) fn request(&self, adds: bool) -> Request {
-        let (domain, name) = (Some(self.0.0.clone()), self.0.1.clone());
+        let domain = Some(self.0.0.clone());
+        let name = self.0.1.clone();
         let mut change = GroupChange::default();
         match (self.1.clone(), adds) {
             (Part::Everyone, _) => change.everyone = Some(adds),

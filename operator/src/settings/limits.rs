@@ -122,10 +122,8 @@ pub fn size_fault(
     held: Option<SizeStatus>,
     was_named: bool,
 ) -> Option<String> {
-    let (users, limit) = (
-        spec.expected_users(),
-        bytes(&spec.memory_limit(crate::crd::MemoryDefaults::Current)),
-    );
+    let users = spec.expected_users();
+    let limit = bytes(&spec.memory_limit(crate::crd::MemoryDefaults::Current));
     let size = Size::new(users);
     if let Some(why) = users.and_then(|_| size.memory_fault(limit, "spec.resources.limits.memory"))
     {

@@ -140,7 +140,8 @@ fn removal(
     } else {
         policy
     };
-    let (name, mut before) = (name.to_owned(), entry.clone().at(Removal::Due));
+    let name = name.to_owned();
+    let mut before = entry.clone().at(Removal::Due);
     let (request, stage) = match policy.method(ErasureTarget::User { name: name.clone() }) {
         Method::Schedule(request) => (request, Removal::Done),
         Method::Immediate => (Request::RemoveUser { name: name.clone() }, Removal::Done),
@@ -172,7 +173,8 @@ fn removal(
 /// missing.
 fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Change> {
     let entry = record.users.get(name).cloned().unwrap_or_default();
-    let (exists, is_pending) = (held.users.contains(name), held.pending.contains(name));
+    let exists = held.users.contains(name);
+    let is_pending = held.pending.contains(name);
     let is_foreign = entry.removal == Some(Removal::Done) && !is_pending;
     // A password would enable such a user. Only a known change of that user's password may do so,
     // and not a restore, which makes all passwords unknown.

@@ -82,7 +82,8 @@ impl Header {
     /// # Errors
     /// [`Fault::Cut`], [`Fault::Damaged`], [`Fault::Io`].
     pub fn read(input: &mut dyn BufRead) -> Result<Self, Fault> {
-        let (mut input, mut text) = (input.take(MAX_HEADER_BYTES), Vec::new());
+        let mut input = input.take(MAX_HEADER_BYTES);
+        let mut text = Vec::new();
         loop {
             let start = text.len();
             input.read_until(b'\n', &mut text)?;

@@ -85,7 +85,8 @@ impl Encoder {
 
     /// Writes the chunks that begin before `limit`.
     fn cut(&mut self, limit: usize, out: &mut dyn Write) -> io::Result<()> {
-        let (mut window, mut end) = (std::mem::take(&mut self.window), 0);
+        let mut window = std::mem::take(&mut self.window);
+        let mut end = 0;
         let chunks = FastCDC::new(&window, MIN_BYTES, AVERAGE_BYTES, MAX_BYTES);
         for chunk in chunks.take_while(|it| it.offset < limit) {
             end = chunk.offset + chunk.length;

@@ -181,7 +181,8 @@ impl Replay {
             if file.head.chained.is_none() {
                 return io::copy(&mut file.content, out);
             }
-            let (mut digest, mut bytes) = (Context::new(&SHA256), 0);
+            let mut digest = Context::new(&SHA256);
+            let mut bytes = 0;
             let mut write = |chunk: &[u8]| {
                 digest.update(chunk);
                 bytes += chunk.len() as u64;

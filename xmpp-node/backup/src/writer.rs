@@ -100,7 +100,8 @@ impl<'a, W: Write> Writer<'a, W> {
             Sink::Plain(sealer) => sealer.finish()?,
             Sink::Compressed(encoder) => encoder.finish()?.finish()?,
         };
-        let (sum, mut rest) = (sealed.sum(), Hashing::new(sealed.out, &body.covered));
+        let sum = sealed.sum();
+        let mut rest = Hashing::new(sealed.out, &body.covered);
         let mut end = None;
         if let Some(index) = index {
             rest.write_all(&index)?;

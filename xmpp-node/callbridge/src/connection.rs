@@ -258,12 +258,11 @@ fn stanza_kind(element: &Element) -> Option<Kind> {
 impl BridgeState {
     /// Runs `act` and reports newly accepted stanzas to the outbox.
     pub(crate) fn accepting<T>(&mut self, act: impl FnOnce(&mut Session) -> T) -> T {
-        let (stanzas, bytes) = (self.session.unaccepted(), self.session.unaccepted_bytes());
+        let stanzas = self.session.unaccepted();
+        let bytes = self.session.unaccepted_bytes();
         let result = act(&mut self.session);
-        let (stanzas, bytes) = (
-            stanzas - self.session.unaccepted(),
-            bytes - self.session.unaccepted_bytes(),
-        );
+        let stanzas = stanzas - self.session.unaccepted();
+        let bytes = bytes - self.session.unaccepted_bytes();
         self.shared.outbox.accept(stanzas, bytes);
         result
     }

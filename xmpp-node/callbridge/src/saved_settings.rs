@@ -34,7 +34,8 @@ impl SavedSettings {
         ensure!(text.len() as u64 <= MAX_BYTES, "{shown} is too large");
         // Only the place is told, since the parser's message may quote a secret.
         serde_json::from_str(&text).map_err(|error| {
-            let (line, column) = (error.line(), error.column());
+            let line = error.line();
+            let column = error.column();
             if error.to_string().starts_with("unknown field") {
                 return anyhow::anyhow!(
                     "{shown} was written by a newer release: use that release to read it"

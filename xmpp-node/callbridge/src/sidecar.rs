@@ -210,7 +210,9 @@ async fn accept(listener: TcpListener, settings: Arc<Settings>, arrived: mpsc::S
                 continue;
             }
         };
-        let (settings, turn, arrived) = (settings.clone(), turn.clone(), arrived.clone());
+        let settings = settings.clone();
+        let turn = turn.clone();
+        let arrived = arrived.clone();
         tasks.spawn(async move {
             let _permit = permit;
             // Without this option small writes may wait for the peer's delayed acknowledgement,

@@ -234,17 +234,16 @@ impl Supervisor {
             tokio::time::timeout(self.config.timing.authenticate, authenticating).await;
         let mut connection = authenticated.map_err(|_| Failure::TimedOut("authenticating"))??;
         let session = &mut self.state.session;
-        let (stanzas, bytes) = (session.unaccepted(), session.unaccepted_bytes());
+        let stanzas = session.unaccepted();
+        let bytes = session.unaccepted_bytes();
         let bound = tokio::time::timeout(
             self.config.timing.bind,
             connect::bind(&mut connection, session),
         )
         .await;
         // Even a failed resumption may report newly accepted stanzas.
-        let (stanzas, bytes) = (
-            stanzas - session.unaccepted(),
-            bytes - session.unaccepted_bytes(),
-        );
+        let stanzas = stanzas - session.unaccepted();
+        let bytes = bytes - session.unaccepted_bytes();
         self.shared().outbox.accept(stanzas, bytes);
         let bound = bound.map_err(|_| Failure::TimedOut("binding"))??;
         Ok((connection, bound))

@@ -33,7 +33,8 @@ pub(crate) async fn serve(
 ) -> anyhow::Result<JoinHandle<()>> {
     let listener = TcpListener::bind(page.listen).await;
     let listener = listener.with_context(|| format!("--web: cannot listen on {}", page.listen))?;
-    let (address, fingerprint) = (listener.local_addr()?, page.certificate.fingerprint());
+    let address = listener.local_addr()?;
+    let fingerprint = page.certificate.fingerprint();
     tracing::info!(%address, fingerprint, "web page");
     for warning in page.certificate.warnings() {
         tracing::warn!(%warning, "a block in a PEM file may be skipped");

@@ -150,7 +150,8 @@ impl BackupCommand {
                     full_every_days: full_every?,
                 };
                 let max_age = monitoring::max_age(self.max_age)?;
-                let (client, meter) = (target.client()?, Meter::new(self.progress, output));
+                let client = target.client()?;
+                let meter = Meter::new(self.progress, output);
                 let written = writing::write(
                     &client,
                     &place,
@@ -221,10 +222,8 @@ fn open(
 }
 
 async fn show(source: &Source, with: OpenWith, output: Output) -> Result<Answer, Failure> {
-    let (chosen, meter) = (
-        source.choose().await?,
-        Meter::new(ProgressOption::default(), output),
-    );
+    let chosen = source.choose().await?;
+    let meter = Meter::new(ProgressOption::default(), output);
     let (mut shown, chosen) = blocking(move || {
         let failed = |error| local(chosen.place.to_string().as_ref(), &error);
         let shown = if with.is_given() {

@@ -78,7 +78,8 @@ impl ChatCommand {
         let web_client = options.as_ref().map_or(Ok(None), |it| it.web_client())?;
         let (wanted, kept, text) = match options {
             Some(options) => {
-                let (upload, yes) = (upload_state(&client, &before).await?.settings, options.yes);
+                let upload = upload_state(&client, &before).await?.settings;
+                let yes = options.yes;
                 let restored = match options::is_off(&before) {
                     true => current_settings(&client, None)
                         .await?
@@ -201,10 +202,8 @@ async fn show(client: &AdminClient, heading: &str, output: Output) -> Result<Ans
     require_level(&status, "chat")?;
     let chat = settings(client).await?;
     let upload = upload_state(client, &chat).await?;
-    let (rooms, pending) = (
-        room::list(client).await?,
-        room::pending_erasures(client).await?,
-    );
+    let rooms = room::list(client).await?;
+    let pending = room::pending_erasures(client).await?;
     let shown = Shown::new(chat, upload, &status, &rooms, &pending);
     Answer::of(output, &shown, || format!("{heading}{}", shown.text()))
 }

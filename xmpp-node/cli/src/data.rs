@@ -100,10 +100,8 @@ async fn with_progress<T>(
     line: impl Fn(u64) -> String,
     work: impl Future<Output = T>,
 ) -> T {
-    let (mut ticks, mut work) = (
-        interval_at(Instant::now() + PERIOD, PERIOD),
-        std::pin::pin!(work),
-    );
+    let mut ticks = interval_at(Instant::now() + PERIOD, PERIOD);
+    let mut work = std::pin::pin!(work);
     loop {
         tokio::select! {
             done = work.as_mut() => return done,

@@ -200,7 +200,8 @@ fn identity(config: &Config, base: &Path) -> Option<Arc<ClientConfig>> {
 }
 
 fn files(config: &Config, base: &Path) -> Vec<Files> {
-    let (component, peer) = (&config.component, &config.peer);
+    let component = &config.component;
+    let peer = &config.peer;
     let mut files = vec![Files {
         section: "component",
         certificate: base.join(&component.certificate),

@@ -249,10 +249,8 @@ impl Change {
             }),
             _ => None,
         };
-        let (keeps_tokens, keeps_certificate) = (
-            tokens.is_none() && !self.no_tokens,
-            certificate.is_none() && !self.no_certificate,
-        );
+        let keeps_tokens = tokens.is_none() && !self.no_tokens;
+        let keeps_certificate = certificate.is_none() && !self.no_certificate;
         let mut keep = Vec::new();
         if let Some(before) = before {
             if directory.is_some()

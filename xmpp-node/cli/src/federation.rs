@@ -223,7 +223,8 @@ impl Domains {
         blocks: bool,
         output: Output,
     ) -> Result<Answer, Failure> {
-        let (typed, mut skipped) = (self.domains.clone(), Vec::new());
+        let typed = self.domains.clone();
+        let mut skipped = Vec::new();
         if let Some(file) = &self.file {
             let listed =
                 blocklist::parse(&prompt::read_text(file)?).map_err(|fault| Failure::Misuse {
@@ -266,7 +267,8 @@ impl Domains {
                 ));
             }
         }
-        let (given, mut changed) = (self.domains.len(), self.domains);
+        let given = self.domains.len();
+        let mut changed = self.domains;
         changed.retain(|it| is_listed(it) != blocks);
         for (index, domains) in changed.chunks(MAX_BLOCKED_PER_REQUEST).enumerate() {
             let domains = domains.to_vec();

@@ -151,7 +151,8 @@ impl GroupCommand {
 
 impl Named {
     async fn show(&self, client: &AdminClient) -> Result<Box<GroupDetails>, ClientError> {
-        let (name, domain) = (self.name.clone(), self.domain.clone());
+        let name = self.name.clone();
+        let domain = self.domain.clone();
         client.request(call::ShowGroup { name, domain }).await
     }
 

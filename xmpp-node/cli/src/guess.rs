@@ -35,7 +35,8 @@ pub(crate) fn corrected(root: &Command, arguments: &[OsString]) -> Result<Vec<Os
         is_guess = true;
     }
 
-    let (mut command, mut path) = (root, root.get_name().to_owned());
+    let mut command = root;
+    let mut path = root.get_name().to_owned();
     let mut end = 0;
     for &place in &places {
         let word = text(&line[place]);

@@ -163,7 +163,8 @@ impl Home {
 /// needs it. The file is open, since anyone who may write to the directory could replace a path at
 /// any time.
 pub(crate) fn give(dir: &Path, file: &fs::File) -> std::io::Result<()> {
-    let (dir, found) = (fs::metadata(dir)?, file.metadata()?);
+    let dir = fs::metadata(dir)?;
+    let found = file.metadata()?;
     if rustix::process::geteuid().is_root() && dir.uid() != found.uid() {
         fchown(file, Some(dir.uid()), Some(dir.gid()))?;
     }

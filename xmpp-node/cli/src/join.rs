@@ -131,7 +131,8 @@ async fn catch_up(
     status: impl AsyncFn() -> Result<NodeStatus, ClientError>,
     began: Instant,
 ) -> Result<bool, Failure> {
-    let (mut progress, mut since) = (None, began);
+    let mut progress = None;
+    let mut since = began;
     loop {
         let now = match (status().await, progress) {
             (Ok(status), _) => {

@@ -31,7 +31,8 @@ fn with_previous_names(command: Command) -> Command {
             .find_subcommand(previous)
             .filter(|it| it.get_name() != previous)
         {
-            let (name, copy) = (renamed.get_name().to_owned(), renamed.clone());
+            let name = renamed.get_name().to_owned();
+            let copy = renamed.clone();
             command = command
                 .mut_subcommand(name, |it| it.alias(None))
                 .subcommand(copy.alias(None).name(previous));

@@ -33,7 +33,8 @@ impl RescueCommand {
             };
             Failure::refused(format!("the stanzas cannot be read: {error}"), fix)
         })?;
-        let (path, stanzas) = (self.file.as_path(), rescued.stanzas());
+        let path = self.file.as_path();
+        let stanzas = rescued.stanzas();
         let piped = path == Path::new("-");
         let written = match piped {
             true => rescued.write(std::io::stdout().lock()),

@@ -238,7 +238,8 @@ impl CertsCommand {
             });
         };
         let named = |path: &Path| located(home, path);
-        let (key, certificate) = (named(Path::new(&self.key))?, named(&certificate)?);
+        let key = named(Path::new(&self.key))?;
+        let certificate = named(&certificate)?;
         let bundle = self.bundle.as_deref().map(named).transpose()?;
         let files = ComponentFiles {
             certificate: home.dir().join(&certificate),

@@ -142,7 +142,8 @@ impl Move {
         client.call(&Request::MoveStore { postgresql, ca }).await?;
         kept::warn(kept);
 
-        let (mut told, began) = (String::new(), Instant::now());
+        let mut told = String::new();
+        let began = Instant::now();
         loop {
             let status = client.status().await?;
             match &status.store {

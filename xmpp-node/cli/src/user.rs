@@ -307,7 +307,8 @@ pub(super) fn new_password(file: Option<&Path>) -> Result<Secret, Failure> {
 
 /// Asks for a new password twice, without an echo.
 pub(super) fn asked_for() -> Result<Secret, Failure> {
-    let (first, again) = (unseen("Password: ")?, unseen("Confirm password: ")?);
+    let first = unseen("Password: ")?;
+    let again = unseen("Confirm password: ")?;
     if first != again {
         return Err(Failure::Usage("the passwords do not match".to_owned()));
     }

@@ -269,7 +269,8 @@ impl Accounts {
         role: Option<RoleName>,
     ) -> Result<(), Failure> {
         if let Some(client) = &self.cluster {
-            let (name, role) = (name.to_owned(), role.map(WebRole::from));
+            let name = name.to_owned();
+            let role = role.map(WebRole::from);
             return match client
                 .call(&Request::PutWebAccount {
                     name,

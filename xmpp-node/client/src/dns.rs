@@ -77,7 +77,8 @@ impl Resolver {
         options.attempts = 0;
 
         let server = |server: &NameServerConfig| {
-            let (domain, search) = (config.domain().cloned(), config.search().to_vec());
+            let domain = config.domain().cloned();
+            let search = config.search().to_vec();
             let config = ResolverConfig::from_parts(domain, search, vec![server.clone()]);
             let builder =
                 TokioResolver::builder_with_config(config, TokioRuntimeProvider::default());
@@ -134,7 +135,8 @@ impl Resolver {
             // The task outlives an impatient caller, so that the next lookup knows whether the
             // server responds.
             let asking = query(server.client.clone());
-            let (server, sender) = (Arc::clone(server), sender.clone());
+            let server = Arc::clone(server);
+            let sender = sender.clone();
             tokio::spawn(async move {
                 let result = asking.await;
                 let is_silent = matches!(result, Err(NetError::Timeout));

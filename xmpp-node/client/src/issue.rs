@@ -177,7 +177,8 @@ impl Facts {
     /// Whether it should be renewed, since two thirds of its validity have passed.
     #[must_use]
     pub fn is_due(&self, now: Timestamp) -> bool {
-        let (from, to) = (self.not_before.as_second(), self.not_after.as_second());
+        let from = self.not_before.as_second();
+        let to = self.not_after.as_second();
         now.as_second() >= from + (to - from) / 3 * 2
     }
 
@@ -219,7 +220,8 @@ pub fn set_validity(params: &mut CertificateParams, now: Timestamp, days: i64) {
     let today = now.to_zoned(TimeZone::UTC).date();
     let end = today.checked_add(jiff::Span::new().days(days.clamp(1, 36_500)));
     let day = |date: Date| {
-        let (month, day) = (date.month().unsigned_abs(), date.day().unsigned_abs());
+        let month = date.month().unsigned_abs();
+        let day = date.day().unsigned_abs();
         date_time_ymd(i32::from(date.year()), month, day)
     };
     params.not_before = day(today.yesterday().unwrap_or(today));

@@ -183,7 +183,9 @@ pub fn peer_text(peer: &PeerStatus) -> String {
 fn too_far(status: &NodeStatus) -> impl Iterator<Item = String> {
     let limit = status.timing.unwrap_or_default().round_trip_limit_us;
     status.too_far().map(move |(peer, us)| {
-        let (name, time, limit) = (&peer.name, milliseconds(us), milliseconds(limit));
+        let name = &peer.name;
+        let time = milliseconds(us);
+        let limit = milliseconds(limit);
         format!("{name}, round-trip time {time}; timing.quorum_grace allows at most {limit}")
     })
 }
@@ -239,7 +241,9 @@ fn refusal_text(refusal: &RefusalStatus) -> String {
         RefusalReason::Conflict => "name in use: another connection already uses this name",
         RefusalReason::TooManyFailures => "authentication failure: too many failed attempts",
     };
-    let (from, count, at) = (&refusal.from, refusal.count, refusal.at.shown());
+    let from = &refusal.from;
+    let count = refusal.count;
+    let at = refusal.at.shown();
     format!("{reason} (from {from}, {count} times, last at {at})")
 }
 
@@ -339,7 +343,8 @@ fn failed(status: &NodeStatus, text: &mut String) {
     let Some(since) = status.quorum_lost_since() else {
         return;
     };
-    let (seen, needed) = (status.votes_seen, status.votes_needed);
+    let seen = status.votes_seen;
+    let needed = status.votes_needed;
     line(
         text,
         format_args!(

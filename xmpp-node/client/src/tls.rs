@@ -129,7 +129,8 @@ impl Caller {
     /// The configuration of a client that expects the node of that name.
     #[must_use]
     pub fn config(&self, node: &str) -> Arc<ClientConfig> {
-        let (roots, key) = (Arc::clone(&self.roots), Arc::clone(&self.key));
+        let roots = Arc::clone(&self.roots);
+        let key = Arc::clone(&self.key);
         Arc::new(client_config(roots, key, Some(node)))
     }
 }

@@ -32,7 +32,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         b"<stream:stream xmlns='jabber:component:accept' xmlns:stream='http://etherx.jabber.org/streams'>",
     );
     framer.next_frame()?;
-    let (mut reading, mut applying) = (Duration::ZERO, Duration::ZERO);
+    let mut reading = Duration::ZERO;
+    let mut applying = Duration::ZERO;
     for entry in 0..ENTRIES {
         let mut pieces = Vec::new();
         for sender in 0..SENDERS {

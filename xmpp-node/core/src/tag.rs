@@ -214,7 +214,8 @@ pub(crate) fn end_of_tag(bytes: &[u8]) -> Option<usize> {
 pub(crate) fn raw_attribute<'a>(mut tag: &'a [u8], name: &str) -> Option<&'a [u8]> {
     loop {
         let open = tag.iter().position(|it| matches!(it, b'\'' | b'"'))?;
-        let (before, value) = (&tag[..open], &tag[open + 1..]);
+        let before = &tag[..open];
+        let value = &tag[open + 1..];
         let length = memchr(tag[open], value)?;
         let written = before.trim_ascii_end().strip_suffix(b"=")?.trim_ascii_end();
         if written

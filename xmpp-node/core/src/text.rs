@@ -203,7 +203,9 @@ fn numbered(number: &str) -> Result<char, FrameError> {
 /// A second colon ends the name. A caller that expects a space or `=` there then refuses it.
 pub(crate) fn qualified_name(text: &str) -> Result<(usize, usize), FrameError> {
     let bytes = text.as_bytes();
-    let (mut at, mut part, mut prefix) = (0, 0, 0);
+    let mut at = 0;
+    let mut part = 0;
+    let mut prefix = 0;
     while let Some(&byte) = bytes.get(at) {
         let class = CLASS[usize::from(byte)];
         if class & NAME_START != 0 || class & NAME != 0 && at > part {

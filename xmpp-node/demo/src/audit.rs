@@ -100,7 +100,8 @@ pub fn disagreements(expected: &Expected, statuses: &[NodeStatus]) -> Vec<String
             expect("discarded", ledger.discarded, 0, true);
         }
         if ledger.unaccounted != 0 {
-            let (name, count) = (&status.name, ledger.unaccounted);
+            let name = &status.name;
+            let count = ledger.unaccounted;
             found.push(format!("{name}: {count} stanzas are unaccounted for"));
         }
     }

@@ -168,8 +168,10 @@ impl Signals {
         let mut interrupt = open(SignalKind::interrupt())?;
         let mut terminate = open(SignalKind::terminate())?;
         let mut hangup = open(SignalKind::hangup())?;
-        let (stop, abort) = (CancellationToken::new(), CancellationToken::new());
-        let (first, second) = (stop.clone(), abort.clone());
+        let stop = CancellationToken::new();
+        let abort = CancellationToken::new();
+        let first = stop.clone();
+        let second = abort.clone();
         tokio::spawn(async move {
             for token in [first, second] {
                 tokio::select! {

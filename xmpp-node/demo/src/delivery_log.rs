@@ -200,7 +200,8 @@ impl DeliveryLog {
     pub fn open_numbers(&self, most: usize) -> Vec<String> {
         let pairs = self.pairs.iter().enumerate();
         let named = pairs.flat_map(|(index, pair)| {
-            let (from, to) = (index / self.bridges + 1, index % self.bridges + 1);
+            let from = index / self.bridges + 1;
+            let to = index % self.bridges + 1;
             let name = move |number| format!("{from}>{to}:{number}");
             pair.open.iter().map(name)
         });

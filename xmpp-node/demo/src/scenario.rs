@@ -218,7 +218,8 @@ impl Scenario {
                 self.killed += 1;
                 self.run.fault();
                 let status = self.cluster.ended_from_outside(node)?;
-                let (name, away) = (name(node), AWAY.as_secs());
+                let name = name(node);
+                let away = AWAY.as_secs();
                 view.say(&format!(
                     "[{at:>5.1} s] {name} was terminated externally ({status}), restarting in {away} s"
                 ));
@@ -228,7 +229,8 @@ impl Scenario {
                 view.say(&format!("[{at:>5.1} s] {} is restarted", name(node)));
             }
             Step::Recovered(node, after) => {
-                let (name, ms) = (name(node), after.as_millis());
+                let name = name(node);
+                let ms = after.as_millis();
                 view.say(&format!("[{at:>5.1} s] {name} has caught up after {ms} ms"));
             }
             Step::Stuck(node, reason) => {
@@ -254,10 +256,8 @@ impl Scenario {
                 return;
             }
             self.leader_changes += 1;
-            let (at, name) = (
-                self.begin.elapsed().as_secs_f64(),
-                &self.cluster.sites()[now.1].name,
-            );
+            let at = self.begin.elapsed().as_secs_f64();
+            let name = &self.cluster.sites()[now.1].name;
             view.say(&format!(
                 "[{at:>5.1} s] {name} is the leader in term {}",
                 now.0
@@ -301,7 +301,8 @@ impl Scenario {
 fn watch_statuses(cluster: &Arc<Cluster>) -> (DropGuard, watch::Receiver<Vec<Option<NodeStatus>>>) {
     let (sender, receiver) = watch::channel(vec![None; cluster.sites().len()]);
     let end = CancellationToken::new();
-    let (cluster, stop) = (Arc::clone(cluster), end.clone());
+    let cluster = Arc::clone(cluster);
+    let stop = end.clone();
     tokio::spawn(stop.run_until_cancelled_owned(async move {
         loop {
             let statuses = cluster.statuses().await;

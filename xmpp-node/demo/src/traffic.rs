@@ -118,10 +118,8 @@ impl Run {
             end: CancellationToken::new(),
         });
         for (number, receiver) in receivers.into_iter().enumerate() {
-            let (end, task) = (
-                inner.end.clone(),
-                receive(Arc::clone(&inner), number, receiver),
-            );
+            let end = inner.end.clone();
+            let task = receive(Arc::clone(&inner), number, receiver);
             tokio::spawn(async move { end.run_until_cancelled(task).await });
         }
         let run = Self {

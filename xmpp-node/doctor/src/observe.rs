@@ -229,7 +229,8 @@ async fn ask(endpoint: Endpoint, named: bool) -> Node {
 
 async fn ask_once(endpoint: Endpoint, named: bool) -> Node {
     let at = name(&endpoint);
-    let (began, clock) = (Instant::now(), now());
+    let began = Instant::now();
+    let clock = now();
     let answer = timeout(STATUS_TIMEOUT, AdminClient::new(endpoint).status()).await;
     let took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
     let said = match answer {

@@ -62,7 +62,8 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
 }
 
 fn quorum(status: &NodeStatus) -> Option<Finding> {
-    let (seen, needed) = (status.votes_seen, status.votes_needed);
+    let seen = status.votes_seen;
+    let needed = status.votes_needed;
     status.quorum_lost_since().map(|since| {
         let away = status.peers.iter().filter(|peer| !peer.reachable);
         let fix = Fix::new("fix each unreachable member; this member keeps its state and queues");
@@ -166,11 +167,14 @@ pub(crate) fn reason(peer: &PeerStatus) -> String {
 
 /// The fix for an unreachable member.
 pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
-    let (to, at, from) = (&peer.name, &peer.address, &status.name);
+    let to = &peer.name;
+    let at = &peer.address;
+    let from = &status.name;
     let cause = peer.failure.as_ref().map(|failure| failure.cause);
     match cause {
         None | Some(LinkCause::NoAnswer) => {
-            let (host, port) = (at.host(), at.port());
+            let host = at.host();
+            let port = at.port();
             let start = Fix::either(
                 format!(
                     "start {to} (run `xmpp enable` on its host), or open TCP port {port} to {host}"
@@ -229,7 +233,8 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
 
 /// The fix for a refused certificate, which names the trust bundle if the node has one.
 fn certified_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
-    let (to, from) = (&peer.name, &status.name);
+    let to = &peer.name;
+    let from = &status.name;
     let failure = peer.failure.as_ref();
     let bundle = failure.and_then(|failure| failure.reason.rsplit_once(" is not in "));
     let on_kubernetes = format!(

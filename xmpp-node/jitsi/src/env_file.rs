@@ -27,7 +27,9 @@ pub type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 /// The first line that Compose would refuse too, and why.
 pub fn parse(text: &str, environment: Environment<'_>) -> Result<Variables, String> {
     let text = lines(text).collect::<Vec<_>>().join("\n");
-    let (mut variables, mut rest, mut line) = (Variables::new(), text.as_str(), 1);
+    let mut variables = Variables::new();
+    let mut rest = text.as_str();
+    let mut line = 1;
     let mut counted = 0;
     loop {
         rest = rest.trim_start();
@@ -105,7 +107,8 @@ fn statement(text: &str) -> Result<(&str, String, &str), String> {
 
 /// Reads up to the closing quote, and returns the value and the text after it.
 fn quoted(text: &str, quote: char) -> Option<(String, &str)> {
-    let (mut value, mut rest) = (String::new(), text.chars());
+    let mut value = String::new();
+    let mut rest = text.chars();
     loop {
         match rest.next()? {
             end if end == quote => break,
@@ -148,7 +151,8 @@ struct Expansion<'a> {
 
 impl Expansion<'_> {
     fn expand(&mut self, template: &str, depth: usize) -> Result<String, &'static str> {
-        let (mut value, mut rest) = (String::new(), template);
+        let mut value = String::new();
+        let mut rest = template;
         while let Some((before, after)) = rest.split_once('$') {
             value.push_str(before);
             rest = if let Some(inner) = after.strip_prefix('{') {

@@ -68,7 +68,9 @@ pub(crate) fn records(
     source: &Collector,
     take: &mut dyn FnMut(Record) -> bool,
 ) -> Result<Remarks, Error> {
-    let (remarks, owner, messages) = (source.remarks.clone(), String::new(), Messages::default());
+    let remarks = source.remarks.clone();
+    let owner = String::new();
+    let messages = Messages::default();
     let mut assembler = Assembler {
         source,
         take,
@@ -248,7 +250,8 @@ impl Assembler<'_> {
     }
 
     fn user(&mut self, head: &mut Head) {
-        let (mut user, groups) = (head.user.take().unwrap_or_default(), &self.source.groups);
+        let mut user = head.user.take().unwrap_or_default();
+        let groups = &self.source.groups;
         for (key, name) in take(&mut head.shared_groups) {
             user.groups
                 .extend(groups.get(&key).map(|it| it.label.clone()));
@@ -277,7 +280,8 @@ impl Assembler<'_> {
     }
 
     fn node(&mut self, mut node: PepNode) {
-        let (items, mut bytes) = (take(&mut node.items), 0);
+        let items = take(&mut node.items);
+        let mut bytes = 0;
         // Nobody could write to the user without the OMEMO keys, which are public anyway.
         let is_omemo = OMEMO.iter().any(|it| node.name.starts_with(it));
         if self.source.unknown_access.contains(&self.owner) && !is_omemo {

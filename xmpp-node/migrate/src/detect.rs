@@ -53,7 +53,8 @@ pub(crate) fn read(path: &Path, out: &mut Collector) -> Result<&'static str, Err
 /// When a file, or the newest file in a folder, was written. The times of folders do not count,
 /// because unpacking changes them.
 fn written(path: &Path) -> Option<SystemTime> {
-    let (mut newest, mut pending) = (None, vec![path.canonicalize().ok()?]);
+    let mut newest = None;
+    let mut pending = vec![path.canonicalize().ok()?];
     while let Some(path) = pending.pop() {
         let Ok(about) = path.symlink_metadata() else {
             continue;

@@ -61,17 +61,16 @@ impl<'a> Rows<'a> {
             return Err("the source contains no ejabberd users, rooms or messages".into());
         }
         self.numbered.finish()?;
-        let (mut sorted, mut link) = (
-            self.numbered.sorted()?,
-            <(String, String, String)>::default(),
-        );
+        let mut sorted = self.numbered.sorted()?;
+        let mut link = <(String, String, String)>::default();
         while let Some(Entry {
             owner: number,
             time,
             piece,
         }) = sorted.next()?
         {
-            let (owner, name) = (&link.1, &link.2);
+            let owner = &link.1;
+            let name = &link.2;
             match piece {
                 Piece::Link(owner, name) => link = (number, owner, name),
                 _ if number != link.0 => self
@@ -290,10 +289,8 @@ impl<'a> Rows<'a> {
     /// Members see the groups that are displayed to theirs. Here they see their own, so only such a
     /// group is taken.
     fn group(&mut self, name: &str, host: &str, options: &Term) -> Result<(), Error> {
-        let (key, shown) = (
-            format!("{name}@{host}"),
-            options.get("displayed_groups").texts()?,
-        );
+        let key = format!("{name}@{host}");
+        let shown = options.get("displayed_groups").texts()?;
         let is_own = |it: &String| it == name || *it == key;
         if !self.out.wants(host) {
             return Ok(());
@@ -333,11 +330,9 @@ impl<'a> Rows<'a> {
 /// The address in a tuple of localpart, domain and resource, or in a record `jid`.
 fn jid(term: &Term) -> Result<String, Error> {
     let first = usize::from(term.at(0).is("jid"));
-    let (local, domain, resource) = (
-        term.at(first).text()?,
-        term.at(first + 1).text()?,
-        term.at(first + 2).text()?,
-    );
+    let local = term.at(first).text()?;
+    let domain = term.at(first + 1).text()?;
+    let resource = term.at(first + 2).text()?;
     Ok([
         local,
         if local.is_empty() { "" } else { "@" },

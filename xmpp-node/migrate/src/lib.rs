@@ -82,7 +82,8 @@ impl Source {
     /// # Errors
     /// One of them cannot be read, has no known format, or is damaged.
     pub fn read(paths: &[PathBuf], options: Options) -> Result<Self, Error> {
-        let (mut collector, mut formats) = (Collector::new(options)?, BTreeSet::new());
+        let mut collector = Collector::new(options)?;
+        let mut formats = BTreeSet::new();
         for path in paths {
             formats.insert(detect::read(path, &mut collector)?);
         }

@@ -222,7 +222,8 @@ fn table(input: &mut Input<impl BufRead>, depth: usize) -> Result<Value, Error> 
 }
 
 fn string(input: &mut Input<impl BufRead>) -> Result<Value, Error> {
-    let (quote, mut bytes) = (input.byte()?, Vec::new());
+    let quote = input.byte()?;
+    let mut bytes = Vec::new();
     loop {
         input.copy_while(&mut bytes, |it| it != quote && it != b'\\')?;
         if input.byte()? == quote {

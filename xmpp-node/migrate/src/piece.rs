@@ -107,10 +107,8 @@ pub(crate) fn is_stamp(child: &Element, domain: &str) -> bool {
 
 /// A contact with a subscription as RFC 6121 names it.
 pub(crate) fn contact(jid: &str, name: &str, subscription: &str) -> Contact {
-    let (to, from) = (
-        matches!(subscription, "to" | "both"),
-        matches!(subscription, "from" | "both"),
-    );
+    let to = matches!(subscription, "to" | "both");
+    let from = matches!(subscription, "from" | "both");
     Contact {
         jid: jid.to_owned(),
         name: name.to_owned(),

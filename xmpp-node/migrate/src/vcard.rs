@@ -61,7 +61,9 @@ pub(crate) fn repair(text: &mut String, is_room: bool) -> Vec<&'static str> {
     let mut sizes: Vec<_> = fields.iter().map(|it| it.xml().len()).zip(0..).collect();
     sizes.sort_unstable();
     let tags = 2 * card.start_tag().len();
-    let (mut total, mut without_photo, mut is_kept) = (tags, tags, vec![false; fields.len()]);
+    let mut total = tags;
+    let mut without_photo = tags;
+    let mut is_kept = vec![false; fields.len()];
     for (size, at) in sizes {
         let counted = if is_photo(&fields[at]) { 0 } else { size };
         if total + size <= MOST_STANZA_BYTES && without_photo + counted <= most {

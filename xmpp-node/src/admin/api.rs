@@ -142,10 +142,8 @@ impl Api {
             |router: &Router, it: &Application| confinement::confine(router, it, &mut request);
         let application = self.authorize(&admitted, name, check).await?;
 
-        let (node, caller) = (
-            Arc::clone(&self.node),
-            Caller::Application(application.name.clone()),
-        );
+        let node = Arc::clone(&self.node);
+        let caller = Caller::Application(application.name.clone());
         let work = move |request| async move {
             let outcome = Box::pin(node.dispatch(request, Some(&application))).await;
             drop((admitted, turn));

@@ -99,12 +99,15 @@ pub(super) async fn audited<F: Future<Output = Result<Response, AdminError>> + S
     request: Request,
     run: impl FnOnce(Request) -> F + Send + 'static,
 ) -> Result<Response, AdminError> {
-    let (name, uid, shown) = (request.name(), caller.uid(), caller.to_string());
+    let name = request.name();
+    let uid = caller.uid();
+    let shown = caller.to_string();
     let caller = caller.clone();
     // The request is finished and logged, also if its caller no longer waits.
     let work = tokio::spawn(async move {
         let only_reads = request.only_reads();
-        let (object, change) = (audit::object(&request), audit::change(&request));
+        let object = audit::object(&request);
+        let change = audit::change(&request);
         let values = match only_reads {
             true => Vec::new(),
             false => audit::values(&request),

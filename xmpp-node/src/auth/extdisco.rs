@@ -43,7 +43,8 @@ impl Relays {
     /// # Errors
     /// The files that cannot be used.
     pub fn load(relays: Vec<config::Relay>, base: &Path) -> Result<Self, Vec<Fault>> {
-        let (mut good, mut faults) = (Vec::new(), Vec::new());
+        let mut good = Vec::new();
+        let mut faults = Vec::new();
         for config in relays {
             let path = config.secret.as_ref().map(|path| base.join(path));
             match path.map(|path| KeyFile::open(path, secret)).transpose() {

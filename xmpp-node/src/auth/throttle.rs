@@ -137,11 +137,9 @@ impl Throttle {
             failures: allowed,
             ..
         } = self.policy;
-        let (pair, source, name) = (
-            self.pair(source, name),
-            self.hasher.hash_one(source),
-            self.hasher.hash_one(name),
-        );
+        let pair = self.pair(source, name);
+        let source = self.hasher.hash_one(source);
+        let name = self.hasher.hash_one(name);
         let known = self.proved.get(pair).is_some();
         let bucket = self.names.entry(name, TokenBucket::full(now));
         let hot = !self

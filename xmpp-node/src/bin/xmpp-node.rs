@@ -101,7 +101,8 @@ fn main() -> ExitCode {
     // it ends.
     let alone = arguments.exit_with_parent || std::process::id() == 1;
     let waits = !arguments.check && !alone;
-    let (mut told, mut renewed) = (false, false);
+    let mut told = false;
+    let mut renewed = false;
     let settings = loop {
         match Settings::load(&arguments.config) {
             Ok(settings) => break settings,

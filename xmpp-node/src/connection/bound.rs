@@ -133,7 +133,8 @@ impl Bound {
             return Some(Input::Close(error));
         };
         self.more = session.queue.end() > self.confirmation.written();
-        let (accepted, base) = (session.accepted, session.counter_base.accepted);
+        let accepted = session.accepted;
+        let base = session.counter_base.accepted;
         let rates = rates(context, &router, session);
         let enabled = self.enabling && session.managed;
         let resume_seconds = match session.detach_seconds {
@@ -273,7 +274,8 @@ impl Bound {
 
     pub(super) fn submit(&mut self, proposals: &Proposals) {
         if !self.packer.is_empty() && !self.turn.is_later() {
-            let (stanzas, bytes) = (u64::from(self.packer.count()), self.packer.len() as u64);
+            let stanzas = u64::from(self.packer.count());
+            let bytes = self.packer.len() as u64;
             let (command, raw) = self.packer.finish(self.session, self.stream);
             trace::passed(Step::Checked, [&raw]);
             let request = proposals.push(command, raw);
@@ -281,7 +283,8 @@ impl Bound {
                 .submit(stanzas, bytes, request, self.turn.take());
         }
         if std::mem::take(&mut self.answers_again) {
-            let (session, stream) = (self.session, self.stream);
+            let session = self.session;
+            let stream = self.stream;
             proposals.propose(&Command::Unconfirmed {
                 session,
                 stream,
@@ -363,7 +366,8 @@ impl Bound {
 
     /// Whether neither a pause nor a full window keeps a further stanza from being read.
     pub(super) fn has_room(&self, context: &StreamContext) -> bool {
-        let (stanzas, bytes) = (self.packer.count().into(), self.packer.len() as u64);
+        let stanzas = self.packer.count().into();
+        let bytes = self.packer.len() as u64;
         !self.is_paced() && self.window.is_open(&context.limits, stanzas, bytes)
     }
 

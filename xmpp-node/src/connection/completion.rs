@@ -62,7 +62,8 @@ impl Completer {
                     self.rows = Some((query, Err(Failure::Unavailable)));
                 }
                 Completion::Needs(query) => {
-                    let (store, cursor) = (Arc::clone(store), journal(router).last());
+                    let store = Arc::clone(store);
+                    let cursor = journal(router).last();
                     let account = store.account(router, session);
                     let reading = async move {
                         let answer = store.read_again(&account, cursor, &query).await;

@@ -45,7 +45,8 @@ pub(super) fn fill(
     (out, scratch): (&mut BytesMut, &mut String),
     mut complete: impl FnMut(u64, &Deferred) -> Option<RoutedStanza>,
 ) -> (u64, bool) {
-    let (mut position, mut has_large_stanza) = (cursor, false);
+    let mut position = cursor;
+    let mut has_large_stanza = false;
     for item in session.queue.after(cursor) {
         if out.len() >= FILL_BYTES {
             break;

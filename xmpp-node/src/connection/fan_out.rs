@@ -64,7 +64,8 @@ impl Default for Turns {
 impl Turns {
     /// Waits for a part of [`FAN_OUT`], if the command needs one.
     async fn acquire(self: Arc<Self>, line: usize, kind: Kind, fan_out: usize) -> Permits {
-        let (line, mut permits) = (&self.lines[line], Permits::default());
+        let line = &self.lines[line];
+        let mut permits = Permits::default();
         if !is_large(fan_out) {
             return permits;
         }
@@ -114,10 +115,8 @@ impl Turn {
         {
             return Some(Self::Now(permits));
         }
-        let (turns, line) = (
-            Arc::clone(turns),
-            crc32fast::hash(room.as_bytes()) as usize % LINES,
-        );
+        let turns = Arc::clone(turns);
+        let line = crc32fast::hash(room.as_bytes()) as usize % LINES;
         let room = move || Arc::clone(&turns).acquire(line, kind, fan_out);
         let mut permits = match claim {
             Some(claim) => claim.acquire(line, room).boxed(),

@@ -100,11 +100,13 @@ impl StreamContext {
             .proposals
             .propose_with(&command.into(), |it| self.applied.expect_decision(it));
         // The change is logged even if the client does not wait for it.
-        let (is_reset, logged) = (invitation.kind == Kind::Reset, user.clone());
+        let is_reset = invitation.kind == Kind::Reset;
+        let logged = user.clone();
         let creator = invitation.creator.clone();
         let decided = tokio::spawn(async move {
             let decision = decision.await.ok()?;
-            let (user, id) = (logged.as_str(), hash.id());
+            let user = logged.as_str();
+            let id = hash.id();
             let creator = creator.as_ref().map(Jid::as_str);
             match (decision, is_reset) {
                 (Ok(()), true) => info!(user, id, from = %source, "a user has reset its password"),
@@ -153,7 +155,8 @@ impl StreamContext {
             _ => Refusal::InvalidToken,
         };
         if let Some(untold) = self.refusals.may_tell(Timestamp::now()) {
-            let (id, reason) = (hash.id(), refusal.to_string());
+            let id = hash.id();
+            let reason = refusal.to_string();
             info!(id, reason, from = %source, untold, "refused an invitation");
         }
         refusal

@@ -72,12 +72,11 @@ impl Bound {
         ) else {
             return Err(StanzaCondition::InternalServerError);
         };
-        let (session, user, proposals) = (
-            self.session,
-            self.name.bare_str().to_owned(),
-            Arc::clone(&context.proposals),
-        );
-        let (applied, client) = (Arc::clone(&context.applied), self.name.clone());
+        let session = self.session;
+        let user = self.name.bare_str().to_owned();
+        let proposals = Arc::clone(&context.proposals);
+        let applied = Arc::clone(&context.applied);
+        let client = self.name.clone();
         Ok(Box::pin(async move {
             let derive = move || {
                 Credentials::derive(prepared.expose(), &[first, second], DEFAULT_ITERATIONS)

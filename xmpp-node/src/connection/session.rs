@@ -152,10 +152,8 @@ impl ServedSession {
         user: &str,
         bind: impl FnOnce(SessionId) -> Command<'a>,
     ) -> Result<Self, SealingError> {
-        let (session, name) = (
-            id.map_or_else(new_id, Ok)?,
-            crate::auth::domains::address(user, &context.server.domain),
-        );
+        let session = id.map_or_else(new_id, Ok)?;
+        let name = crate::auth::domains::address(user, &context.server.domain);
         let asked = Self::ask(context, session, name, false, &bind(session));
         Ok(Self::Asked(asked))
     }
@@ -203,7 +201,9 @@ impl ServedSession {
             return;
         };
         let level = context.applied.router().level();
-        let (session, stream, conference) = (bound.session, bound.stream, claims.conference);
+        let session = bound.session;
+        let stream = bound.stream;
+        let conference = claims.conference;
         if level >= Level::TOKEN_CLAIMS {
             context.proposals.propose(&Command::Authorize {
                 session,
@@ -309,7 +309,8 @@ impl ServedSession {
                     let condition = why_ended(&router, taken.name.bare_str(), None, asked.session);
                     return Some(Input::Close(StreamError::new(condition)));
                 };
-                let (accepted, base) = (session.accepted, session.counter_base);
+                let accepted = session.accepted;
+                let base = session.counter_base;
                 let name = session.name.clone();
                 let rates = rates(context, &router, session);
                 let user = name.entity().and_then(|user| router.user(user.as_str()));
@@ -551,7 +552,8 @@ impl ServedSession {
                 name = bound.name.as_str(),
                 "answers no pings: delivery counts when written"
             );
-            let (session, stream) = (bound.session, bound.stream);
+            let session = bound.session;
+            let stream = bound.stream;
             context.proposals.propose(&Command::Unconfirmed {
                 session,
                 stream,

@@ -33,7 +33,8 @@ async fn negotiate(
     let mut machine = StartTls::new(context.server.domain.clone(), id);
     let mut framer = Framer::new(context.limits.before_authentication());
     loop {
-        let (mut out, mut step) = (String::new(), Step::Continue);
+        let mut out = String::new();
+        let mut step = Step::Continue;
         while step == Step::Continue {
             match framer.next_frame() {
                 Ok(None) => break,

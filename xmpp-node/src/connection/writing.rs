@@ -85,7 +85,8 @@ impl Bound {
                 return;
             }
         }
-        let (server, peer) = (own_domain(&self.name, context), &self.address);
+        let server = own_domain(&self.name, context);
+        let peer = &self.address;
         self.confirmation
             .remind(out.end(), server, peer, &mut out.bytes);
         let before = out.len();

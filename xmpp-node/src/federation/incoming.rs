@@ -170,11 +170,13 @@ impl Stream {
         writer: &mut (impl AsyncWrite + Unpin),
     ) {
         let context = Arc::clone(&self.peer.federation.context);
-        let (mut welcome, mut applied) = (context.welcome.subscribe(), context.applied.index());
+        let mut welcome = context.welcome.subscribe();
+        let mut applied = context.applied.index();
         let mut policy = context.applied.federation_changes();
         welcome.mark_changed();
         self.peer.prepare().await;
-        let (mut flushed, mut is_broken) = (true, false);
+        let mut flushed = true;
+        let mut is_broken = false;
         let mut alarm = std::pin::pin!(sleep_until(self.ends_at));
         loop {
             let reading = self.advance();
@@ -192,7 +194,8 @@ impl Stream {
             if deadline < alarm.deadline() || alarm.is_elapsed() {
                 alarm.as_mut().reset(deadline);
             }
-            let (has_pending, slot) = (self.intake.has_pending(), self.intake.slot());
+            let has_pending = self.intake.has_pending();
+            let slot = self.intake.slot();
             tokio::select! {
                 read = connection::receive(reader, &mut self.framer), if reading => match read {
                     Ok(0) | Err(_) => {
@@ -235,7 +238,8 @@ impl Stream {
         if let Some(accepted) = self.intake.observe() {
             self.input(Input::Accepted(accepted));
         }
-        let (mut is_exhausted, stanzas) = (false, self.intake.stanzas());
+        let mut is_exhausted = false;
+        let stanzas = self.intake.stanzas();
         while !is_exhausted && self.reads() {
             let before = self.framer.buffer().len();
             let next = self.framer.next_frame();

@@ -164,8 +164,10 @@ impl Links {
         let Some((local, remote, has_failed)) = names else {
             return;
         };
-        let (local, remote) = (local.as_str(), remote.as_str());
-        let (pair, deadline) = (Pair { local, remote }, Instant::now() + ATTEMPT_TIMEOUT);
+        let local = local.as_str();
+        let remote = remote.as_str();
+        let pair = Pair { local, remote };
+        let deadline = Instant::now() + ATTEMPT_TIMEOUT;
         let settings = self.dial_settings(remote);
         let opened = Notify::new();
         let connecting = async {

@@ -142,7 +142,8 @@ impl Trust {
         };
 
         let of_domain = |text: &str| {
-            let (certificates, mut store) = (read(text), RootCertStore::empty());
+            let certificates = read(text);
+            let mut store = RootCertStore::empty();
             let issuers = certificates
                 .iter()
                 .filter(|it| parse(it).is_ok_and(|it| may_issue(&it)));
@@ -157,10 +158,8 @@ impl Trust {
             .map(|(domain, text)| (domain.clone(), of_domain(text)))
             .collect();
 
-        let (all, mut seen) = (
-            [&general].into_iter().chain(by_domain.values()),
-            HashSet::new(),
-        );
+        let all = [&general].into_iter().chain(by_domain.values());
+        let mut seen = HashSet::new();
         let anchors = all.flat_map(|it| &it.anchors).filter(|it| seen.insert(*it));
         let anchors = anchors.cloned().collect();
         Arc::new(Self {
@@ -328,7 +327,8 @@ fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Result<X509Certificate<'a>,
 }
 
 fn check_dates(certificate: &X509Certificate<'_>) -> Result<(), CertificateFault> {
-    let (validity, now) = (certificate.validity(), ASN1Time::now().timestamp());
+    let validity = certificate.validity();
+    let now = ASN1Time::now().timestamp();
     match now {
         _ if now < validity.not_before.timestamp() => Err(CertificateFault::NotValidYet),
         _ if now > validity.not_after.timestamp() => Err(CertificateFault::Expired),

@@ -37,7 +37,8 @@ impl Node {
     pub(crate) async fn follow_acme(self: Arc<Self>) {
         let mut applied = self.streams.applied.index();
         let mut leadership = self.consensus.leadership();
-        let (mut listening, mut ordering) = (None, None);
+        let mut listening = None;
+        let mut ordering = None;
         loop {
             let enabled = {
                 let router = self.streams.applied.router();

@@ -37,7 +37,8 @@ pub fn admit(settings: &Settings, origin: Origin<'_>) -> anyhow::Result<()> {
         managed::isolate();
     }
 
-    let (resource, address) = (managed::resource(), settings.advertise.to_string());
+    let resource = managed::resource();
+    let address = settings.advertise.to_string();
     let resource = resource.strip_prefix("XmppCluster ");
     let Some((resource, own)) = resource.zip(PodAddress::parse(&address)) else {
         return Ok(());
@@ -45,7 +46,8 @@ pub fn admit(settings: &Settings, origin: Origin<'_>) -> anyhow::Result<()> {
 
     // The downward API would change the pod template, and so replace the pods of older releases.
     let read = |path| fs::read_to_string(path).unwrap_or_default();
-    let (hosts, resolver) = (read("/etc/hosts"), read("/etc/resolv.conf"));
+    let hosts = read("/etc/hosts");
+    let resolver = read("/etc/resolv.conf");
     let namespace = namespace_of(own.pod, &hosts, &resolver).unwrap_or(own.namespace);
     let here = format!("{namespace}/{}", own.cluster);
     for made_for in [resource, own.resource().as_str()] {
@@ -75,7 +77,8 @@ fn namespace_of<'a>(pod: &str, hosts: &'a str, resolver: &'a str) -> Option<&'a 
 
 /// Checks and records whose volume this is.
 fn claim_volume(dir: &Path, own: PodAddress<'_>, origin: Origin<'_>) -> anyhow::Result<()> {
-    let (here, path) = (own.resource(), dir.join(OWNER));
+    let here = own.resource();
+    let path = dir.join(OWNER);
     let recorded = match fs::read_to_string(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => None,
         read => Some(read.with_context(|| format!("cannot read {}", path.display()))?),

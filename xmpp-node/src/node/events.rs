@@ -81,7 +81,9 @@ impl Node {
     pub(crate) async fn event_page(&self, batch: &mut Batch) -> Result<EventPage, Failure> {
         // With a later cursor for each query, a busy store would have to write before each.
         let cursor = journal(&self.streams.applied.router()).last();
-        let (mut events, mut bytes, mut messages) = (Vec::new(), 0, Messages::new());
+        let mut events = Vec::new();
+        let mut bytes = 0;
+        let mut messages = Messages::new();
         for (index, (id, entry)) in batch.events.iter().enumerate() {
             let place = archived(entry);
             if let Some(place) = place.filter(|it| !messages.contains_key(it)) {

@@ -135,7 +135,8 @@ impl Node {
     /// quorum must say twice that it was removed. A node that hears its leader, and finds
     /// itself among the members, was not.
     async fn stay(&self) -> Removed {
-        let (mut denied, mut replaced) = (0, 0);
+        let mut denied = 0;
+        let mut replaced = 0;
         loop {
             ticks::next(STAYING_PERIOD).await;
             let members = self.consensus.members();

@@ -89,7 +89,9 @@ fn open_ports(
     settings: &Settings,
     for_browsers: Arc<ServerConfig>,
 ) -> anyhow::Result<Vec<(TcpListener, Port, Proxies)>> {
-    let (listen, clients, tls) = (&settings.listen, &settings.clients, &settings.tls);
+    let listen = &settings.listen;
+    let clients = &settings.clients;
+    let tls = &settings.tls;
     let of_bridges = Proxies {
         trusted: settings.bridge_proxies.clone(),
         proxy_protocol: true,

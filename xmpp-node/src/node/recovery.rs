@@ -192,7 +192,8 @@ impl Node {
     /// A healthy node also lacks contact with a leader for a moment: after its start, during an
     /// election, or under load.
     async fn require_lost_majority(&self) -> Result<(), AdminError> {
-        let (end, mut failed_checks) = (Instant::now() + LEADER_TIMEOUT, 0);
+        let end = Instant::now() + LEADER_TIMEOUT;
+        let mut failed_checks = 0;
         loop {
             if self.streams.contact.is_open() {
                 let text = "the cluster has a leader and a majority, so it needs no recovery";

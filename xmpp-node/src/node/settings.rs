@@ -151,7 +151,8 @@ impl Settings {
             settings.clients.keepalive = Some(times.keepalive);
         }
         let sets = |section, key| config_file::sets(&text, section, key);
-        let (size, limits) = (&mut settings.size, &settings.limits);
+        let size = &mut settings.size;
+        let limits = &settings.limits;
         size.users = sets("clients", "users").then_some(settings.clients.users);
         size.connections = sets("limits", "connections").then_some(limits.connections);
         size.state_bytes = sets("limits", "state_bytes").then_some(limits.state_bytes);
@@ -175,7 +176,8 @@ impl Settings {
     }
 
     fn check(file: config::File, base: &Path) -> Result<Self, Vec<Fault>> {
-        let (mut faults, servers) = (file.faults(), file.federation_listeners());
+        let mut faults = file.faults();
+        let servers = file.federation_listeners();
         let config::File { config, federation } = file;
         let at = |path: &PathBuf| base.join(path);
         let dir = at(&config.node.dir);

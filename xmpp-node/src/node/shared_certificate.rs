@@ -42,7 +42,8 @@ impl Node {
             return Ok(());
         };
 
-        let (dir, domain) = (dir.to_owned(), self.settings.domain.clone());
+        let dir = dir.to_owned();
+        let domain = self.settings.domain.clone();
         let renew = move || shared::renewed(&dir, &present, &domain, &sealing, Timestamp::now());
         if let Some(next) = spawn_blocking(renew).await?? {
             self.consensus.configure(&Command::Put(next).into()).await?;

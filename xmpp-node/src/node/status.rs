@@ -231,7 +231,8 @@ impl Node {
             let strangers = self.streams.refusals.strangers().into_iter();
             // A name that has become a bridge since then is no longer a stranger.
             let strangers = strangers.filter(|(domain, _)| router.bridge(domain).is_none());
-            let (known, queued) = (router.ledger(), router.queued());
+            let known = router.ledger();
+            let queued = router.queued();
             let ledger = Ledger {
                 accepted: known.accepted,
                 delivered: known.delivered,

@@ -149,7 +149,8 @@ impl Known {
             match (before, seen.reachable) {
                 (true, false) => {
                     self.away_since.insert(*id, now);
-                    let (name, address) = (seen.name.clone(), seen.address.clone());
+                    let name = seen.name.clone();
+                    let address = seen.address.clone();
                     events.push(Event::Unreachable { name, address });
                 }
                 (false, true) => {
@@ -190,7 +191,8 @@ impl Known {
 
     /// Compares whether a quorum is connected. It can be lost only if it was there before.
     fn count(&mut self, sight: &ClusterState, events: &mut Vec<Event>) {
-        let (seen, needed) = (sight.voters(true).count(), sight.needed());
+        let seen = sight.voters(true).count();
+        let needed = sight.needed();
         let quorum = seen >= needed;
         if quorum == self.quorum {
             return;

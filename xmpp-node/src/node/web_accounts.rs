@@ -51,7 +51,8 @@ impl Node {
         let Some(file) = self.settings.web.as_ref().map(|it| it.passwords.clone()) else {
             return;
         };
-        let (dir, owner) = (self.settings.dir.clone(), self.owner_of(&file));
+        let dir = self.settings.dir.clone();
+        let owner = self.owner_of(&file);
         let (version, changes) = self.web_account_changes(applied(&dir, &owner));
         if changes.is_empty() || self.streams.sealing.load().is_none() {
             return;

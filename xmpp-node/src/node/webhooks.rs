@@ -26,7 +26,8 @@ const PERIOD: Duration = Duration::from_millis(500);
 impl Node {
     /// Runs the webhooks whenever this node leads.
     pub(crate) async fn follow_webhooks(self: Arc<Self>) {
-        let (mut leadership, own) = (self.consensus.leadership(), Some(self.consensus.local.id));
+        let mut leadership = self.consensus.leadership();
+        let own = Some(self.consensus.local.id);
 
         while leadership.wait_for(|it| it.leader == own).await.is_ok() {
             tokio::select! {

@@ -235,7 +235,8 @@ impl Budget {
     /// Takes a line from the budget, if there is one. Returns how many were left out since the last
     /// one.
     fn spend(&mut self, now: u64) -> Option<u64> {
-        let (now, burst) = (Duration::from_millis(now), LINE * BURST);
+        let now = Duration::from_millis(now);
+        let burst = LINE * BURST;
 
         // If the clock was set back, the budget counts as spent, and fills again.
         self.lines.limit_deficit(burst, now);

@@ -159,7 +159,8 @@ impl Bosh {
         let (sender, inbox) = mpsc::channel(REQUESTS);
         owned.insert(id, sender);
         drop(owned);
-        let (bosh, stream) = (Arc::clone(self), Box::pin(stream));
+        let bosh = Arc::clone(self);
+        let stream = Box::pin(stream);
         self.tasks.spawn(async move {
             match stream.await.map(Box::new) {
                 Some(stream) => stream.serve(inbox).await,
@@ -229,7 +230,8 @@ impl Bosh {
         source: Source,
         bound: impl Fn(),
     ) -> Outcome {
-        let (context, id) = (&self.context, visit.sid.session);
+        let context = &self.context;
+        let id = visit.sid.session;
         let here = context.applied.run().node;
         // Two nodes that cannot reach each other must not take a session back and forth.
         let mut may_seize = true;

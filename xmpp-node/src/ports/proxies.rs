@@ -75,9 +75,8 @@ pub(crate) fn is_header(first: &[u8]) -> bool {
 pub(crate) async fn read_header(socket: &mut TcpStream) -> io::Result<Option<IpAddr>> {
     let mut first = [0; V1_BYTES.0];
     let peeked = socket.peek(&mut first).await?;
-    let (first, malformed) = (&first[..peeked], || {
-        io::Error::from(io::ErrorKind::InvalidData)
-    });
+    let first = &first[..peeked];
+    let malformed = || io::Error::from(io::ErrorKind::InvalidData);
     // A header may come in pieces. Neither TLS, nor XML, nor a GET begins like one.
     let begins = |prefix: &[u8]| peeked > 0 && first.iter().zip(prefix).all(|(a, b)| a == b);
     if begins(b"PROXY ") {

@@ -194,7 +194,8 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
         // If the browser has closed first, the library has an answer ready instead.
         let _ = timeout(CLOSE_TIMEOUT, sink.flush()).await;
     };
-    let (mut incoming, mut outgoing) = (Box::pin(incoming), Box::pin(outgoing));
+    let mut incoming = Box::pin(incoming);
+    let mut outgoing = Box::pin(outgoing);
     tokio::select! {
         () = &mut incoming => outgoing.await,
         () = &mut outgoing => {

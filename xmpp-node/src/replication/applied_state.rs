@@ -176,7 +176,8 @@ impl AppliedState {
             if *self.store_backend.borrow() != settings.backend {
                 self.store_backend.send_replace(settings.backend.clone());
             }
-            let (last, begun) = (Some(journal.last()), journal.lookups_begun());
+            let last = Some(journal.last());
+            let begun = journal.lookups_begun();
             self.journal_end
                 .send_if_modified(|it| std::mem::replace(it, last) != last);
             self.lookups_begun
@@ -261,7 +262,8 @@ impl AppliedState {
         &self,
         entries: impl IntoIterator<Item = (u64, Option<&'a Bytes>)>,
     ) -> Result<u64, Unreadable> {
-        let (mut events, mut of_entry) = (Vec::new(), Vec::new());
+        let mut events = Vec::new();
+        let mut of_entry = Vec::new();
         let mut last = None;
         let seen = {
             let mut router = self.router_mut();

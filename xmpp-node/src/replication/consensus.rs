@@ -326,7 +326,8 @@ impl Consensus {
             Arc::clone(&snapshots),
             timing.snapshot_log_bytes,
         );
-        let (matched, election) = (Arc::default(), Arc::default());
+        let matched = Arc::default();
+        let election = Arc::default();
         let network = Network {
             peers: peers.clone(),
             part: part.subscribe(),

@@ -197,8 +197,9 @@ impl Peers {
             name: name.clone(),
         };
         let link = Link::new(core.clone(), None);
-        let (registry, dialer, token) =
-            (inner.registry.clone(), inner.dialer.clone(), stop.clone());
+        let registry = inner.registry.clone();
+        let dialer = inner.dialer.clone();
+        let token = stop.clone();
         inner.tasks.spawn(async move {
             keep_connected(dialer, wanted, target, core, registry.clone(), token).await;
             registry.remove_link(id);

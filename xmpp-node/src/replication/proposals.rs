@@ -125,7 +125,8 @@ impl Proposals {
     /// Queues an encoded command that waits briefly for others; returns its request number.
     pub fn push_lazily(&self, command: Bytes) -> u64 {
         let mut inner = self.lock();
-        let (first, request) = (inner.is_idle(), inner.next_request());
+        let first = inner.is_idle();
+        let request = inner.next_request();
         inner.lazy = request;
         inner.push(command, Bytes::new());
 
@@ -238,7 +239,8 @@ impl Proposals {
         }
         let first = inner.first + inner.sent as u64;
         let mut pieces = vec![Bytes::new()];
-        let (mut count, mut bytes) = (0_u32, 0);
+        let mut count = 0_u32;
+        let mut bytes = 0;
         for [command, raw] in inner.queue.range(inner.sent..) {
             if count > 0 && bytes + command.len() + raw.len() > CHUNK_BYTES {
                 break;

@@ -43,7 +43,8 @@ fn cores(read: impl Fn(&Path) -> Option<String>) -> Option<f64> {
         let text = read(&folder.join("cpu.max")).or_else(version_1)?;
         // Without a limit, the quota is `max` or -1.
         let mut numbers = text.split_whitespace().map(str::parse::<NonZero<u32>>);
-        let (quota, period) = (numbers.next()?.ok()?, numbers.next()?.ok()?);
+        let quota = numbers.next()?.ok()?;
+        let period = numbers.next()?.ok()?;
         Some(f64::from(quota.get()) / f64::from(period.get()))
     });
     limits.into_iter().reduce(f64::min)

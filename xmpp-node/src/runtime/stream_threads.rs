@@ -100,7 +100,8 @@ impl Pool {
     }
 
     async fn follow_load(&'static self) {
-        let (mut load, mut tick) = (Load::default(), ticks::every(PERIOD));
+        let mut load = Load::default();
+        let mut tick = ticks::every(PERIOD);
         let mut before = (Instant::now(), self.busy());
         loop {
             tick.tick().await;

@@ -368,7 +368,8 @@ fn stream_server(
     key: &Arc<Swapped>,
     certificates: &Arc<Verifier<ClientCertificates>>,
 ) -> ServerConfig {
-    let (key, certificates) = (Arc::clone(key), Arc::clone(certificates));
+    let key = Arc::clone(key);
+    let certificates = Arc::clone(certificates);
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .expect("the provider has cipher suites of TLS 1.2 and 1.3")

@@ -55,7 +55,8 @@ pub(super) async fn run(
     });
     let error = halted.error();
     error!(fix = error.fix, "{error}");
-    let (tasks, stop) = (TaskTracker::new(), shutdown.child_token());
+    let tasks = TaskTracker::new();
+    let stop = shutdown.child_token();
     halted.serve(&peers, &tasks, &stop).await?;
     let ended = stop.run_until_cancelled(halted.wait(&peers)).await;
     stop.cancel();
@@ -72,8 +73,11 @@ impl Halted {
         tasks: &TaskTracker,
         stop: &CancellationToken,
     ) -> anyhow::Result<()> {
-        let (listen, tls) = (&self.settings.listen, &self.settings.tls);
-        let (port, peers, service) = (peer_port(listen.peer)?, peers.clone(), Arc::clone(self));
+        let listen = &self.settings.listen;
+        let tls = &self.settings.tls;
+        let port = peer_port(listen.peer)?;
+        let peers = peers.clone();
+        let service = Arc::clone(self);
         tasks.spawn(async move { peers.serve(port, service).await });
         tasks.spawn(tls::watch(Arc::clone(tls), |_| {}, stop.clone()));
         let socket = admin::listen::socket(&listen.socket).await?;
@@ -111,7 +115,8 @@ impl Halted {
         let (voters, mut addresses) = stored_members(dir)?;
         addresses.extend(self.settings.seeds.iter().map(ToString::to_string));
         addresses.extend(self.identity.joining().map(str::to_owned));
-        let (began, mut written) = (Instant::now(), None);
+        let began = Instant::now();
+        let mut written = None;
         loop {
             let own = self.report()?;
             let asked = addresses

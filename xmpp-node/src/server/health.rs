@@ -9,7 +9,8 @@ use crate::node::Node;
 
 impl Node {
     pub(super) fn health(self: &Arc<Self>) -> Health {
-        let (ready, metrics) = (Arc::clone(self), Arc::clone(self));
+        let ready = Arc::clone(self);
+        let metrics = Arc::clone(self);
         Health {
             ready: Arc::new(move || {
                 let ready = ready.readiness();

@@ -33,10 +33,8 @@ impl Node {
                 .map(|it| it.unwritten_web_accounts())
                 .unwrap_or_default()
         };
-        let (about, passwords) = (
-            web::about(&self.settings.name),
-            Passwords::new(asked.passwords.clone()).with_overrides(overrides),
-        );
+        let about = web::about(&self.settings.name);
+        let passwords = Passwords::new(asked.passwords.clone()).with_overrides(overrides);
         let site = self
             .site
             .get_or_init(|| Site::new(about, passwords, self.stop.clone()))

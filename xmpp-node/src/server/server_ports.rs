@@ -37,13 +37,12 @@ struct Listener {
 pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
     shared.admission = Arc::clone(&node.server_admission);
     let context = &node.streams;
-    let (mut settings, mut welcome) = (
-        context.applied.federation_changes(),
-        context.welcome.subscribe(),
-    );
+    let mut settings = context.applied.federation_changes();
+    let mut welcome = context.welcome.subscribe();
     // Until then, the settings may be outdated.
     let _ = context.contact.watch().wait_for(|is_open| *is_open).await;
-    let (mut listeners, mut displacing) = (Vec::new(), None);
+    let mut listeners = Vec::new();
+    let mut displacing = None;
     let mut is_unreported = false;
     loop {
         settings.mark_unchanged();

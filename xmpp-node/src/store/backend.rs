@@ -210,10 +210,8 @@ pub(crate) fn begin_epoch(router: &mut Router, id: u64) {
     let Some(settings) = journal(router).settings() else {
         return;
     };
-    let (mut backend, keeps) = (
-        Backend::decode(&settings.backend),
-        journal(router).trimmed(),
-    );
+    let mut backend = Backend::decode(&settings.backend);
+    let keeps = journal(router).trimmed();
     // This member may lack records that a former server has.
     backend.before_gap(false, router.level());
     let places = std::iter::once(&mut backend.present).chain(&mut backend.target);

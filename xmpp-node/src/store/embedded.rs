@@ -176,7 +176,9 @@ impl Embedded {
         if free >= reserve {
             return Ok(());
         }
-        let (dir, free, reserve) = (self.dir.display(), free >> 20, reserve >> 20);
+        let dir = self.dir.display();
+        let free = free >> 20;
+        let reserve = reserve >> 20;
         Err(Error::Full(format!(
             "the disk of {dir} has {free} MiB free, but at least {reserve} MiB must remain free; enlarge the disk"
         )))

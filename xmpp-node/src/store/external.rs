@@ -183,10 +183,8 @@ impl External {
 
     /// Logs each change of the state once.
     pub(super) fn set_obstacle(&self, obstacle: Option<(StoreState, String)>) {
-        let (before, database) = (
-            std::mem::replace(&mut self.seen().obstacle, obstacle.clone()),
-            &self.server.place,
-        );
+        let before = std::mem::replace(&mut self.seen().obstacle, obstacle.clone());
+        let database = &self.server.place;
         match obstacle {
             _ if before.map(|it| it.0) == obstacle.as_ref().map(|it| it.0) => {}
             None => info!(database, "PostgreSQL is available again"),
@@ -198,7 +196,8 @@ impl External {
 
     /// The last record that the journal may drop. The leader asks a few times a second.
     pub(super) fn trimmable(&self, journal: Budget) -> u64 {
-        let (cursor, mut seen) = (self.cursor(), self.seen());
+        let cursor = self.cursor();
+        let mut seen = self.seen();
         if seen.obstacle.is_some() {
             seen.marks.clear();
             return 0;
@@ -225,7 +224,8 @@ impl External {
 impl Store {
     /// The databases as of the applied state.
     pub(super) fn plan(&self) -> Arc<Plan> {
-        let (wanted, known) = (self.applied.store_backend(), self.plan.load_full());
+        let wanted = self.applied.store_backend();
+        let known = self.plan.load_full();
         if known.bytes == *wanted.borrow() {
             return known;
         }
@@ -282,7 +282,8 @@ impl Store {
             external.written.send_modify(|it| *it = written.max(*it));
             return Some(written);
         }
-        let (mut end, mut written) = (self.applied.journal_end(), external.written.subscribe());
+        let mut end = self.applied.journal_end();
+        let mut written = external.written.subscribe();
         let caught_up = async {
             end.wait_for(|end| *end >= Some(cursor)).await.ok()?;
             external.hurry.notify_one();

@@ -248,7 +248,8 @@ impl Feeder<'_> {
     }
 
     fn gap(&self, trimmed: u64) -> (StoreState, String) {
-        let (place, first) = (&self.external.server.place, self.external.cursor() + 1);
+        let place = &self.external.server.place;
+        let first = self.external.cursor() + 1;
         if self.is_target {
             return (
                 StoreState::Gap,

@@ -52,7 +52,8 @@ impl Writer<'_> {
     /// Fetches and writes one page of the records up to `trimmed`. Returns whether the cursor has
     /// advanced.
     pub(super) async fn fill(&mut self, trimmed: u64) -> Result<bool, Error> {
-        let (store, after) = (self.store, self.written);
+        let store = self.store;
+        let after = self.written;
         if store.plan().present.is_some()
             && let Some(batch) = store.read_here(after, trimmed).await
         {

@@ -17,10 +17,8 @@ impl Writer<'_> {
         if !self.store.lock().is_full() {
             return false;
         }
-        let (embedded, snapshot) = (
-            self.store.embedded.clone(),
-            self.store.consensus.snapshot_bytes(),
-        );
+        let embedded = self.store.embedded.clone();
+        let snapshot = self.store.consensus.snapshot_bytes();
         let space = self.store.work(move || embedded.require_space(snapshot));
         matches!(space.await, Err(Error::Full(_)))
     }

@@ -62,7 +62,8 @@ pub(super) async fn run(store: &Store) {
         bucket: Mutex::new(TokenBucket::full(Instant::now())),
     };
     let mut asked = store.applied.lookups_begun();
-    let (mut served, mut rounds) = (BTreeSet::new(), FuturesUnordered::new());
+    let mut served = BTreeSet::new();
+    let mut rounds = FuturesUnordered::new();
     loop {
         asked.mark_unchanged();
         let mut is_any_elsewhere = false;
@@ -114,7 +115,8 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
     let Some(account) = account else {
         return session;
     };
-    let (mut last, mut applying) = (0, JoinSet::new());
+    let mut last = 0;
+    let mut applying = JoinSet::new();
     // If no store answers, the lookups that have waited meanwhile fail together, and not one after
     // the other.
     let begun = || {

@@ -87,7 +87,8 @@ async fn release(store: &Store, plan: &Plan) {
     let Some(former) = plan.former.first() else {
         return;
     };
-    let (database, mut since) = (&former.server.place, None);
+    let database = &former.server.place;
+    let mut since = None;
     loop {
         ticks::next(RETRY).await;
         let is_complete = match &plan.present {
@@ -168,10 +169,8 @@ impl Store {
         &self,
         counts: impl Fn(&StoreStatus) -> bool,
     ) -> (Option<u64>, Option<u64>) {
-        let (voters, own) = (
-            self.consensus.voters(),
-            self.status().map(|it| (self.consensus.local.id, it)),
-        );
+        let voters = self.consensus.voters();
+        let own = self.status().map(|it| (self.consensus.local.id, it));
         let told = self
             .others()
             .into_iter()

@@ -159,7 +159,8 @@ impl Store {
                 return None;
             }
         }
-        let (mut end, mut written) = (self.applied.journal_end(), self.written.subscribe());
+        let mut end = self.applied.journal_end();
+        let mut written = self.written.subscribe();
         let caught_up = async {
             // The asking member may have applied more than this one.
             end.wait_for(|end| *end >= Some(cursor)).await.ok()?;

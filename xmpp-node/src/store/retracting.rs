@@ -14,8 +14,10 @@ const PERIOD: Duration = Duration::from_secs(1);
 
 /// Runs for ever, whenever this node leads.
 pub(super) async fn run(store: &Store) {
-    let (mut leadership, own) = (store.consensus.leadership(), store.consensus.local.id);
-    let (mut journal_end, mut last) = (store.applied.journal_end(), 0);
+    let mut leadership = store.consensus.leadership();
+    let own = store.consensus.local.id;
+    let mut journal_end = store.applied.journal_end();
+    let mut last = 0;
     loop {
         // The senders live as long as the store.
         drop(leadership.wait_for(|it| it.leader == Some(own)).await);

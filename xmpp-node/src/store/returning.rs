@@ -13,7 +13,8 @@ const PERIOD: Duration = Duration::from_secs(1);
 
 /// Returns messages for ever, whenever this node leads.
 pub(super) async fn run(store: &Store) {
-    let (mut leadership, own) = (store.consensus.leadership(), store.consensus.local.id);
+    let mut leadership = store.consensus.leadership();
+    let own = store.consensus.local.id;
     loop {
         // The sender lives as long as the store.
         drop(leadership.wait_for(|it| it.leader == Some(own)).await);

@@ -42,7 +42,8 @@ async fn measure(store: &Store) -> Option<Disk> {
             free: u64::MAX,
         });
     }
-    let (embedded, snapshot) = (store.embedded.clone(), store.consensus.snapshot_bytes());
+    let embedded = store.embedded.clone();
+    let snapshot = store.consensus.snapshot_bytes();
     let (free, reserve) = blocking(move || embedded.space(snapshot)).await.ok()?;
     Some(Disk {
         used: store.lock().bytes,

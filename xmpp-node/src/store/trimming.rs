@@ -28,8 +28,10 @@ struct Told {
 
 /// Trims for ever, whenever this node leads.
 pub(super) async fn run(store: &Store) {
-    let (consensus, own) = (&store.consensus, store.consensus.local.id);
-    let (mut leadership, mut end) = (consensus.leadership(), store.applied.journal_end());
+    let consensus = &store.consensus;
+    let own = store.consensus.local.id;
+    let mut leadership = consensus.leadership();
+    let mut end = store.applied.journal_end();
     let trimmed = || journal(&store.applied.router()).trimmed();
     loop {
         // The senders live as long as the store.
@@ -41,7 +43,8 @@ pub(super) async fn run(store: &Store) {
             // A member that does not answer in time counts with what it said before.
             let _ = timeout(PERIOD, consensus.ask_all()).await;
         }
-        let (voters, plan) = (consensus.voters(), store.plan());
+        let voters = consensus.voters();
+        let plan = store.plan();
         let told = consensus.members().into_iter().filter_map(|(id, _)| {
             let (is_ready, status) = match id == own {
                 true => (true, store.status()?),

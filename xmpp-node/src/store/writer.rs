@@ -195,7 +195,8 @@ impl<'a> Writer<'a> {
             .records
             .iter()
             .any(|it| !matches!(it.change, Change::Put(..)));
-        let (database, embedded) = (Arc::clone(&self.database), self.store.embedded.clone());
+        let database = Arc::clone(&self.database);
+        let embedded = self.store.embedded.clone();
         let snapshot = self.store.consensus.snapshot_bytes();
         let written = self.store.work(move || {
             embedded.require_space(snapshot)?;
@@ -236,7 +237,8 @@ impl<'a> Writer<'a> {
     }
 
     async fn sync(&mut self) -> Result<(), Error> {
-        let (database, began) = (Arc::clone(&self.database), Instant::now());
+        let database = Arc::clone(&self.database);
+        let began = Instant::now();
         let (synced, bytes) = self
             .store
             .work(move || Ok((database.sync()?, database.bytes()?)))
@@ -248,7 +250,8 @@ impl<'a> Writer<'a> {
     }
 
     async fn purge(&mut self) -> Result<(), Error> {
-        let (database, began) = (Arc::clone(&self.database), Instant::now());
+        let database = Arc::clone(&self.database);
+        let began = Instant::now();
         let is_full = self.store.lock().is_full();
         let purged = self.store.work(move || {
             let has_more = database.purge()? || database.compact(is_full)?;
@@ -265,9 +268,11 @@ impl<'a> Writer<'a> {
     }
 
     async fn index(&mut self) -> Result<(), Error> {
-        let (store, database) = (self.store, &self.database);
+        let store = self.store;
+        let database = &self.database;
         let step = async {
-            let (database, embedded) = (Arc::clone(database), store.embedded.clone());
+            let database = Arc::clone(database);
+            let embedded = store.embedded.clone();
             let snapshot = store.consensus.snapshot_bytes();
             let indexed = store.work(move || {
                 embedded.require_spare_space(snapshot)?;

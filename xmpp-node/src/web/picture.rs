@@ -126,9 +126,11 @@ fn members(status: &NodeStatus) -> Vec<Member<'_>> {
 /// The connection between this node and another, crossed if there is none.
 fn link(own: &Member<'_>, other: &Member<'_>, apart: usize) -> Markup {
     let bend = MEMBER_X - (22 + 10 * apart as i32).min(72);
-    let (from, to) = (own.middle, other.middle);
+    let from = own.middle;
+    let to = other.middle;
     let path = format!("M{MEMBER_X} {from}C{bend} {from} {bend} {to} {MEMBER_X} {to}");
-    let (x, y) = ((MEMBER_X + 3 * bend) / 4, i32::midpoint(from, to));
+    let x = (MEMBER_X + 3 * bend) / 4;
+    let y = i32::midpoint(from, to);
     html! {
         path.(if other.reachable { "link" } else { "cut" }) d=(path) {}
         @if !other.reachable {

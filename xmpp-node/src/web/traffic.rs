@@ -100,10 +100,8 @@ impl Traffic {
 
     /// The traffic as text and chart.
     pub(super) fn show(&self, now: Instant) -> Markup {
-        let (last, most) = (
-            self.samples.back().copied().unwrap_or(0),
-            self.samples.iter().copied().max().unwrap_or(0),
-        );
+        let last = self.samples.back().copied().unwrap_or(0);
+        let most = self.samples.iter().copied().max().unwrap_or(0);
         html! {
             p {
                 "Stanzas accepted by the cluster: " strong { (last) "/s" } " now, with a peak of " (most) "/s in the last five minutes."

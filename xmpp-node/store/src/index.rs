@@ -66,7 +66,8 @@ impl Range {
     }
 
     fn intersection(self, other: Self) -> Option<Self> {
-        let (after, through) = (self.after.max(other.after), self.through.min(other.through));
+        let after = self.after.max(other.after);
+        let through = self.through.min(other.through);
         (after < through).then_some(Self { after, through })
     }
 }
@@ -125,7 +126,8 @@ impl Layout {
                 .intersection(Range { after, through })
                 .map(Span::Scanned)
         };
-        let (mut spans, mut after) = (Vec::new(), Range::ALL.after);
+        let mut spans = Vec::new();
+        let mut after = Range::ALL.after;
         for block in &self.0 {
             if let Some(document) = block.document {
                 spans.extend(scanned(after, block.range.after));

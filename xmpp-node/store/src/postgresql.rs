@@ -208,7 +208,8 @@ impl Database for Postgresql {
     }
 
     fn collections(&self) -> Result<Vec<Collection>, Error> {
-        let (mut all, mut after) = (Vec::new(), -1);
+        let mut all = Vec::new();
+        let mut after = -1;
         loop {
             let page = self.reading((CALL, CALL), async |client, _, _| {
                 reading::collections(client, after).await
@@ -289,7 +290,8 @@ impl Shared for Postgresql {
 
     fn find(&self, needed: u64) -> Result<Found, Error> {
         self.pool.need(needed);
-        let (mut cursor, mut failures) = (self.look()?, Vec::new());
+        let mut cursor = self.look()?;
+        let mut failures = Vec::new();
         if cursor < Some(needed) {
             self.pool.choose_again();
             cursor = self.look()?;

@@ -143,7 +143,8 @@ impl Converter {
 
     /// The commands for the records, and what is left out.
     pub fn convert(&self, records: Vec<Record>) -> (Vec<Step>, Vec<LeftOut>) {
-        let (mut steps, mut all) = (Vec::new(), Vec::new());
+        let mut steps = Vec::new();
+        let mut all = Vec::new();
         for (index, record) in records.into_iter().enumerate() {
             let mut omissions = Omissions {
                 record: index,

@@ -61,7 +61,8 @@ impl Outline {
         known: &Known,
         matches: impl Fn(&Credentials, &str) -> bool,
     ) -> Option<Self> {
-        let (mut password, mut name) = (Password::Same, None);
+        let mut password = Password::Same;
+        let mut name = None;
         let topic = match &mut record.data {
             RecordData::User(user) => {
                 password = compare(user, known.present.as_ref(), &matches);

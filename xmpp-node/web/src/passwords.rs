@@ -118,7 +118,8 @@ impl Passwords {
         });
         let _turn = self.turn.acquire().await.ok()?;
         let compare = move || {
-            let (salt, hash) = (&entry.salt, &entry.hash);
+            let salt = &entry.salt;
+            let hash = &entry.hash;
             let same = pbkdf2::verify(ALGORITHM, entry.iterations, salt, password.as_bytes(), hash);
             same.is_ok().then_some(entry)
         };
@@ -340,9 +341,12 @@ impl Entry {
         };
         let (name, rest) = line.split_once(':')?;
         let mut parts = rest.strip_prefix(SCHEME)?.split('$');
-        let (iterations, salt, hash) = (parts.next()?, parts.next()?, parts.next()?);
+        let iterations = parts.next()?;
+        let salt = parts.next()?;
+        let hash = parts.next()?;
         let iterations: NonZeroU32 = iterations.parse().ok()?;
-        let (salt, hash) = (BASE64.decode(salt).ok()?, BASE64.decode(hash).ok()?);
+        let salt = BASE64.decode(salt).ok()?;
+        let hash = BASE64.decode(hash).ok()?;
         let good = parts.next().is_none()
             && is_name(name)
             && (MIN_ITERATIONS..=MAX_ITERATIONS).contains(&iterations.get())

@@ -124,7 +124,9 @@ pub async fn serve<L: Listener, W: Welcome<L::Io, L::Addr>>(
             () = stop.cancelled() => break,
             accepted = accepted => accepted,
         };
-        let (welcome, router, stop) = (Arc::clone(&welcome), router.clone(), stop.clone());
+        let welcome = Arc::clone(&welcome);
+        let router = router.clone();
+        let stop = stop.clone();
         connections.spawn(async move {
             let place = Arc::new(place);
             tokio::select! {

@@ -66,7 +66,8 @@ impl Visitor {
 impl Sessions {
     /// Begins a session and returns its token; `None` if the system gives no random numbers.
     pub(crate) fn begin(&self, proof: Proof, now: Instant) -> Option<String> {
-        let (token, csrf) = (random()?, random()?);
+        let token = random()?;
+        let csrf = random()?;
         let mut sessions = self.lock();
         sessions.retain(|_, session| session.until > now);
         if sessions.len() >= MAX_SESSIONS {

@@ -102,7 +102,8 @@ pub async fn serve<L: Listener<Addr = std::net::SocketAddr>>(
     site: Site,
     pages: Router,
 ) {
-    let (router, stop) = (site.router(pages), site.stop().clone());
+    let router = site.router(pages);
+    let stop = site.stop().clone();
     server::serve(listener, certificate, router, MAX_CONNECTIONS, stop).await;
 }
 

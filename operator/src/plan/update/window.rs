@@ -70,7 +70,8 @@ fn contains(list: &str, count: u8, value: u8) -> Option<bool> {
     let mut found = false;
     for part in list.split(',') {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
-        let (first, last) = (number(first)?, number(last)?);
+        let first = number(first)?;
+        let last = number(last)?;
         found |= match first <= last {
             true => (first..=last).contains(&value),
             false => value >= first || value <= last,

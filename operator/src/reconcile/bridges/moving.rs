@@ -21,7 +21,8 @@ impl Reconciler {
             return Ok(None);
         };
 
-        let (names, given) = (&ctx.cluster.names, holder.secret_ref.as_ref());
+        let names = &ctx.cluster.names;
+        let given = holder.secret_ref.as_ref();
         let data = match given {
             None => ctx.observed.secrets.own.get(&names.bridge(bridge)).cloned(),
             Some(given) => {

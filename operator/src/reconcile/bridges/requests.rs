@@ -39,7 +39,8 @@ impl Setting for Requests<'_> {
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
-        let (ctx, pass) = (run.ctx, &mut *self.pass);
+        let ctx = run.ctx;
+        let pass = &mut *self.pass;
         let held = run.request(call::ListBridges { reveal: true }).await?;
         let changes = changes(&pass.wanted, &held, &rotating(ctx.resource), ctx.now);
         run.is_unfinished = !changes.requests.is_empty() || !changes.rotating.is_empty();
@@ -75,7 +76,8 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
     let name = bridge_of(request);
 
     // Older members do not know this request.
-    let (present, needed) = (Level(level(run.leader)), Level::GATEWAYS);
+    let present = Level(level(run.leader));
+    let needed = Level::GATEWAYS;
     if matches!(request, Request::SetGateway { .. }) && present < needed {
         let message = format!(
             "bridge {name}: spec.bridges[].gateway requires cluster level {needed} (release \

@@ -90,7 +90,8 @@ impl Reconciler {
     /// *Writes.* Deletes revoked Secrets, whose values the cluster no longer accepts.
     pub(in crate::reconcile) async fn discard(&self, secrets: &[&Object]) -> Result<(), String> {
         for secret in secrets {
-            let (meta, name) = (&secret.0["metadata"], secret.name());
+            let meta = &secret.0["metadata"];
+            let name = secret.name();
             if !meta["deletionTimestamp"].is_null() {
                 return Err(format!(
                     "Secret {name} is revoked, but still exists: remove its finalizers"

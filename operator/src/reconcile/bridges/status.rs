@@ -42,12 +42,15 @@ fn findings<'a>(
     decision: &Decision<'a>,
     pass: &Pass,
 ) -> (ClaimFindings, Vec<(&'a XmppBridge, XmppBridgeStatus)>) {
-    let (spec, leader, nodes) = (&ctx.cluster.spec, ctx.started_leader(), ctx.view.statuses());
+    let spec = &ctx.cluster.spec;
+    let leader = ctx.started_leader();
+    let nodes = ctx.view.statuses();
     let unavailable =
         "the cluster has no ready leader, so changes wait: see the XmppCluster's status";
     let unavailable = (!pass.is_applied).then(|| (CLUSTER_UNAVAILABLE, unavailable.to_owned()));
 
-    let (mut found, mut statuses) = (ClaimFindings::default(), Vec::new());
+    let mut found = ClaimFindings::default();
+    let mut statuses = Vec::new();
     for (name, holder) in pass
         .holders
         .names
@@ -81,10 +84,8 @@ fn findings<'a>(
         };
 
         if let Some(claim) = decision.granted.iter().find(|it| it.key().1 == name) {
-            let (about, fault) = (
-                (&bridge, spec.domain.as_str()),
-                fault.or(unavailable.as_ref()),
-            );
+            let about = (&bridge, spec.domain.as_str());
+            let fault = fault.or(unavailable.as_ref());
             let status = claims::with_bridge(claim, about, fault, refused.as_ref(), ctx.now);
             statuses.push((*claim, status));
         }

@@ -158,7 +158,8 @@ impl Applications {
         secret: &Object,
         held: Option<&ApplicationState>,
     ) -> Result<()> {
-        let (name, at) = (&asked.name, field(&asked.name));
+        let name = &asked.name;
+        let at = field(&asked.name);
         let credentials = match Credentials::read(&content(secret)) {
             Ok(credentials) => credentials,
             Err(key) => {

@@ -90,8 +90,10 @@ impl Setting for Domains {
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
-        let (ctx, leader) = (run.ctx, run.leader);
-        let (wanted, progress) = (&mut self.wanted, &mut self.progress);
+        let ctx = run.ctx;
+        let leader = run.leader;
+        let wanted = &mut self.wanted;
+        let progress = &mut self.progress;
         for one in wanted.iter_mut() {
             one.fit_level(level(leader));
         }
@@ -123,7 +125,8 @@ impl Setting for Domains {
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
-        let (wanted, members) = (&self.wanted, ctx.view.statuses());
+        let wanted = &self.wanted;
+        let members = ctx.view.statuses();
         let own = wanted
             .iter()
             .filter_map(|it| Some((it.thing.kind, it.fault.clone()?)));
@@ -171,7 +174,8 @@ impl Progress {
             let Some(request) = &one.request else {
                 continue;
             };
-            let (field, sent) = (one.thing.field(), (request, run.leader.jitsi.is_some()));
+            let field = one.thing.field();
+            let sent = (request, run.leader.jitsi.is_some());
             if !run.remembers(&field, &sent) {
                 let mut fault = self.spare_rooms(run, &one.thing, request).await?;
                 if fault.is_none() {
@@ -228,7 +232,8 @@ fn lacks_keys(wanted: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Fault)>
     let domain = wanted.things().find(|it| it.kind == Kind::Domain)?;
     members.iter().find_map(|node| {
         let status = node.domains.iter().find(|it| it.name == domain.name)?;
-        let (at, fault) = (wanted.thing.field(), status.keys_fault.as_ref()?);
+        let at = wanted.thing.field();
+        let fault = status.keys_fault.as_ref()?;
         let message = format!(
             "{at}.tokens: {} cannot fetch the token verification keys: {fault}",
             node.name

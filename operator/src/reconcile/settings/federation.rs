@@ -49,7 +49,8 @@ impl Setting for Federating {
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
-        let (cluster, record) = (run.ctx.cluster, &mut self.0);
+        let cluster = run.ctx.cluster;
+        let record = &mut self.0;
         let asked = cluster.spec.federation.as_ref();
         let blocked: BTreeSet<String> = asked
             .iter()
@@ -114,7 +115,8 @@ async fn send_domains(
     domains: BTreeSet<String>,
     request: fn(Vec<String>) -> Request,
 ) -> Result<bool> {
-    let (domains, mut is_done) = (Vec::from_iter(domains), true);
+    let domains = Vec::from_iter(domains);
+    let mut is_done = true;
     for some in domains.chunks(MAX_BLOCKED_PER_REQUEST) {
         is_done &= run
             .send("spec.federation.blocked", &request(some.to_vec()))

@@ -38,7 +38,8 @@ impl Setting for Review {
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
-        let (ctx, leader) = (run.ctx, run.leader);
+        let ctx = run.ctx;
+        let leader = run.leader;
         let held = run.request(call::ListRooms {}).await?.services;
 
         for (service, users) in &self.listed {
@@ -112,7 +113,8 @@ async fn was_removed(run: &Run<'_>, user: &str) -> Result<bool> {
 
 /// Whether the user has never left the Secret, so that the operator creates the same user again.
 fn is_declared(ctx: &ReconcileContext<'_>, user: &str) -> bool {
-    let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
+    let cluster = ctx.cluster;
+    let secrets = &ctx.observed.secrets;
     let name = user
         .strip_suffix(&format!("@{}", cluster.spec.domain))
         .unwrap_or(user);

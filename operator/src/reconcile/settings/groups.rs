@@ -24,7 +24,8 @@ pub(super) struct Groups {
 impl Groups {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
         let record: Record = ctx.noted(NOTE).unwrap_or_default();
-        let (wanted, held) = (wanted(&ctx.cluster.spec), Held::default());
+        let wanted = wanted(&ctx.cluster.spec);
+        let held = Held::default();
         (!wanted.is_empty() || !record.listed.is_empty()).then_some(Self {
             wanted,
             record,

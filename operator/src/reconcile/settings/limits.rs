@@ -41,7 +41,8 @@ impl Setting for Limits {
             return Ok(());
         }
 
-        let (wanted, held) = (&self.wanted, run.request(call::ShowLimits {}).await?);
+        let wanted = &self.wanted;
+        let held = run.request(call::ShowLimits {}).await?;
         if let Some(why) = limits::memory_fault(&run.ctx.memory_limit(), wanted)
             && limits::takes_more_memory(wanted, &held)
         {

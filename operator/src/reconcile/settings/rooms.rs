@@ -67,7 +67,8 @@ impl Setting for DefaultRooms {
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
-        let (spec, asked) = (&ctx.cluster.spec, &self.asked);
+        let spec = &ctx.cluster.spec;
+        let asked = &self.asked;
         let (holds, text) = match (state, self.withheld) {
             (State::Failed(fault), _) => (Some(false), fault),
             _ if spec.rooms.is_none() => return,
@@ -89,7 +90,8 @@ impl Setting for DefaultRooms {
 }
 
 async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<()> {
-    let (ctx, spec) = (run.ctx, &run.ctx.cluster.spec);
+    let ctx = run.ctx;
+    let spec = &run.ctx.cluster.spec;
     let held = service(run).await?;
     let before = ctx.noted(NOTE).unwrap_or_else(|| RoomsSpec {
         enabled: held.domain.is_some(),
@@ -229,7 +231,8 @@ fn requests(
     let policy = if stays { policy.cautious() } else { policy };
     match policy.method(target.clone()) {
         Method::Schedule(first) => {
-            let (kept, serves) = (stays.then(|| erasure::cancel(target)), new.is_some());
+            let kept = stays.then(|| erasure::cancel(target));
+            let serves = new.is_some();
             Some(
                 [Some(first), kept, serves.then_some(change)]
                     .into_iter()

@@ -40,7 +40,8 @@ impl ReconcileContext<'_> {
 
 /// *Writes.* Gives the cluster the size in the spec.
 pub(super) async fn apply(run: &mut Run<'_>) -> Result<()> {
-    let (ctx, leader) = (run.ctx, run.leader);
+    let ctx = run.ctx;
+    let leader = run.leader;
     if !ctx.manages_size() {
         return Ok(());
     }

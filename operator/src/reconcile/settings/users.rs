@@ -32,7 +32,8 @@ pub(super) struct Users {
 
 impl Users {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
-        let (cluster, secrets) = (ctx.cluster, &ctx.observed.secrets);
+        let cluster = ctx.cluster;
+        let secrets = &ctx.observed.secrets;
         if !keyring::needs_user_record(cluster, secrets) {
             return None;
         }
@@ -64,7 +65,9 @@ impl Setting for Users {
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
-        let (ctx, leader, wanted) = (run.ctx, run.leader, &mut self.wanted);
+        let ctx = run.ctx;
+        let leader = run.leader;
+        let wanted = &mut self.wanted;
         let Ok(record) = &mut self.record else {
             return Ok(());
         };
@@ -108,7 +111,8 @@ impl Setting for Users {
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
-        let (cluster, wanted) = (ctx.cluster, &self.wanted);
+        let cluster = ctx.cluster;
+        let wanted = &self.wanted;
         let sources = cluster.spec.user_sources();
         let failed = |(reason, message)| UsersState::Faulty { reason, message };
         let unusable = wanted.unusable.first().map(|(_, it)| failed(it.clone()));

@@ -114,7 +114,8 @@ impl Holders {
             (created.map(|time| time.0), it.key())
         });
 
-        let (mut decision, reserved) = (Decision::default(), Reserved::of(spec));
+        let mut decision = Decision::default();
+        let reserved = Reserved::of(spec);
         for claim in oldest_first {
             match self.refusal(spec, &reserved, claim) {
                 Some(refusal) => decision.refused.push((claim, refusal)),

@@ -74,7 +74,8 @@ fn fault(
     counts: impl Fn(StoreState) -> bool,
 ) -> Option<(&'static str, String)> {
     stores(view).filter(|(_, store)| counts(store.state)).find_map(|(node, store)| {
-        let (pod, namespace) = (&node.name, &names.namespace);
+        let pod = &node.name;
+        let namespace = &names.namespace;
         let reason = match store.state {
             StoreState::Complete => return None,
             StoreState::Filling => "StoreFilling",

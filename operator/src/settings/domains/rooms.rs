@@ -33,7 +33,8 @@ pub fn endangered(request: &Request, held: &Rooms, jitsi: Option<&JitsiStatus>) 
 
 fn covers(service: &RoomService, domain: &str) -> bool {
     let matches = |wildcard: &str| {
-        let (wanted, labels) = (wildcard.split('.'), domain.split('.'));
+        let wanted = wildcard.split('.');
+        let labels = domain.split('.');
         wanted.clone().count() == labels.clone().count()
             && wanted.zip(labels).all(|(a, b)| a == "*" || a == b)
     };
@@ -42,7 +43,8 @@ fn covers(service: &RoomService, domain: &str) -> bool {
 
 /// The domains of Jitsi's room services.
 fn services(jitsi: &Jitsi) -> Vec<String> {
-    let (names, features) = (jitsi.domains(), &jitsi.features);
+    let names = jitsi.domains();
+    let features = &jitsi.features;
     let optional = [
         ("lobby", features.lobby),
         ("breakout", features.breakout_rooms),

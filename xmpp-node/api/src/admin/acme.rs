@@ -112,7 +112,8 @@ impl AcmeStatus {
     /// The redirect that another web server needs if it has the DNS name `name`.
     #[must_use]
     pub fn redirect(&self, name: &str) -> String {
-        let (host, path) = (&self.redirect_host, "/.well-known/acme-challenge/");
+        let host = &self.redirect_host;
+        let path = "/.well-known/acme-challenge/";
         format!(
             "redirect http://{name}{path} to http://{host}{path} (nginx: `location {path} {{ return 301 http://{host}$request_uri; }}`)"
         )

@@ -400,7 +400,8 @@ impl Range {
         if (self.least..=self.most).contains(&self.value) {
             return None;
         }
-        let (least, most) = (self.text(self.least), self.text(self.most));
+        let least = self.text(self.least);
+        let most = self.text(self.most);
         Some(format!(
             "{} is out of range: must be {least} to {most}",
             self.text(self.value)

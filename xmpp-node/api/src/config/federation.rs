@@ -107,7 +107,8 @@ impl File {
     /// All validation errors.
     #[must_use]
     pub fn faults(&self) -> Vec<Fault> {
-        let (section, mut faults) = (&self.federation, self.config.faults());
+        let section = &self.federation;
+        let mut faults = self.config.faults();
         let mut note = |key: &str, reason: Option<&str>| {
             faults.extend(reason.map(|reason| Fault::new(format!("federation.{key}"), reason)));
         };

@@ -24,7 +24,8 @@ pub struct Divergence {
 
 impl fmt::Display for Divergence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (from, index) = (self.from.join(", "), self.index);
+        let from = self.from.join(", ");
+        let index = self.index;
         write!(f, "its state differs from that of {from} at entry {index}")?;
         match self.decided {
             true => Ok(()),

@@ -23,7 +23,8 @@ impl StoreStatus {
     /// The problem, if any, as a phrase to append to "the store".
     #[must_use]
     pub fn fault(&self) -> Option<String> {
-        let (words, lacks) = (self.state.words(), self.last.saturating_sub(self.cursor));
+        let words = self.state.words();
+        let lacks = self.last.saturating_sub(self.cursor);
         let state = match self.state {
             StoreState::Complete => return None,
             StoreState::Filling | StoreState::Slow => format!("{words}, {lacks} records behind"),

@@ -136,7 +136,8 @@ impl fmt::Debug for Identity {
 /// [`KeyFault`] if there is none, or a line is something else.
 pub fn identities(text: &str) -> Result<Vec<Identity>, KeyFault> {
     let lines = text.lines().map(str::trim);
-    let (mut keys, mut fault) = (Vec::new(), KeyFault::Identity);
+    let mut keys = Vec::new();
+    let mut fault = KeyFault::Identity;
     for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
         match line.parse() {
             Ok(key) => keys.push(key),

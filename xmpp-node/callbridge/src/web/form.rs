@@ -129,7 +129,8 @@ impl Fields {
 /// All faults in the editable fields.
 fn check(fields: &Fields, has_secret: bool, fixed: impl Fn(&str) -> bool) -> Vec<Fault> {
     let mut faults = Vec::new();
-    let (name, domain) = (fields.name.trim(), fields.domain.trim());
+    let name = fields.name.trim();
+    let domain = fields.domain.trim();
     let text = |fault: &str| fault.to_owned();
     // The name is checked with a valid domain, and the domain with a valid name.
     let with = |name: &str, domain: &str| {
@@ -293,7 +294,8 @@ fn input(field: &Field<'_>, fixed: Option<String>, readonly: bool, faults: &[Fau
         kind,
     } = field;
     let fault = faults.iter().find(|(faulty, _)| faulty == name);
-    let (hint_id, fault_id) = (format!("{name}-hint"), format!("{name}-fault"));
+    let hint_id = format!("{name}-hint");
+    let fault_id = format!("{name}-fault");
     let described = match fault {
         Some(_) => format!("{fault_id} {hint_id}"),
         None => hint_id.clone(),

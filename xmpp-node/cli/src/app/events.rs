@@ -93,7 +93,8 @@ fn line(event: &Event, output: Output) -> Result<String, Failure> {
         .map(|(key, value)| format!("{key}={value}"))
         .collect();
 
-    let (time, fields) = (event.timestamp.shown(), inline(&fields.join(" ")));
+    let time = event.timestamp.shown();
+    let fields = inline(&fields.join(" "));
     Ok(format!(
         "{}  {time}  {:<15}  {fields}\n",
         event.id, event.kind

@@ -138,7 +138,8 @@ impl Options {
         let is_extended =
             !self.domains.is_empty() && self.scopes.is_empty() && !new.scopes.is_empty();
         is_extended.then(|| {
-            let (scopes, domains) = (super::shown::scopes(new), new.domains.join(", "));
+            let scopes = super::shown::scopes(new);
+            let domains = new.domains.join(", ");
             Kept::new(
                 format!("the scopes {scopes} apply to {domains}"),
                 "--scopes or --clear scopes",

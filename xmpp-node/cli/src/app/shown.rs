@@ -44,7 +44,8 @@ pub(super) fn changed(
 }
 
 pub(super) fn details(state: &ApplicationState) -> String {
-    let (it, status) = (&state.application, state.webhook_status.as_ref());
+    let it = &state.application;
+    let status = state.webhook_status.as_ref();
     let domains = match it.domains.is_empty() {
         true => "the first domain and its room services".to_owned(),
         false => it.domains.join(", "),

@@ -71,10 +71,8 @@ pub(super) async fn extract(
             &doubt.fix,
         ));
     }
-    let (place, meter) = (
-        chosen.place.clone(),
-        Meter::new(ProgressOption::default(), output),
-    );
+    let place = chosen.place.clone();
+    let meter = Meter::new(ProgressOption::default(), output);
     let Some(ca) = blocking(move || Ok(open(&chosen, &with, &meter)?.0.contents.domain_ca)).await?
     else {
         return Err(Failure::refused(

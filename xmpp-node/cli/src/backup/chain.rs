@@ -206,7 +206,8 @@ pub(super) fn previous(
     };
     let total = members[skipped..].iter().map(|it| it.bytes).sum();
     let _watch = meter.watch("checking the previous backups", Some(total));
-    let (mut known, mut first) = (Known::default(), None);
+    let mut known = Known::default();
+    let mut first = None;
     for (at, member) in members.iter().enumerate() {
         let broken = |error| Broken::new(&member.name, error);
         member

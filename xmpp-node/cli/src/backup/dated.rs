@@ -72,7 +72,8 @@ pub(super) struct Others<'a> {
 /// The name for a backup beside those names. If its second is taken, it gets the next one, so names
 /// stay unique and in order.
 pub(super) fn name(names: &[String], contents: &Contents, parent: Option<&str>) -> String {
-    let (cluster, made) = (&contents.cluster, contents.label.made.unix_ms());
+    let cluster = &contents.cluster;
+    let made = contents.label.made.unix_ms();
     let taken: BTreeSet<_> = own(names, cluster).iter().map(|it| it.time).collect();
     let time = |second: u64| written(Timestamp::from_unix_ms(made + 1000 * second));
     let is_taken = |second: &u64| taken.contains(&*time(*second));

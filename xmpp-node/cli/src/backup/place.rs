@@ -50,7 +50,8 @@ impl FromStr for Place {
                 if name.is_empty() || (!key.is_empty() && key.split('/').any(odd)) {
                     return Err("must be s3://BUCKET or s3://BUCKET/PREFIX".to_owned());
                 }
-                let (name, key) = (name.to_owned(), key.to_owned());
+                let name = name.to_owned();
+                let key = key.to_owned();
                 Ok(Self::Bucket { name, key })
             }
             Some((scheme, _)) => Err(format!(
@@ -152,7 +153,8 @@ impl Source {
         &self,
         names: &'a [String],
     ) -> Result<(&'a str, Vec<Warning>), Failure> {
-        let (place, cluster) = (&self.place, self.cluster.as_deref());
+        let place = &self.place;
+        let cluster = self.cluster.as_deref();
         match (choose(names, cluster, Timestamp::now()), cluster) {
             (Some(choice), _) => Ok((choice.name, choice.doubts)),
             (None, Some(id)) => Err(Failure::refused(

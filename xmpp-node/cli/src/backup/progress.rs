@@ -150,7 +150,8 @@ impl Step {
             let percent = self.bytes.min(total).saturating_mul(100) / total;
             format!(" of {}, {percent} %", ByteSize(total))
         });
-        let (bytes, share) = (ByteSize(self.bytes), share.unwrap_or_default());
+        let bytes = ByteSize(self.bytes);
+        let share = share.unwrap_or_default();
         format!("{}: {bytes}{share} ({} s)\n", self.what, self.seconds)
     }
 }

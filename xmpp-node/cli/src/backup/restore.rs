@@ -115,7 +115,8 @@ impl RestoreCommand {
                 + ". node.toml is not in the backup, so repeat `xmpp cluster keepalived` and `xmpp jitsi listen` if you used them. Then schedule backups again",
             "wait until the operator has added the other members",
         );
-        let (client, database) = (target.client()?, self.database()?);
+        let client = target.client()?;
+        let database = self.database()?;
         // Before anybody types a passphrase.
         if client.status().await?.role != NodeRole::Uninitialized {
             return Err(Failure::refused(
@@ -133,12 +134,14 @@ impl RestoreCommand {
             let problem = format!("{}: {}", self.source.place, doubt.problem);
             return Err(Failure::refused(problem, &doubt.fix));
         }
-        let (place, meter) = (chosen.place.to_string(), Meter::new(self.progress, output));
+        let place = chosen.place.to_string();
+        let meter = Meter::new(self.progress, output);
         // A directory or bucket holds a series of backups. On Kubernetes, the operator monitors
         // them.
         let had_schedule =
             Platform::current() == Platform::Hosts && place != self.source.place.to_string();
-        let (with, counter) = (self.open, meter.clone());
+        let with = self.open;
+        let counter = meter.clone();
         let ready = blocking(move || Ready::open(chosen, &with, &counter)).await?;
         let contents = ready.newest.contents.clone();
         let parent = chain::parent(&ready.newest.head).cloned();

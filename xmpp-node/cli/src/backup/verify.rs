@@ -68,7 +68,8 @@ enum Status {
 
 impl VerifyCommand {
     pub(super) async fn execute(self, output: Output) -> Result<Answer, Failure> {
-        let (meter, with) = (Meter::new(self.progress, output), self.open);
+        let meter = Meter::new(self.progress, output);
+        let with = self.open;
         let report = match self.source.all().await? {
             Some((location, mut names)) => {
                 if self.newest || is_on("XMPP_BACKUP_VERIFY_NEWEST") {
@@ -224,7 +225,8 @@ impl Report {
 
     /// The result in one line. The oldest file with a problem is the cause of the others.
     fn line(&self) -> String {
-        let (count, failed) = (self.backups.len(), self.failed());
+        let count = self.backups.len();
+        let failed = self.failed();
         if let Some((name, verdict)) = self.backups.iter().find(|it| it.1.status != Status::Ok) {
             let problem = verdict.problem.as_deref().unwrap_or("the file is missing");
             return format!(

@@ -87,7 +87,8 @@ fn capacity(
             .find(|it| it.1 == is_incremental)
             .map(|it| it.0)
     };
-    let (keep, chain) = (keep as u64, u64::from(full_every_days.unwrap_or(1)));
+    let keep = keep as u64;
+    let chain = u64::from(full_every_days.unwrap_or(1));
     let full = newest(false)?.saturating_mul(keep.div_ceil(chain) + 1);
     let increments = newest(true)
         .unwrap_or(0)

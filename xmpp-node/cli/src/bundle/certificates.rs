@@ -38,7 +38,8 @@ pub struct CertificateFacts {
 /// describes what could not be read.
 #[must_use]
 pub fn gather(config: &Config, base: &Path) -> (Vec<CertificateFacts>, Vec<String>) {
-    let (mut facts, mut faults) = (Vec::new(), Vec::new());
+    let mut facts = Vec::new();
+    let mut faults = Vec::new();
     // A table, since sections and keys may be missing.
     let table = toml::Table::try_from(config).unwrap_or_default();
     for key in KEYS {

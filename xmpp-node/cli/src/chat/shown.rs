@@ -146,7 +146,8 @@ impl Shown {
 
 /// A node knows only its own ports.
 fn missing(chat: &Chat, disabled_upload: Option<&Upload>, status: &NodeStatus) -> Vec<String> {
-    let (name, serves) = (&status.name, status.serves.as_ref());
+    let name = &status.name;
+    let serves = status.serves.as_ref();
     let has_clients = serves.is_some_and(|it| it.client.or(it.client_direct).is_some());
     let websocket = status.web_apps.as_ref().and_then(|it| it.websocket);
     let has_http = websocket.or_else(|| serves?.http).is_some();

@@ -80,7 +80,8 @@ pub(super) async fn limits(
 
 impl Shown {
     fn rows(&self) -> Vec<(String, String)> {
-        let (mut rows, limits) = (Vec::new(), &self.limits);
+        let mut rows = Vec::new();
+        let limits = &self.limits;
         let mut add = |name: &str, value: String| rows.push((name.to_owned(), value));
         if let Some(size) = self.size {
             let users = size.expected_users.map(|it| it.to_string());

@@ -48,7 +48,8 @@ impl SkipArguments {
         let is_undecided = |halt: Option<Halt>| {
             halt.is_none_or(|it| it.verdict == Verdict::NoMajority && !self.force)
         };
-        let (asked_at, mut halted_at) = (Instant::now(), None);
+        let asked_at = Instant::now();
+        let mut halted_at = None;
         while is_undecided(read()?)
             && let Err(error) = client.status().await
         {

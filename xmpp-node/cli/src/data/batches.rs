@@ -85,7 +85,8 @@ pub(super) async fn send(
         totals.max_rooms.map_or(ROOMS, |it| it as usize),
         sender,
     );
-    let (read, dry_run) = (Arc::clone(source), job.pass != Pass::Import);
+    let read = Arc::clone(source);
+    let dry_run = job.pass != Pass::Import;
     let making = spawn_blocking(move || maker.run(&read));
     let mut skipped = Skipped::default();
     while let Some(Batch {
@@ -221,7 +222,8 @@ impl Maker {
     }
 
     fn take(&mut self, mut record: Record) {
-        let (pass, left_out) = (self.job.pass, &mut self.totals.remarks.left_out);
+        let pass = self.job.pass;
+        let left_out = &mut self.totals.remarks.left_out;
         if self.job.level < Level::ROOM_ARCHIVE_SWITCH {
             remove_room_extras(&mut record, left_out);
         }
@@ -264,7 +266,8 @@ impl Maker {
     }
 
     fn end_head(&mut self) {
-        let (mut content, merges) = (Vec::new(), self.job.merge.is_some());
+        let mut content = Vec::new();
+        let merges = self.job.merge.is_some();
         self.batch.owners += usize::from(merges && !self.head.is_empty());
         for (record, size) in std::mem::take(&mut self.head) {
             let is_right = matches!(

@@ -225,7 +225,8 @@ impl Export<'_> {
     }
 
     async fn owner(&mut self, owner: &str) -> Result<(), Failure> {
-        let (mut after, mut own) = (None, None);
+        let mut after = None;
+        let mut own = None;
         loop {
             let page = call(
                 self.client,

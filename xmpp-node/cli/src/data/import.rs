@@ -72,16 +72,19 @@ impl ImportArguments {
     ) -> Result<Answer, Failure> {
         // A node that cannot be reached is told before a long read.
         let status = client.status().await?;
-        let (size, level) = (status.size, Level(status.level.map_or(0, |it| it.current)));
+        let size = status.size;
+        let level = Level(status.level.map_or(0, |it| it.current));
         let source = Arc::new(self.read(output).await?);
-        let (formats, domains) = (source.formats().clone(), source.domains());
+        let formats = source.formats().clone();
+        let domains = source.domains();
         let mut steps = missing_domains(client, &domains).await?;
         let pass = match self.dry_run {
             _ if !steps.is_empty() && !self.force => Pass::Count,
             true => Pass::Check,
             false => Pass::CheckBudgets,
         };
-        let (mut totals, done) = (Totals::default(), AtomicU64::new(0));
+        let mut totals = Totals::default();
+        let done = AtomicU64::new(0);
         (totals.max_rooms, totals.keeps_missing) = (size.map(|it| it.max_rooms), self.keep_missing);
         let mut previous = Previous::find(client, &source, &self.domain).await?;
         if let Some(previous) = &mut previous {
@@ -161,7 +164,8 @@ impl ImportArguments {
             renames: super::renames::parse(&self.rename)?,
             ..Options::default()
         };
-        let (count, paths) = (Arc::clone(&options.progress), self.sources.clone());
+        let count = Arc::clone(&options.progress);
+        let paths = self.sources.clone();
         let reading = spawn_blocking(move || Source::read(&paths, options));
         let read = with_progress(
             output,
@@ -199,11 +203,9 @@ async fn import(
     output: Output,
 ) {
     (job.pass, job.merge) = (Pass::Import, previous.as_ref().map(|it| it.request.clone()));
-    let (mut totals, done, all) = (
-        Totals::default(),
-        AtomicU64::new(0),
-        report.totals.found.0.values().sum::<u64>(),
-    );
+    let mut totals = Totals::default();
+    let done = AtomicU64::new(0);
+    let all = report.totals.found.0.values().sum::<u64>();
     let line = |done| {
         format!(
             "Importing: {done} of {all} entries ({} %)",
@@ -267,7 +269,8 @@ async fn missing_domains(
     });
     let of_users = client.request(call::ListDomains {}).await?;
     let page = client.request(rooms).await?;
-    let (mut has_default, mut steps) = (page.rooms.domain.is_some(), Vec::new());
+    let mut has_default = page.rooms.domain.is_some();
+    let mut steps = Vec::new();
     for (given, kind) in domains {
         // Only what is a domain becomes part of a command that somebody will paste.
         let jid = Jid::parse(given).ok().filter(|it| {
@@ -350,12 +353,11 @@ fn missing_size(totals: &Totals, limits: &ClusterLimits, status: Option<SizeStat
     let Some(status) = status else {
         return steps;
     };
-    let (old, users) = (
-        Size::new(status.expected_users),
-        status.users + totals.new_users,
-    );
+    let old = Size::new(status.expected_users);
+    let users = status.users + totals.new_users;
     let expected = Size::covering(users);
-    let (new, mut raised) = (Size::new(Some(expected)), limits.clone());
+    let new = Size::new(Some(expected));
+    let mut raised = limits.clone();
     // A limit that differs from its default was set explicitly, and does not follow the size.
     if limits.state_bytes == old.state_bytes() {
         raised.state_bytes = new.state_bytes();
@@ -395,9 +397,8 @@ fn missing_space(
     user_space: Option<(u64, u64)>,
     limits: &ClusterLimits,
 ) -> Vec<Step> {
-    let (mut steps, raised) = (Vec::new(), |bytes: u64| {
-        (bytes + bytes / 4).div_ceil(1 << 20)
-    });
+    let mut steps = Vec::new();
+    let raised = |bytes: u64| (bytes + bytes / 4).div_ceil(1 << 20);
     if let Some((free, most)) = user_space.filter(|it| it.0 < totals.new_users) {
         let needed = most - free + totals.new_users;
         let wanted = (needed + needed / 4).min(1_000_000);

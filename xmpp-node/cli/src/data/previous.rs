@@ -368,7 +368,8 @@ impl Inventory {
         let mut groups: BTreeMap<Group, (Vec<String>, u64)> = BTreeMap::new();
         let mut unrelated = Notes::default();
         for (owner, known) in &self.owners {
-            let (domain, is_unrecorded) = (domain_of(owner), known.source.is_empty());
+            let domain = domain_of(owner);
+            let is_unrecorded = known.source.is_empty();
             let is_followed = match is_unrecorded {
                 true => !counts.is_empty() && domains.contains(domain),
                 false => counts.contains_key(known.source.as_str()),

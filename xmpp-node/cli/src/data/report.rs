@@ -99,7 +99,8 @@ impl Totals {
     pub(super) fn add_differences(&mut self, found: Differences) {
         self.add_access(&found);
 
-        let (topic, count) = (found.topic.as_str(), found.count);
+        let topic = found.topic.as_str();
+        let count = found.count;
         if found.outcome == MergeOutcome::Removed {
             self.removals.entry(topic.to_owned()).or_default().0 += count;
         }
@@ -177,7 +178,8 @@ impl Totals {
                 "kept, because they were changed in this cluster or are not known to come from this source",
             ),
         };
-        let (text, names) = (format!("{subject} {what}"), found.names);
+        let text = format!("{subject} {what}");
+        let names = found.names;
         list.extend(&Names([(text, Named { count, names })].into()));
     }
 
@@ -199,7 +201,8 @@ impl Totals {
             _ => return,
         };
 
-        let (count, names) = (found.count, found.names.clone());
+        let count = found.count;
+        let names = found.names.clone();
         list.extend(&Names([(text, Named { count, names })].into()));
     }
 }

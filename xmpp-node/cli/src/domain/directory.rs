@@ -201,7 +201,8 @@ impl DirectoryOptions {
     }
 
     fn change_ldap(&self, ldap: &mut Ldap) -> Result<(), Failure> {
-        let (given, preset) = (&self.ldap, Ldap::active_directory());
+        let given = &self.ldap;
+        let preset = Ldap::active_directory();
         // Repeating the option must not widen a filter that was narrowed since.
         if given.active_directory {
             if ldap.filter == Ldap::default().filter {

@@ -101,7 +101,8 @@ fn without_block_comments(text: &str) -> Result<String, String> {
         ));
     }
 
-    let (mut kept, mut rest) = (String::new(), text);
+    let mut kept = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once("--[[") {
         kept += before;
         // Within a comment of one line, it opens nothing.

@@ -105,7 +105,8 @@ impl NodeFile {
         let text = self.document.to_string();
         let placed = Document::parse(text.as_str()).ok()?;
         let (name, value) = placed.get(section)?.as_table()?.get_key_value(key)?;
-        let (start, end) = (name.span()?.start, value.span()?.end);
+        let start = name.span()?.start;
+        let end = value.span()?.end;
         let start = text[..start].rfind('\n').map_or(0, |at| at + 1);
         let end = text[end..].find('\n').map_or(text.len(), |at| end + at + 1);
         format!("{}{}", &text[..start], &text[end..]).parse().ok()

@@ -136,7 +136,8 @@ impl InitCommand {
         };
         let mut requests = vec![chat, rooms, Request::ShareCertificate {}];
         if let expected_users @ Some(_) = self.expected_users {
-            let (size, memory) = (Size::new(expected_users), cgroup::available_memory());
+            let size = Size::new(expected_users);
+            let memory = cgroup::available_memory();
             if let Some(fault) = memory.and_then(|it| size.memory_fault(it, "this host")) {
                 return Err(Failure::Usage(format!("--expected-users: {fault}")));
             }
@@ -186,7 +187,8 @@ fn given(files: ComponentFiles) -> Result<Certificate, Failure> {
 }
 
 fn credentials(domain: &str, name: &str) -> anyhow::Result<Credentials> {
-    let (authorities, key) = (Authorities::create(domain)?, NodeKey::generate()?);
+    let authorities = Authorities::create(domain)?;
+    let key = NodeKey::generate()?;
     Ok(Credentials {
         certificate: authorities.sign(name, &key.request()?)?,
         authorities,
@@ -251,7 +253,8 @@ async fn begin(
 
 impl Made {
     fn text(&self, has_certificate: bool, has_push: bool) -> String {
-        let (node, domain) = (&self.node, &self.domain);
+        let node = &self.node;
+        let domain = &self.domain;
         let mut text = match self.cluster {
             Some(_) => format!(
                 "Success: {node} is the first member of the cluster for {domain}, with rooms, history and files\n\n"

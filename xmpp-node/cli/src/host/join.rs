@@ -86,7 +86,8 @@ async fn configure(
         key,
         certificate: enrolled.certificate,
     };
-    let (domain, address) = (enrolled.domain, host.address.unwrap_or(own));
+    let domain = enrolled.domain;
+    let address = host.address.unwrap_or(own);
     host.configure(&domain, address, Some(credentials)).await?;
     Ok((domain, enrolled.web_passwords))
 }

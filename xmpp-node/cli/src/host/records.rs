@@ -155,7 +155,8 @@ impl Records {
                     lines.extend(member.other_family(domain, ip));
                 }
                 let priority = member.priority(FederationPort::srv_priority(port.direct_tls));
-                let (number, target) = (port.address.port(), member.target(domain));
+                let number = port.address.port();
+                let target = member.target(domain);
                 let data = format!("{priority} 50 {number} {target}.");
                 let owners = status
                     .names

@@ -218,7 +218,8 @@ fn configuration(
     [client, http, check]: [u16; 3],
     bind: Option<IpAddr>,
 ) -> String {
-    let (mut clients, mut browsers) = (String::new(), String::new());
+    let mut clients = String::new();
+    let mut browsers = String::new();
     for (name, peer) in members {
         clients += &format!(
             "    server {name} {} tcp-ut 4s check\n",

@@ -349,7 +349,8 @@ impl Outcome {
 
 /// The variables by which Jitsi's other containers differ from their defaults.
 fn env_lines(jitsi: &Jitsi) -> Vec<String> {
-    let (all, mut lines) = (jitsi.domains(), Vec::new());
+    let all = jitsi.domains();
+    let mut lines = Vec::new();
     if jitsi.domain != Jitsi::default().domain {
         lines.push(format!("XMPP_DOMAIN={}", jitsi.domain));
         let named = [

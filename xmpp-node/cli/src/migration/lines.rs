@@ -151,7 +151,8 @@ fn has_label(value: &str) -> bool {
     let value = value.to_ascii_lowercase();
     LABELS.iter().any(|label| {
         value.match_indices(label).any(|(at, _)| {
-            let (before, after) = (&value[..at], &value[at + label.len()..]);
+            let before = &value[..at];
+            let after = &value[at + label.len()..];
             before.ends_with(|c: char| !c.is_alphanumeric()) && after.trim_start().starts_with(':')
         })
     })

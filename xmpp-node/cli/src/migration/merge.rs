@@ -273,7 +273,8 @@ fn keep(
             said.place
         ));
     }
-    let (value, place) = (secret.clone(), place.to_owned());
+    let value = secret.clone();
+    let place = place.to_owned();
     known.insert(name, Said { value, place });
     None
 }

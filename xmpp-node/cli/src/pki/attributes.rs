@@ -91,7 +91,8 @@ impl Part {
             Self::Organisation | Self::Unit | Self::CommonName => 64,
             Self::Email => 255,
         };
-        let (key, length) = (self.key(), value.chars().count());
+        let key = self.key();
+        let length = value.chars().count();
         match self {
             Self::Country if length != 2 || !value.bytes().all(|b| b.is_ascii_uppercase()) => {
                 Err("C must be a country code of two capital letters, as in C:NO".to_owned())

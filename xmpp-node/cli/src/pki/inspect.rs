@@ -70,7 +70,9 @@ fn render(found: &Inspected, now: Timestamp) -> String {
         line("Issuer", &one.issuer);
         line("Names", &names(&one.names));
         line("Serial", &one.serial);
-        let (from, to, state) = (one.not_before, one.not_after, one.state(now));
+        let from = one.not_before;
+        let to = one.not_after;
+        let state = one.state(now);
         line("Valid", &format_args!("{from} to {to} ({state})"));
         line("Key", &one.key);
         line("Key SHA-256", &one.key_sha256);

@@ -26,7 +26,8 @@ struct Matched {
 
 impl MatchCommand {
     pub(super) fn execute(&self, dir: &Dir, output: Output) -> Result<Answer, Failure> {
-        let (first, second) = (dir.read(&self.key)?, dir.read(&self.other)?);
+        let first = dir.read(&self.key)?;
+        let second = dir.read(&self.other)?;
         let (key, other) = match first.blocks.keys.is_empty() && !second.blocks.keys.is_empty() {
             true => (second, first),
             false => (first, second),
@@ -35,7 +36,8 @@ impl MatchCommand {
         let matches = own == public(&other)?;
         let fits = |der| certificate(der).is_ok_and(|it| it.public_key().raw == own);
         let place = other.blocks.certificates.iter().position(|der| fits(der));
-        let (key, other) = (&key.name, &other.name);
+        let key = &key.name;
+        let other = &other.name;
         let mut answer = Answer::of(output, &Matched { matches }, || match (matches, place) {
             (true, _) => format!("Success: {key} matches {other}\n"),
             (false, Some(at)) => format!("Fault: {other}: {}\n", misplaced_text(at + 1)),

@@ -43,7 +43,8 @@ impl SelfsignedCommand {
         set_validity(&mut params, Timestamp::now(), self.days);
         let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(local)?;
         let certificate = params.self_signed(&key).map_err(local)?.pem();
-        let (name, key) = (&self.basename, key.serialize_pem());
+        let name = &self.basename;
+        let key = key.serialize_pem();
         let [key, file] = dir.write_pair(name, "crt", &certificate, &key, self.force)?;
         // A closed standard error is no failure.
         let _ = writeln!(

@@ -126,7 +126,8 @@ impl ServiceCommand {
             }
             Self::Add(rules) => {
                 let suspended = current(client, &rooms, Some(&rules.domain)).await?;
-                let (named, is_unlocked) = (rules.owner.clone(), rules.unlocked);
+                let named = rules.owner.clone();
+                let is_unlocked = rules.unlocked;
                 let service = rules.applied(suspended.unwrap_or_default())?;
 
                 let unlocked = (service.unlocked && is_unlocked.is_none()).then(|| {

@@ -81,11 +81,9 @@ pub(super) fn render(details: &RoomDetails) -> String {
         );
     }
     for occupant in &details.occupants {
-        let (nick, jid, role) = (
-            inline(&occupant.nick),
-            inline(&occupant.jid),
-            &occupant.role,
-        );
+        let nick = inline(&occupant.nick);
+        let jid = inline(&occupant.jid);
+        let role = &occupant.role;
         let _ = writeln!(text, "Occupant  : {nick} ({jid}), {role}");
     }
     for known in &details.affiliations {

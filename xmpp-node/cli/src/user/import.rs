@@ -174,7 +174,9 @@ fn text(file: &Path) -> Result<Zeroizing<String>, Failure> {
 /// Reads the names and passwords. Empty lines and lines that begin with `#` are skipped.
 fn users(file: &Path, text: &str, domains: &[DomainStatus]) -> Result<Users, Failure> {
     let mut doubts = Vec::new();
-    let (mut users, mut faults, mut names) = (Vec::new(), Vec::new(), HashSet::new());
+    let mut users = Vec::new();
+    let mut faults = Vec::new();
+    let mut names = HashSet::new();
     for (at, line) in lines(text).enumerate() {
         if line.trim().is_empty() || line.starts_with('#') {
             continue;

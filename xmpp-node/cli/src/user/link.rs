@@ -20,7 +20,8 @@ impl Link {
         client: &AdminClient,
         output: Output,
     ) -> Result<Answer, Failure> {
-        let (mut response, mut lines) = (None, Vec::new());
+        let mut response = None;
+        let mut lines = Vec::new();
         for name in self.names {
             let note = match details(client, &name).await?.disabled {
                 Some(DisabledBy::Administrator) => {

@@ -32,7 +32,8 @@ impl LockOut {
         client: &AdminClient,
         output: Output,
     ) -> Result<Answer, Failure> {
-        let (name, file) = (self.name, self.password_file.as_deref());
+        let name = self.name;
+        let file = self.password_file.as_deref();
         let user = details(client, &name).await?;
         let disables = self.disable || (user.directory && file.is_none());
         let effect = match (disables, user.directory) {

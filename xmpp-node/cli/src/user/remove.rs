@@ -60,6 +60,7 @@ fn warning(name: &str, roles: &[String], level: Level) -> String {
          the operator lists it again",
     );
 
-    let (name, roles) = (inline(name), inline(&roles.join(", ")));
+    let name = inline(name);
+    let roles = inline(&roles.join(", "));
     format!("Warning: {name} had these roles: {roles}. {effect}\nFix: {fix}\n")
 }

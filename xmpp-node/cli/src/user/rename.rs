@@ -26,7 +26,8 @@ impl Rename {
         client: &AdminClient,
         output: Output,
     ) -> Result<Answer, Failure> {
-        let (name, new_name) = (self.name, self.new_name);
+        let name = self.name;
+        let new_name = self.new_name;
         let old = details(client, &name).await?.jid;
         let new = match old.split_once('@') {
             Some((_, domain)) if !new_name.contains('@') => format!("{new_name}@{domain}"),

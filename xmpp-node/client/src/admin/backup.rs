@@ -127,7 +127,8 @@ impl AdminClient {
             Err(ClientError::Refused(refusal).into())
         };
         // The connection must be polled while we wait. It may end before the answer is read.
-        let (mut exchange, connection) = (pin!(exchange), pin!(connection));
+        let mut exchange = pin!(exchange);
+        let connection = pin!(connection);
         tokio::select! {
             outcome = exchange.as_mut() => return outcome,
             _ = connection => {}

@@ -14,7 +14,9 @@ pub(super) fn read_system_conf() -> Result<(ResolverConfig, ResolverOpts), NetEr
 /// hickory rejects a whole line or file for one wrong word, so it gets only the words that it
 /// understands.
 pub(super) fn parse(file: &[u8]) -> Result<(ResolverConfig, ResolverOpts), NetError> {
-    let (mut tidy, mut servers, mut needs_tcp) = (String::new(), 0, false);
+    let mut tidy = String::new();
+    let mut servers = 0;
+    let mut needs_tcp = false;
     for line in String::from_utf8_lossy(file).lines() {
         let line = line.trim_start_matches('\u{feff}').split(['#', ';']).next();
         let mut words = line.unwrap_or_default().split_whitespace();
@@ -56,7 +58,8 @@ pub(super) fn parse(file: &[u8]) -> Result<(ResolverConfig, ResolverOpts), NetEr
         false => server.clone(),
     };
     let servers = config.name_servers().iter().map(adapted).collect();
-    let (domain, search) = (config.domain().cloned(), config.search().to_vec());
+    let domain = config.domain().cloned();
+    let search = config.search().to_vec();
     Ok((ResolverConfig::from_parts(domain, search, servers), options))
 }
 

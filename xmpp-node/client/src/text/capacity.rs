@@ -7,7 +7,8 @@ use xmpp_node_api::status::{Capacity, Resource};
 /// the current growth rate`.
 #[must_use]
 pub fn capacity_text(capacity: &Capacity) -> String {
-    let (used, limit) = (ByteSize(capacity.used), ByteSize(capacity.limit));
+    let used = ByteSize(capacity.used);
+    let limit = ByteSize(capacity.limit);
     let usage = match capacity.resource {
         Resource::Users => format!("{} of {} users", capacity.used, capacity.limit),
         Resource::Disk | Resource::StoreDisk => format!(

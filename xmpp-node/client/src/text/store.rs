@@ -42,7 +42,8 @@ pub(super) fn rows(status: &NodeStatus) -> impl Iterator<Item = (&'static str, S
 }
 
 fn journal_text(journal: &LimitUsage) -> String {
-    let (used, most) = (ByteSize(journal.used), ByteSize(journal.most));
+    let used = ByteSize(journal.used);
+    let most = ByteSize(journal.most);
     format!(
         "{used} of {most} not yet written to the stores; when the journal is full, new records are rejected"
     )

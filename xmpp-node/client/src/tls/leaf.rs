@@ -53,7 +53,8 @@ impl<'a> Leaf<'a> {
     /// # Errors
     /// It is not valid at that time.
     pub(super) fn require_valid(&self, now: UnixTime) -> Result<(), Error> {
-        let (validity, now) = (self.0.validity(), now.as_secs().cast_signed());
+        let validity = self.0.validity();
+        let now = now.as_secs().cast_signed();
         if now < validity.not_before.timestamp() {
             return Err(CertificateError::NotValidYet.into());
         }

@@ -53,7 +53,8 @@ pub(super) fn read(
         return Err(FrameError::BadFormat);
     }
     let mut header = StreamHeader::default();
-    let (mut others, mut dialback) = (Vec::new(), None);
+    let mut others = Vec::new();
+    let mut dialback = None;
     while let Some(attribute) = reader.next_attribute()? {
         let value = attribute.value().into_owned();
         let name = attribute.name;

@@ -117,8 +117,10 @@ fn property(c: char) -> Property {
 
 /// The contextual rules of RFC 5892, appendix A, for the character at this position.
 fn fits(text: &str, at: usize, c: char) -> bool {
-    let (before, after) = (&text[..at], &text[at + c.len_utf8()..]);
-    let (last, next) = (before.chars().next_back(), after.chars().next());
+    let before = &text[..at];
+    let after = &text[at + c.len_utf8()..];
+    let last = before.chars().next_back();
+    let next = after.chars().next();
     let script = |c: char| CodePointMapData::<Script>::new().get(c);
     let after_virama = last.is_some_and(|last| {
         CodePointMapData::<CanonicalCombiningClass>::new().get(last)

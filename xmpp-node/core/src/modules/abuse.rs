@@ -80,7 +80,8 @@ impl Object {
     #[must_use]
     pub fn among(&self, cursor: u64, rows: &[Row]) -> Option<Self> {
         let is_chosen = |row: &&Row| Backlog::item(row).is_some_and(|it| self.includes(&it.stanza));
-        let (mut heads, mut bytes) = (Vec::new(), 0);
+        let mut heads = Vec::new();
+        let mut bytes = 0;
         for head in rows.iter().filter(is_chosen).map(Backlog::head) {
             bytes += head.data.0.len();
             heads.push(head);

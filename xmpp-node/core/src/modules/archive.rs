@@ -273,7 +273,8 @@ impl Module for Archive {
         if settings != Settings::default() && !store::is_on(cx) {
             return Err(ConfigureError::Unknown);
         }
-        let (kept, wanted) = (kept_days(cx), settings.days.unwrap_or(u32::MAX));
+        let kept = kept_days(cx);
+        let wanted = settings.days.unwrap_or(u32::MAX);
         if !erasure::set_retention(cx, Content::Messages, kept, wanted) {
             settings.days = cx.state(THIS).settings.days;
         }

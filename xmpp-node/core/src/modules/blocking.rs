@@ -256,7 +256,8 @@ fn move_entries(cx: &mut Effects<'_>, owner: BareJid<'_>, renames: &Renames) {
     if old.is_empty() {
         return;
     }
-    let (old, new) = (Blocklist::from_iter(old), Blocklist::from_iter(new));
+    let old = Blocklist::from_iter(old);
+    let new = Blocklist::from_iter(new);
     let all = list.without(&old).entries().chain(new.entries()).collect();
     cx.change_user(THIS, owner, |list| *list = all);
     push(cx, owner, "block", &new);

@@ -270,7 +270,8 @@ fn read_presence(presence: &RoutedStanza) -> Option<(String, Xml)> {
     let named = presence
         .children()
         .find(|it| it.is("c", ns::CAPABILITIES))?;
-    let (node, hash) = (named.value("node")?, named.value("ver")?);
+    let node = named.value("node")?;
+    let hash = named.value("ver")?;
     let key = format!("{} {hash}", named.value("hash").unwrap_or_default());
     let query = element("query")
         .ns(ns::DISCO_INFO)
@@ -285,7 +286,8 @@ fn read_answer(answer: &RoutedStanza) -> Option<(String, BTreeSet<String>)> {
     let query = query.filter(|_| answer.stanza_type().as_deref() == Some("result"))?;
     // Different answers can have one verification string. The interests follow from that string
     // alone, so no answer can mislead others.
-    let (text, mut bytes) = (verification(&query), 0);
+    let text = verification(&query);
+    let mut bytes = 0;
     let names = text.split('<').filter_map(|it| it.strip_suffix("+notify"));
     let fits = |name: &&str| {
         bytes += name.len() as u64 + OVERHEAD;
@@ -312,7 +314,8 @@ fn take_answer(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza) 
         format!("{:x}", session.0)
     };
     // Clients share their interests, so nobody holds them. Guests count as if they held all.
-    let (pool, payer) = (cx.pool(THIS), cx.payer());
+    let pool = cx.pool(THIS);
+    let payer = cx.payer();
     let own = if *payer == Party::Guests {
         pool.budget.used
     } else {

@@ -108,7 +108,8 @@ impl Module for ContactAddresses {
             return;
         }
 
-        let (local, domain) = (percent_encoded(new.local()), new.domain());
+        let local = percent_encoded(new.local());
+        let domain = new.domain();
         cx.change_state(THIS, |Addresses(all)| {
             for uri in all.values_mut().flatten() {
                 if jid_in(uri).is_some_and(|it| it.bare_str() == old.as_str()) {

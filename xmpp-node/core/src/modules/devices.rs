@@ -237,7 +237,8 @@ impl Module for Devices {
 }
 
 fn log_in(cx: &mut Effects<'_>, login: Login) -> Result<(), ConfigureError> {
-    let (user, id) = (accounts::registered(cx, &login.user)?, login.agent.id);
+    let user = accounts::registered(cx, &login.user)?;
+    let id = login.agent.id;
     let present = tokens(cx, user.as_str(), id);
     let used = present.iter().find(|it| Some(it.nonce) == login.used);
     let is_late = present.first().map(|it| it.nonce) != login.expected

@@ -37,10 +37,8 @@ impl Module for Discovery {
         let ("get", "query", namespace @ (ns::DISCO_INFO | ns::DISCO_ITEMS)) = iq.request else {
             return None;
         };
-        let (query, node) = (
-            element("query").ns(namespace),
-            iq.stanza.payload_attribute("node"),
-        );
+        let query = element("query").ns(namespace);
+        let node = iq.stanza.payload_attribute("node");
         let answer = match (iq.target, namespace, node) {
             (Target::Other(_), ..) => return None,
             // Clients know only this node, from the features of their streams (XEP-0115, 6.2).

@@ -89,7 +89,8 @@ pub(crate) fn forget_removed(cx: &mut Effects<'_>) {
 /// Lets a room service tell its occupants at a remote domain that they have left, although the
 /// policy has just closed that pair.
 pub(super) fn keep_closing(cx: &mut Effects<'_>, service: &str, remote: &str) {
-    let (level, end) = (cx.level(), cx.now() + CLOSING_TIME);
+    let level = cx.level();
+    let end = cx.now() + CLOSING_TIME;
     if is_closing(cx, service, remote) {
         return;
     }
@@ -168,7 +169,8 @@ impl Module for Federation {
             new.change(cx, change)?;
         }
         new.check_size()?;
-        let (before, had_full_access) = (generation(cx), cx.routes_with(Access::Full));
+        let before = generation(cx);
+        let had_full_access = cx.routes_with(Access::Full);
         replace(cx, new);
         if generation(cx) != before {
             cx.apply_federation_policy();
@@ -178,7 +180,8 @@ impl Module for Federation {
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        let (level, now) = (cx.level(), cx.now());
+        let level = cx.level();
+        let now = cx.now();
         if matches!(event, Event::Tick)
             && Self::deadline(cx.state(THIS)).is_some_and(|it| it <= now)
         {

@@ -213,7 +213,8 @@ pub(super) fn request_scrubbing(cx: &mut Effects<'_>) {
     if cx.level() < Incarnations::SINCE {
         return;
     }
-    let (index, record) = (cx.position().0, store::journal(cx).last());
+    let index = cx.position().0;
+    let record = store::journal(cx).last();
     cx.change_state(THIS, |it| (it.index, it.record) = (index, record));
 }
 

@@ -206,7 +206,8 @@ pub(super) fn hold(cx: &mut Effects<'_>, to: SessionId, message: &RoutedStanza) 
         return None;
     }
     let client = client.clone();
-    let (user, position) = (client.entity()?, cx.position());
+    let user = client.entity()?;
+    let position = cx.position();
     let outcome = queue(cx, user, message);
     if matches!(outcome, Outcome::Queued) {
         cx.change_user(THIS, user, |it| it.hold(position, to));
@@ -257,7 +258,8 @@ fn flush(cx: &mut Effects<'_>, user: BareJid<'_>) {
     if account.sessions.is_empty() || account.offline.is_empty() {
         return;
     }
-    let (best, backlog) = (best_resource(cx, user), account.offline_backlog().clone());
+    let best = best_resource(cx, user);
+    let backlog = account.offline_backlog().clone();
     let fetched = recipient(cx, user).and(backlog.summary.as_ref());
     let sessions = account.sessions.clone();
     let available = presence::resources(cx, user).filter(|(_, it)| it.priority >= 0);

@@ -143,7 +143,8 @@ fn is_congested(router: &Router) -> bool {
 }
 
 fn schedule_at(cx: &mut Effects<'_>, owner: BareJid<'_>, time: u64) {
-    let (owner, times) = (owner.as_str(), &cx.state(THIS).times);
+    let owner = owner.as_str();
+    let times = &cx.state(THIS).times;
     if is_on(cx) && times.get(owner).is_none_or(|it| time < *it) {
         cancel(cx, owner);
         cx.change_state(THIS, |it| {
@@ -180,7 +181,8 @@ fn tick(cx: &mut Effects<'_>) {
     }
     let before = store::budget(cx).used;
     for _ in 0..TICK_OWNERS {
-        let (schedule, used) = (cx.state(THIS), store::budget(cx).used);
+        let schedule = cx.state(THIS);
+        let used = store::budget(cx).used;
         if schedule.has_backlog() && schedule.paused_until <= cx.now() && is_congested(cx) {
             let until = cx.now() + RETRY;
             cx.change_state(THIS, |it| it.paused_until = until);

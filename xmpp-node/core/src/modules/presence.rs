@@ -262,7 +262,8 @@ fn exchange_with(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: impl Fn(&str) 
 
 /// Handles a presence without `to`, by which a client says whether it is available.
 fn update(cx: &mut Effects<'_>, (session, client): Client<'_>, stanza: &RoutedStanza) -> Outcome {
-    let (full, was_available) = (client.as_str(), availability(cx, session).is_some());
+    let full = client.as_str();
+    let was_available = availability(cx, session).is_some();
     match stanza.stanza_type().as_deref() {
         None if stanza.bytes.len() > PRESENCE_BYTES => {
             return Outcome::Error(StanzaCondition::NotAcceptable);
@@ -307,7 +308,8 @@ fn end(cx: &mut Effects<'_>, (session, client): Client<'_>, farewell: Option<&Ro
     else {
         return;
     };
-    let (full, was_broadcast) = (client.as_str(), old.presence.is_some());
+    let full = client.as_str();
+    let was_broadcast = old.presence.is_some();
     let farewell = farewell.filter(|it| it.bytes.len() <= PRESENCE_BYTES);
     let gone = farewell.map_or_else(
         || presence_of("unavailable", full, full),

@@ -166,7 +166,8 @@ fn is_from_probed(cx: &Effects<'_>, client: SessionId, bare: &str, stanza: &Rout
 
 /// See the table of this module. `None` lets the stanza pass.
 fn pace(cx: &mut Effects<'_>, client: SessionId, stanza: &RoutedStanza) -> Option<Outcome> {
-    let (to, jid) = (stanza.to()?, cx.jid_of(client)?);
+    let to = stanza.to()?;
+    let jid = cx.jid_of(client)?;
     let is_open = federation::access(cx, jid.domain(), domain_of(&to)) == Access::Full;
     let Some(request) = Request::of(stanza).filter(|_| is_open) else {
         send_earlier(cx, client, &to);
@@ -213,7 +214,8 @@ fn release(cx: &mut Effects<'_>, client: SessionId) {
     }
     window::expire(cx, client);
 
-    let (mut window, mut waiting) = (Window::of(cx, client), BTreeSet::new());
+    let mut window = Window::of(cx, client);
+    let mut waiting = BTreeSet::new();
     let held = lists(cx, client).filter(|_| window.has_space());
     let held = held.into_iter().flat_map(|it| it.held.iter());
     let ready = held.filter_map(|(number, it)| {
@@ -235,7 +237,8 @@ fn send_earlier(cx: &mut Effects<'_>, client: SessionId, to: &str) {
     let Some(lists) = lists(cx, client).filter(|it| !it.is_sending) else {
         return;
     };
-    let (mut scopes, mut earlier) = (BTreeSet::from([to, bare_of(to)]), Vec::new());
+    let mut scopes = BTreeSet::from([to, bare_of(to)]);
+    let mut earlier = Vec::new();
     for (number, held) in lists.held.iter().rev() {
         if scopes.contains(held.scope()) {
             scopes.insert(&held.to);

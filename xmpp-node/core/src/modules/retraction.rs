@@ -240,7 +240,8 @@ impl Module for Retractions {
 }
 
 fn has_space(cx: &Effects<'_>) -> bool {
-    let (pending, sender) = (&cx.state(THIS).pending, checksum(cx.payer().name()));
+    let pending = &cx.state(THIS).pending;
+    let sender = checksum(cx.payer().name());
     let own = pending.values().filter(|it| it.sender == sender).count();
     let is_contact = matches!(cx.payer(), Party::Contact(_));
     if cx.sender().is_some_and(|it| cx.is_route(it)) && !is_contact {

@@ -186,17 +186,16 @@ pub(super) fn check_quota(
 
 /// Counts a row towards the daily quota of the sender.
 pub(super) fn charge_quota(cx: &mut Effects<'_>, bytes: u64) {
-    let (payer, day) = (row_payer(cx).into_owned(), cx.now() / DAY);
+    let payer = row_payer(cx).into_owned();
+    let day = cx.now() / DAY;
     let origin = match payer {
         Party::Server => return,
         Party::Guests => origin(cx),
         Party::User(_) | Party::Service(_) | Party::Remote(_) | Party::Contact(_) => None,
     };
     let route = cx.sender().filter(|_| matches!(payer, Party::Remote(_)));
-    let (domain, level) = (
-        route.and_then(|it| Some(cx.session(it)?.name.clone())),
-        cx.level(),
-    );
+    let domain = route.and_then(|it| Some(cx.session(it)?.name.clone()));
+    let level = cx.level();
     let aged = aging(cx);
     let notable = daily_quota(cx) / NOTABLE;
     cx.change_usage(

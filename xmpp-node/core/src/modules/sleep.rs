@@ -264,7 +264,9 @@ fn has_queued_little(
     item: &Item,
     limits: (u64, u64),
 ) -> bool {
-    let (own, mut stanzas, mut bytes) = (sender(user, item), 0, 0);
+    let own = sender(user, item);
+    let mut stanzas = 0;
+    let mut bytes = 0;
     let own = own.as_deref().map(bare_of);
     let queued = session.queue.items();
     let mut queued = queued.filter(|it| sender(user, it).as_deref().map(bare_of) == own);
@@ -293,7 +295,8 @@ fn bare_of(jid: &str) -> &str {
 
 /// Whether the [`sender`] of an item is outside the user's roster, server and rooms.
 fn is_from_stranger(router: &Router, (id, user): (SessionId, BareJid<'_>), item: &Item) -> bool {
-    let (stanza, from) = (&item.stanza, sender(user, item));
+    let stanza = &item.stanza;
+    let from = sender(user, item);
     let Some(bare) = from.as_deref().map(bare_of) else {
         return false;
     };

@@ -152,7 +152,8 @@ impl Module for SpamReports {
             return None;
         };
         let block = iq.stanza.children().next();
-        let (block, now) = (block.filter(|_| !cx.is_anonymous(user))?, cx.now());
+        let block = block.filter(|_| !cx.is_anonymous(user))?;
+        let now = cx.now();
         let items = block.children().filter(|it| it.name == "item");
         for report in items
             .filter_map(|it| read(user, &it, now))

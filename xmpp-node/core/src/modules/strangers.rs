@@ -262,7 +262,8 @@ fn imitates_server(stanza: &RoutedStanza) -> bool {
 /// Notes the remote recipient of a client's stanza, so that its answers pass.
 fn remember_recipient(cx: &mut Effects<'_>, stanza: &RoutedStanza) -> Option<()> {
     let (from, to) = stanza.parties().filter(|_| is_deliberate(stanza))?;
-    let (user, hash) = (from.entity()?, checksum(to.bare_str()));
+    let user = from.entity()?;
+    let hash = checksum(to.bare_str());
     let is_last = details(cx, user).is_some_and(|it| it.addressed.last() == Some(&hash));
     if !is_last && !roster::is_listed(cx, user, to.bare_str()) {
         change(cx, user, |Details { addressed, .. }| {

@@ -333,7 +333,8 @@ pub(super) fn replace_password(
 }
 
 fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<(), ConfigureError> {
-    let (replaces, full) = (is_untouched(cx, user), |_| ConfigureError::Full);
+    let replaces = is_untouched(cx, user);
+    let full = |_| ConfigureError::Full;
     let element = |text| parsed(text).ok_or(ConfigureError::Unknown);
     match part {
         Part::Groups(new)

@@ -250,7 +250,8 @@ impl Effects<'_> {
     /// Like [`Self::broadcast`] for a JID at a bridge. Several of them may have one queue, so each
     /// gets its own text and position.
     pub(crate) fn broadcast_to_bridge(&mut self, to: &Jid, stanza: &RoutedStanza) -> bool {
-        let (stanza, position) = (stanza.with(Some(to.as_str()), ""), self.position());
+        let stanza = stanza.with(Some(to.as_str()), "");
+        let position = self.position();
         let Some(session) = self.session_of(to, &stanza) else {
             // The bridge's last session has just ended, and its event will follow.
             self.reserve(1);

@@ -173,7 +173,8 @@ pub fn stamp_of(batch: &[u8]) -> Option<u64> {
 /// any other batch.
 #[must_use]
 pub fn sessions_of(batch: &[u8]) -> Option<Vec<SessionId>> {
-    let (mut chunks, mut sessions) = (open_batch(batch).ok()?.1, Vec::new());
+    let mut chunks = open_batch(batch).ok()?.1;
+    let mut sessions = Vec::new();
     while !chunks.is_empty() {
         let (header, mut commands, rest) = ChunkHeader::split(chunks).ok()?;
         chunks = rest;

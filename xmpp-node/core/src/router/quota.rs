@@ -232,7 +232,8 @@ impl Router {
     /// Whether what rooms have sent, to all and to the user of this session, may grow by this many
     /// bytes.
     fn has_space_for_broadcasts(&self, session: &Session, cost: u64) -> bool {
-        let (once, used) = (self.limits.state_bytes, self.copies.bytes());
+        let once = self.limits.state_bytes;
+        let used = self.copies.bytes();
         let space = once / 4 * 3;
         let has_share = || {
             let user = session.name.entity().and_then(|it| self.users.get(it));

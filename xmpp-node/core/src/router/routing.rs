@@ -342,7 +342,8 @@ impl Router {
             && is_turn(session, to, &item)
             // Who leaves a room replaces nothing, and hundreds may leave at once.
             && item.stanza.coalescing() != Coalescing::NeedsPrevious;
-        let (is_detached, is_request) = (session.attached.is_none(), item.is_request());
+        let is_detached = session.attached.is_none();
+        let is_request = item.is_request();
         let known = self.copies.add(&item);
         session.queue.push(item);
         context.traffic.queued += 1;

@@ -179,7 +179,8 @@ impl Session {
     /// The stanzas and the bytes that may wait in the queue, given the limits of the cluster.
     #[must_use]
     pub fn queue_limits(&self, limits: &Limits) -> (u64, u64) {
-        let (stanzas, bytes) = (u64::from(limits.queue_stanzas), limits.queue_bytes);
+        let stanzas = u64::from(limits.queue_stanzas);
+        let bytes = limits.queue_bytes;
         let own = self.limits;
         (
             match u64::from(own.queue_stanzas) {
@@ -240,7 +241,8 @@ impl Session {
         // which came after it.
         let base = self.counter_base.written;
         let known = self.queue.confirmed().max(base);
-        let (handled, sent) = (known - base, self.queue.end() - base);
+        let handled = known - base;
+        let sent = self.queue.end() - base;
         let ahead = h.wrapping_sub(handled as u32);
         let upto = handled + u64::from(ahead);
         if upto <= sent {

@@ -165,7 +165,8 @@ impl Router {
     /// Takes a removed user out of the holders. Its sessions end next, when nothing shows any more
     /// that it was a guest.
     pub(super) fn discharge_user<M: Listed>(&mut self, jid: BareJid<'_>, user: &User) {
-        let (all, own) = (self.size_of::<M>(user), M::user(&user.slots).size());
+        let all = self.size_of::<M>(user);
+        let own = M::user(&user.slots).size();
         let holders = &mut M::entry_mut(&mut self.modules).holders;
         holders.change_group(jid, user.is_temporary(), (all, 0));
         holders.change_group(jid, false, (0, all - own));

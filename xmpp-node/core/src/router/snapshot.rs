@@ -237,7 +237,8 @@ pub(super) fn write_states<'a, S: Stored, U: Stored + 'a, C: Stored + 'a>(
     users: impl Iterator<Item = (impl Serialize, &'a U)>,
     sessions: impl Iterator<Item = (impl Serialize, &'a C)>,
 ) -> io::Result<()> {
-    let (users, sessions) = (changed(users), changed(sessions));
+    let users = changed(users);
+    let sessions = changed(sessions);
     if users.is_empty() && sessions.is_empty() && changed([((), state)].into_iter()).is_empty() {
         return Ok(());
     }

@@ -58,8 +58,10 @@ impl Stanza {
         if self.kind == Kind::Message || memmem::find(&self.content, b"preauth").is_none() {
             return;
         }
-        let (stanza, old) = (self.to_routed(), checked(&self.content));
-        let (mut content, mut kept_from) = (String::new(), 0);
+        let stanza = self.to_routed();
+        let old = checked(&self.content);
+        let mut content = String::new();
+        let mut kept_from = 0;
         for child in stanza.children().filter(|it| it.is("preauth", ns::PREAUTH)) {
             let token = child.value("token");
             let hash = token.as_deref().and_then(&known);

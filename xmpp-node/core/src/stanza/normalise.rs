@@ -281,7 +281,8 @@ impl<'a> Edits<'a> {
     fn finish(mut self) -> Option<BytesMut> {
         self.parts.first()?;
         self.parts.sort_by_key(|(old, _)| old.as_ptr());
-        let (mut changed, mut kept_from) = (BytesMut::new(), 0);
+        let mut changed = BytesMut::new();
+        let mut kept_from = 0;
         for (old, new) in self.parts {
             let start = old.as_ptr() as usize - self.content.as_ptr() as usize;
             changed.put_slice(&self.content[kept_from..start]);

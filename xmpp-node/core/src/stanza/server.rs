@@ -41,7 +41,8 @@ impl RoutedStanza {
 /// with `common`; `None` if it has none.
 fn undeclared(content: &[u8], common: &str, namespaces: &[&str]) -> Option<Bytes> {
     memmem::find(content, common.as_bytes())?;
-    let (mut out, mut kept_from) = (BytesMut::new(), 0);
+    let mut out = BytesMut::new();
+    let mut kept_from = 0;
     // The open elements from the outermost one in another namespace on.
     let mut foreign = 0_usize;
     for piece in Pieces::new(checked(content)) {

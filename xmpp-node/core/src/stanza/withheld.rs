@@ -81,7 +81,9 @@ impl RoutedStanza {
             return None;
         }
 
-        let (from, to, id) = (self.from()?, self.to()?, self.id()?);
+        let from = self.from()?;
+        let to = self.to()?;
+        let id = self.id()?;
         let attributes = [
             ("from", &*from),
             ("to", &to),

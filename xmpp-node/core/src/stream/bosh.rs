@@ -58,10 +58,8 @@ impl Sid {
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let (node, secret) = text.split_at_checked(16)?;
-        let (node, secret) = (
-            u64::from_str_radix(node, 16).ok()?,
-            u128::from_str_radix(secret, 16).ok()?,
-        );
+        let node = u64::from_str_radix(node, 16).ok()?;
+        let secret = u128::from_str_radix(secret, 16).ok()?;
         let (sid, written) = Self::new(node, secret);
         (written == text).then_some(sid)
     }

@@ -98,7 +98,8 @@ pub(crate) fn text_at<'a>(element: &'a str, path: &[&str]) -> Option<Cow<'a, str
     // The start tag of the element itself.
     reader.read_event().ok()?;
     // Names of the path that are found, and elements that are open below the last of them.
-    let (mut found, mut depth) = (0_usize, 0_usize);
+    let mut found = 0_usize;
+    let mut depth = 0_usize;
     let mut text = Cow::Borrowed("");
     loop {
         let wanted = path.get(found).filter(|_| depth == 0);

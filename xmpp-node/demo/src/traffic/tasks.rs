@@ -16,7 +16,8 @@ impl Inner {
     /// bridge is stopped. Cancel safe: the delivery log contains a message if and only if the
     /// bridge accepted it.
     async fn submit(&self, direction: Direction) -> bool {
-        let (from, to) = (&self.jids[direction.from], &self.jids[direction.to]);
+        let from = &self.jids[direction.from];
+        let to = &self.jids[direction.to];
         let bridge = &self.bridges[direction.from];
         // The wait for room counts for the latency.
         let now = self.now();

@@ -275,7 +275,8 @@ fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option
             ),
         );
     }
-    let (begin, end) = (certificate.not_before, certificate.not_after);
+    let begin = certificate.not_before;
+    let end = certificate.not_after;
     let seconds = end.unix_ms().saturating_sub(begin.unix_ms()) / 1000;
     let lifetime = Lifetime::new(end, Some(seconds), now);
     let left = lifetime.left_ms;

@@ -113,7 +113,8 @@ pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
             .filter_map(|finding| finding.evidence.first().cloned())
             .collect()
     };
-    let (early_seen, over_seen) = (seen(&early), seen(&over));
+    let early_seen = seen(&early);
+    let over_seen = seen(&over);
     let now = facts.now.shown();
     let (severity, seen, what) = match (early_seen.len(), over_seen.len()) {
         (2.., _) => (
@@ -166,7 +167,8 @@ fn finding(object: &str, whose: &str, off: i64, by: &str, clocks: &[Clock<'_>]) 
     let seconds = off.unsigned_abs().div_ceil(1_000);
     let what = format!("the clock of {whose} is {seconds} s {way} {by}");
     let seen = clocks.iter().map(|clock| {
-        let (there, here) = (clock.said.shown(), clock.node.asked.shown());
+        let there = clock.said.shown();
+        let here = clock.node.asked.shown();
         format!("{}: {there}; this machine: {here}", clock.name)
     });
     Finding::new(Code::ClockSkew, Severity::Warning, object, what)

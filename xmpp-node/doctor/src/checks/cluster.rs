@@ -83,7 +83,9 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
         .iter()
         .filter(|(_, peer)| !peer.reachable && !anew(peer));
     lost.map(|(status, peer)| {
-        let (from, to, address) = (&status.name, &peer.name, &peer.address);
+        let from = &status.name;
+        let to = &peer.name;
+        let address = &peer.address;
         let since = peer.since.shown();
         let line = format!(
             "{from}: no connection with {to} at {address} since {since}{}",

@@ -46,7 +46,8 @@ fn foreign(facts: &Facts) -> Vec<Finding> {
         named && leaf(port).is_some_and(|serial| !own.contains(&serial))
     });
     let found = strangers.map(|port| {
-        let (owner, of) = (facts.owner(port.service), port.of.join(", "));
+        let owner = facts.owner(port.service);
+        let of = port.of.join(", ");
         let shown = port.service.shown();
         let what = format!("DNS directs {shown} to {of}, which serves the domain but is not a member of this cluster");
         let object = format!("record {owner} SRV");

@@ -22,14 +22,16 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
                         .seen(&it.what)
                         .mended_by(&it.fix),
                     "ldap.ids" => {
-                        let (domain, code) = (&tried.domain, Code::DirectoryIdsShared);
+                        let domain = &tried.domain;
+                        let code = Code::DirectoryIdsShared;
                         let what = format!("some directory users of {domain} have the same ID");
                         Finding::new(code, severity, format!("domain {domain}"), what)
                             .seen(&it.what)
                             .mended_by(&it.fix)
                     }
                     "oidc.id_claim" | "oidc.required_claims" => {
-                        let (domain, code) = (&tried.domain, Code::OidcClaimSettings);
+                        let domain = &tried.domain;
+                        let code = Code::OidcClaimSettings;
                         let what = format!("at {domain}, {}", it.what);
                         Finding::new(code, severity, format!("domain {domain}"), what)
                             .seen(format!("node {}: {}", tried.node, it.field))
@@ -46,8 +48,10 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
 
 /// This is a notice, because it is the normal state until each user has logged in once.
 fn open_accounts(tried: &TriedDirectory) -> Option<Finding> {
-    let (open, domain) = (tried.report.open_accounts.as_ref()?, &tried.domain);
-    let (object, what) = (format!("domain {domain}"), format!("at {domain}, {open}"));
+    let open = tried.report.open_accounts.as_ref()?;
+    let domain = &tried.domain;
+    let object = format!("domain {domain}");
+    let what = format!("at {domain}, {open}");
     let fix = Fix::new("disable the accounts of people who have left with ")
         .and(plugin("user disable <name>"));
 

@@ -38,7 +38,8 @@ fn detach_timeout(status: &NodeStatus) -> Option<Finding> {
         "detach_timeout from the section [clients] of node.toml, and restart one member at a time",
         "spec.clients.detachTimeoutSeconds from XmppCluster <cluster>",
     ));
-    let (code, object) = (Code::LeftoverDetachTimeout, "key clients.detach_timeout");
+    let code = Code::LeftoverDetachTimeout;
+    let object = "key clients.detach_timeout";
     let finding = Finding::new(code, Severity::Notice, object, what);
     Some(finding.seen(evidence).mended_by(fix))
 }
@@ -58,7 +59,8 @@ fn web_account(node: &str, account: &WebAccount) -> Option<Finding> {
     let fix = Fix::new("to move it into the cluster with its password, run ")
         .and(command(node, &format!("web set {name} --role {role}")))
         .and(Fix::either(" on a node that has the account", ""));
-    let (code, object) = (Code::LeftoverWebAccount, format!("web account {name}"));
+    let code = Code::LeftoverWebAccount;
+    let object = format!("web account {name}");
     let finding = Finding::new(code, Severity::Notice, object, what);
     let evidence = format!("node {node}: the account is only in this node's password file");
     Some(finding.seen(evidence).mended_by(fix))

@@ -30,7 +30,8 @@ fn explained(facts: &Facts, port: &Port) -> bool {
 /// How to open a port, depending on the node behind it.
 fn opened(facts: &Facts, port: &Port) -> Fix {
     let at = port.address;
-    let (ip, number) = (at.ip(), at.port());
+    let ip = at.ip();
+    let number = at.port();
     if super::floating::addresses(facts).contains(&ip) {
         return Fix::new(format!(
             "check that keepalived has assigned {ip} to a member, and open TCP port {number} to it in firewalls"

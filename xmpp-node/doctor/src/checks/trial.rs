@@ -33,7 +33,8 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
 /// Warns of a single server, without failover.
 fn no_failover(trial: &Trial, object: &str) -> Option<Finding> {
     let attempt = trial.attempts.first().filter(|_| trial.given == 1)?;
-    let (bridge, server) = (&trial.bridge, &attempt.server);
+    let bridge = &trial.bridge;
+    let server = &attempt.server;
     let what = format!("{bridge} is configured with only one server, so it cannot fail over");
     let finding = Finding::new(Code::NoFailover, Severity::Notice, object, what);
     Some(finding.seen(format!("--server {server}")).mended_by(

@@ -169,7 +169,8 @@ async fn host(resolver: &dns::Resolver, name: &str) -> Host {
     let kinds = [RecordType::A, RecordType::AAAA, RecordType::CNAME];
     let answers = join_all(kinds.map(|kind| look_up(resolver, name, kind))).await;
     let mut addresses: Vec<IpAddr> = Vec::new();
-    let (mut alias, mut failed) = (None, None);
+    let mut alias = None;
+    let mut failed = None;
     for answer in answers {
         match answer {
             Found::Some(records) => {

@@ -114,7 +114,8 @@ async fn attempt(
     }
     let now = super::now();
     if now < leaf.not_before || now > leaf.not_after {
-        let (from, to) = (leaf.not_before.shown(), leaf.not_after.shown());
+        let from = leaf.not_before.shown();
+        let to = leaf.not_after.shown();
         return Outcome::NotSecured(format!(
             "the server's certificate is valid from {from} to {to} only"
         ));

@@ -65,7 +65,8 @@ fn refused(status: &NodeStatus, refusal: &PushRefusal) -> Finding {
 }
 
 fn cause_and_fix(status: &NodeStatus, refusal: &PushRefusal) -> (&'static str, Fix) {
-    let (domain, server) = (&refusal.domain, &refusal.app_server);
+    let domain = &refusal.domain;
+    let server = &refusal.app_server;
     let is_restricted = status
         .push
         .iter()

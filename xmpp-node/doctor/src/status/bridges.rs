@@ -169,7 +169,8 @@ fn unconfirmed(bridge: &BridgeStatus) -> Option<Finding> {
 
 /// Reports a bridge whose queue is four fifths full.
 fn behind(bridge: &BridgeStatus) -> Option<Finding> {
-    let (queue, room) = (&bridge.queue, bridge.room.as_ref()?);
+    let queue = &bridge.queue;
+    let room = bridge.room.as_ref()?;
     let nearly = |has: u64, most: u64| most > 0 && has.saturating_mul(5) >= most.saturating_mul(4);
     if !nearly(queue.stanzas, room.stanzas) && !nearly(queue.bytes, room.bytes) {
         return None;

@@ -9,14 +9,10 @@ use crate::fix::Fix;
 pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     status.too_far().filter_map(|(peer, round_trip_us)| {
         let timing = status.timing?;
-        let (one, two) = (
-            (&status.name).min(&peer.name),
-            (&status.name).max(&peer.name),
-        );
-        let (ms, limit) = (
-            round_trip_us.div_ceil(1_000),
-            timing.round_trip_limit_us / 1_000,
-        );
+        let one = (&status.name).min(&peer.name);
+        let two = (&status.name).max(&peer.name);
+        let ms = round_trip_us.div_ceil(1_000);
+        let limit = timing.round_trip_limit_us / 1_000;
         let severity = match status.ready.ok {
             true => Severity::Warning,
             false => Severity::Fault,

@@ -12,7 +12,8 @@ use crate::steps::{ANY_POD, command};
 /// A warning, since the keys that the node got earlier may still serve.
 pub(super) fn keys(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     status.domains.iter().filter_map(|domain| {
-        let (name, fault) = (&domain.name, domain.keys_fault.as_ref()?);
+        let name = &domain.name;
+        let fault = domain.keys_fault.as_ref()?;
         let what = format!(
             "the token verification keys of {name} cannot be fetched, so tokens signed with a new \
              key are rejected"
@@ -72,7 +73,8 @@ pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding>
 
 pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item = Finding> {
     status.domains.iter().filter_map(move |domain| {
-        let (name, end) = (&domain.name, domain.certificate_expires?);
+        let name = &domain.name;
+        let end = domain.certificate_expires?;
         let lifetime = Lifetime::new(end, domain.certificate_lifetime_seconds, now);
         let left = lifetime.left_ms;
         let (severity, what) = match left {

@@ -21,7 +21,8 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
     );
     let cluster = status.cluster_id.as_deref().unwrap_or("without id");
     let each = erasures.next.iter().map(|it| {
-        let (since, due) = (it.since.shown(), it.due.shown());
+        let since = it.since.shown();
+        let due = it.due.shown();
         format!(
             "{}: disabled since {since}, to be erased at {due}",
             it.target

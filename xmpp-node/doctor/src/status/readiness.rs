@@ -86,7 +86,8 @@ fn advice(status: &NodeStatus) -> Fix {
                 "`kubectl xmpp transfer-leader <cluster>`",
             )),
         _ if why == reason::NO_CONTACT || why == reason::NOT_REACHED => {
-            let (host, port) = (status.address.host(), status.address.port());
+            let host = status.address.host();
+            let port = status.address.port();
             Fix::new("the node can reach a majority, so check again in a few seconds")
                 .then("if the problem persists, incoming connections may be blocked: ")
                 .and(Fix::either(

@@ -11,7 +11,8 @@ use crate::fix::Fix;
 const SMALL: u32 = 1000;
 
 pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
-    let (size, node) = (status.size?, &status.name);
+    let size = status.size?;
+    let node = &status.name;
     let actual = u32::try_from(size.users).ok().filter(|it| *it > SMALL);
     let users = size.expected_users.max(actual)?;
     let evidence = Size::new(Some(users)).memory_fault(size.memory_bytes?, node)?;

@@ -25,7 +25,8 @@ pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
 /// A receiver in the format `event_sync` is not told of a gap, so only the administrator can act.
 fn recent_gap(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
     let is_recent = |it: &Timestamp| now.unix_ms().saturating_sub(it.unix_ms()) < GAP_SHOWN_MS;
-    let (name, time) = (&webhook.application, webhook.last_gap.filter(is_recent)?);
+    let name = &webhook.application;
+    let time = webhook.last_gap.filter(is_recent)?;
 
     let what = "the receiver of the webhook has not got some events".to_owned();
     let seen = format!(
@@ -44,7 +45,8 @@ fn recent_gap(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
 }
 
 fn finding(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
-    let (name, oldest) = (&webhook.application, webhook.oldest?);
+    let name = &webhook.application;
+    let oldest = webhook.oldest?;
     let waited = now.unix_ms().saturating_sub(oldest.unix_ms()) / 1000;
     let severity = match webhook.is_behind(now) {
         true if waited > NEARLY_EXPIRED_SECONDS => Severity::Fault,

@@ -15,7 +15,8 @@ pub(super) fn directory(env: &mut Reader<'_>, files: Files<'_>) -> Directory {
             ""
         })
     };
-    let (urls, base) = (needed("LDAP_URL"), needed("LDAP_BASE"));
+    let urls = needed("LDAP_URL");
+    let base = needed("LDAP_BASE");
     let urls: Vec<String> = urls
         .split([' ', ','])
         .filter(|it| !it.is_empty())

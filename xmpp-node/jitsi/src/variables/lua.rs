@@ -192,7 +192,8 @@ fn string(literal: &str) -> Option<String> {
 
 /// What Lua reads between two such quotes; none if the text ends the string, or has a rare escape.
 pub(super) fn unescaped(text: &str, quote: char) -> Option<String> {
-    let (mut value, mut rest) = (String::new(), text.chars());
+    let mut value = String::new();
+    let mut rest = text.chars();
     while let Some(next) = rest.next() {
         value.push(match next {
             '\\' => match rest.next()? {

@@ -37,7 +37,8 @@ impl<'a> Row<'a> {
 }
 
 pub(crate) fn read(input: &mut Input, out: &mut Collector) -> Result<(), Error> {
-    let (header, mut fields) = (erlang::next(input)?.ok_or(TRUNCATED)?, BTreeMap::new());
+    let header = erlang::next(input)?.ok_or(TRUNCATED)?;
+    let mut fields = BTreeMap::new();
     for table in header.at(1).items() {
         fields.insert(table.at(0).text()?, table.at(1).get("attributes").texts()?);
     }
@@ -85,7 +86,8 @@ impl Rows<'_> {
                 element(row.get("xml")?, CLIENT)?.xml(),
             ),
             "offline_msg" => {
-                let (owner, time) = (row.owner()?, micros(row.get("timestamp")?)?);
+                let owner = row.owner()?;
+                let time = micros(row.get("timestamp")?)?;
                 let message = element(row.get("packet")?, CLIENT)?
                     .with_attribute("from", &jid(row.get("from")?)?);
                 self.out.add_at(
@@ -95,11 +97,9 @@ impl Rows<'_> {
                 )
             }
             "archive_msg" => {
-                let (owner, id, time) = (
-                    row.owner()?,
-                    row.text("id")?,
-                    micros(row.get("timestamp")?)?,
-                );
+                let owner = row.owner()?;
+                let id = row.text("id")?;
+                let time = micros(row.get("timestamp")?)?;
                 let message = element(row.get("packet")?, CLIENT)?;
                 match row.text("type")? {
                     "groupchat" => self.room_message(
@@ -178,17 +178,16 @@ impl Rows<'_> {
     }
 
     fn pubsub(&mut self, table: &str, row: &Row<'_>) -> Result<(), Error> {
-        let (first, second) = (row.0.at(1).at(0), row.0.at(1).at(1).text()?);
+        let first = row.0.at(1).at(0);
+        let second = row.0.at(1).at(1).text()?;
         match table {
             "pubsub_node" => {
-                let (number, host) = (
-                    row.text("id")?,
-                    if first.items().is_empty() {
-                        first.text()?.to_owned()
-                    } else {
-                        jid(first)?
-                    },
-                );
+                let number = row.text("id")?;
+                let host = if first.items().is_empty() {
+                    first.text()?.to_owned()
+                } else {
+                    jid(first)?
+                };
                 self.node(number, &host, second)?;
                 row.get("options")?
                     .items()

@@ -55,7 +55,8 @@ const USUAL: [(&str, &str); 8] = [
 ];
 
 pub(super) fn read(owner: &str, options: &Term, out: &mut Collector) -> Result<(), Error> {
-    let (subject, author) = (options.get("subject"), options.get("subject_author"));
+    let subject = options.get("subject");
+    let author = options.get("subject_author");
     let mut room = RoomData {
         settings: settings(options)?,
         // Later releases have a text for each language, and the address beside the nick.
@@ -68,10 +69,8 @@ pub(super) fn read(owner: &str, options: &Term, out: &mut Collector) -> Result<(
         ..RoomData::default()
     };
     for entry in options.get("affiliations").items() {
-        let (jid, name) = (
-            jid(entry.at(0))?,
-            entry.at(1).items().first().unwrap_or_else(|| entry.at(1)),
-        );
+        let jid = jid(entry.at(0))?;
+        let name = entry.at(1).items().first().unwrap_or_else(|| entry.at(1));
         let reason = entry.at(1).at(1).lossy();
         if name.is("outcast") && !reason.is_empty() {
             let reasons = room.ban_reasons.get_or_insert_default();
@@ -82,7 +81,8 @@ pub(super) fn read(owner: &str, options: &Term, out: &mut Collector) -> Result<(
     }
     report_roles(owner, options, &room, out)?;
     for option in options.items() {
-        let (name, value) = (option.at(0).text()?, option.at(1));
+        let name = option.at(0).text()?;
+        let value = option.at(1);
         let is_usual = match USUAL.iter().find(|it| it.0 == name) {
             _ if KNOWN.contains(&name) => true,
             Some((_, usual)) => [*usual, ""].contains(&value.lossy().as_str()),

@@ -159,7 +159,8 @@ impl Rows<'_> {
     }
 
     fn option(&mut self, row: &Row<'_>) -> Result<(), Error> {
-        let (number, name) = (row.text("nodeid")?, row.text("name")?);
+        let number = row.text("nodeid")?;
+        let name = row.text("name")?;
         match Term::parse(row.required("val")?) {
             Ok(value) => self.node_option(number, name, &value),
             Err(error) => {
@@ -197,7 +198,8 @@ impl Rows<'_> {
     }
 
     fn user(&mut self, row: &Row<'_>) -> Result<(), Error> {
-        let (owner, password) = (self.owner(row)?, row.text("password")?);
+        let owner = self.owner(row)?;
+        let password = row.text("password")?;
         match (
             row.optional("serverkey")?.unwrap_or_default(),
             row.optional("salt")?.unwrap_or_default(),

@@ -90,10 +90,8 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
         }),
         ("prefs", MAM) => out.data(owner, RecordData::ArchivePreferences(part.xml())),
         ("account", EXTENSION) => {
-            let (disabled, groups) = (
-                part.attribute("disabled") == Some("true"),
-                part.named("group").map(Element::text).collect(),
-            );
+            let disabled = part.attribute("disabled") == Some("true");
+            let groups = part.named("group").map(Element::text).collect();
             let display_name = part.attribute("name").unwrap_or_default().to_owned();
             out.add(
                 owner,
@@ -251,7 +249,8 @@ pub(super) fn archived(
     result: &Element,
     out: &mut Collector,
 ) -> Result<(), Error> {
-    let (mut time, mut text) = (None, None);
+    let mut time = None;
+    let mut text = None;
     while let Some(forwarded) = reader.inner_child()? {
         while let Some(child) = reader.inner_child()? {
             match (forwarded.name.as_str(), child.name.as_str()) {

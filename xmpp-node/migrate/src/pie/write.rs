@@ -321,7 +321,8 @@ fn account(user: &UserData) -> Vec<Element> {
                 .map(|it| Element::new("group", EXTENSION).with_text(it)),
         );
     let more = Some(more).filter(|it| !it.attributes.is_empty() || !it.content.is_empty());
-    let (sha_1, sha_256) = (user.scram_sha_1.as_ref(), user.scram_sha_256.as_ref());
+    let sha_1 = user.scram_sha_1.as_ref();
+    let sha_256 = user.scram_sha_256.as_ref();
     [
         sha_1.map(|it| keys("SCRAM-SHA-1", it)),
         sha_256.map(|it| keys("SCRAM-SHA-256", it)),

@@ -6,7 +6,8 @@ use crate::xml::{Content, Element};
 
 /// The element of a table that has `name`, `attr`, and its content as a sequence.
 pub(super) fn element(table: &Value, parent: &str) -> Result<Element, Error> {
-    let (name, attributes) = (table.get("name").text()?, table.get("attr"));
+    let name = table.get("name").text()?;
+    let attributes = table.get("attr");
     if name.is_empty() {
         return Err("a Lua table is not a valid Prosody stanza".into());
     }
@@ -15,7 +16,8 @@ pub(super) fn element(table: &Value, parent: &str) -> Result<Element, Error> {
     } else {
         parent
     };
-    let (mut element, mut fields) = (Element::new(name, namespace), attributes.fields()?);
+    let mut element = Element::new(name, namespace);
+    let mut fields = attributes.fields()?;
     // Lua writes them in any order, and the same source must give the same text.
     fields.sort_by_key(|it| it.0);
     for (at, (key, value)) in fields.into_iter().filter(|it| it.0 != "xmlns").enumerate() {

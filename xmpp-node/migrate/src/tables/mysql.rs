@@ -10,7 +10,9 @@ use crate::{Error, keys};
 const UNKNOWN: &str = "the row is not in mysqldump format";
 
 pub(crate) fn read(input: &mut Input, visit: Visit<'_>) -> Result<(), Error> {
-    let (mut created, mut columns, mut is_complete) = (String::new(), Vec::new(), false);
+    let mut created = String::new();
+    let mut columns = Vec::new();
+    let mut is_complete = false;
     while input.skip_space()?.is_some() {
         input.begin_unit();
         // The values of an INSERT may be longer than a unit, so its line is read only up to them.

@@ -183,8 +183,10 @@ impl<'a, R: BufRead> Reader<'a, R> {
         name: &str,
         mut drops: impl FnMut(&Element) -> bool,
     ) -> Result<Verbatim, Error> {
-        let (root, after_name) = (self.scope.depth, 1 + self.tag.name().0.len());
-        let (mut text, mut inherited) = (String::new(), BTreeMap::new());
+        let root = self.scope.depth;
+        let after_name = 1 + self.tag.name().0.len();
+        let mut text = String::new();
+        let mut inherited = BTreeMap::new();
         let mut is_unbound = !self.copy_tag(root, &mut text, &mut inherited);
         while self.scope.depth >= root {
             match self.token()? {

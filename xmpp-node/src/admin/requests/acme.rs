@@ -62,10 +62,8 @@ impl Node {
     /// need not exist any more.
     fn check_excluded(&self, names: &[String]) -> Result<(), AdminError> {
         let router = self.streams.applied.router();
-        let (known, old) = (
-            self.acme_candidates(&router),
-            &acme::state(&router).settings.exclude,
-        );
+        let known = self.acme_candidates(&router);
+        let old = &acme::state(&router).settings.exclude;
         let Some(unknown) = names
             .iter()
             .find(|it| !known.contains(*it) && !old.contains(it))

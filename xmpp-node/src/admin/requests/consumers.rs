@@ -22,10 +22,8 @@ const ROOMS_AT_ONCE: usize = 16;
 
 impl Node {
     pub(super) fn top_consumers(&self, limit: Option<u32>) -> Vec<TopConsumers> {
-        let (applied, limit) = (
-            &self.streams.applied,
-            limit.unwrap_or(DEFAULT_LIMIT) as usize,
-        );
+        let applied = &self.streams.applied;
+        let limit = limit.unwrap_or(DEFAULT_LIMIT) as usize;
         let cpu = applied.meter().top(limit).into_iter();
         let cpu =
             cpu.map(|(name, time)| (name, u64::try_from(time.as_micros()).unwrap_or(u64::MAX)));

@@ -104,13 +104,12 @@ impl Node {
         let Some(new) = new else {
             return Ok(());
         };
-        let (name, key) = (
-            &new.settings.name,
-            self.streams
-                .sealing
-                .load_full()
-                .ok_or_else(not_initialized)?,
-        );
+        let name = &new.settings.name;
+        let key = self
+            .streams
+            .sealing
+            .load_full()
+            .ok_or_else(not_initialized)?;
         let settings = Some(
             new.seal(&key)
                 .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?,

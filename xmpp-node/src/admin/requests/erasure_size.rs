@@ -57,9 +57,11 @@ fn survey(
     single_rooms: &[String],
     now: u64,
 ) -> (ErasureSize, Vec<(Collection, u64)>) {
-    let (mut users, mut domains, mut services) =
-        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
-    let (mut archive_days, mut file_days) = (None, None);
+    let mut users = BTreeSet::new();
+    let mut domains = BTreeSet::new();
+    let mut services = BTreeSet::new();
+    let mut archive_days = None;
+    let mut file_days = None;
     // The shortest retention comes last, and replaces longer ones.
     for target in targets.iter().rev() {
         match target {
@@ -80,8 +82,9 @@ fn survey(
         .collect();
     let last_expired = archive_days.map(|days| now.saturating_sub(u64::from(days) * DAY + 1));
 
-    let (mut size, mut archives, mut erased_users) =
-        (ErasureSize::default(), Vec::new(), Vec::new());
+    let mut size = ErasureSize::default();
+    let mut archives = Vec::new();
+    let mut erased_users = Vec::new();
     let mut add_archive = |owner: BareJid<'_>, is_erased: bool| {
         let last = is_erased.then_some(u64::MAX).or(last_expired);
         archives.extend(last.and_then(|last| Some((transfer::archive_of(router, owner)?, last))));

@@ -100,7 +100,8 @@ impl Node {
         &self,
         owner: BareJid<'_>,
     ) -> Result<Option<Vec<Part<Text>>>, AdminError> {
-        let (mut read, mut rows) = (Vec::new(), StoredRows::default());
+        let mut read = Vec::new();
+        let mut rows = StoredRows::default();
         loop {
             let cursor = {
                 let router = self.streams.applied.router();

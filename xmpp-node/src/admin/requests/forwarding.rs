@@ -114,7 +114,8 @@ impl Service for Answers {
     }
 
     fn enrol(&self, from: IpAddr, request: &[u8]) -> BoxFuture<'static, Bytes> {
-        let (node, request) = (Arc::clone(&self.node), serde_json::from_slice(request).ok());
+        let node = Arc::clone(&self.node);
+        let request = serde_json::from_slice(request).ok();
         Box::pin(async move { node.enrol(from, request).await })
     }
 
@@ -128,7 +129,8 @@ impl Service for Answers {
             });
         }
         if kind == crate::store::KIND {
-            let (store, from) = (Arc::clone(&self.node.streams.store), from.node_id);
+            let store = Arc::clone(&self.node.streams.store);
+            let from = from.node_id;
             return Box::pin(async move { store.answer_member(from, &body).await });
         }
         if kind == bosh::KIND {

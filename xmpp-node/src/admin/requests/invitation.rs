@@ -63,7 +63,8 @@ impl Node {
     }
 
     async fn revoke_everywhere(&self) -> admin::Invitation {
-        let (mut revoked, mut unreached) = (self.revoke(), Vec::new());
+        let mut revoked = self.revoke();
+        let mut unreached = Vec::new();
         let mut others = self.consensus.members();
         others.retain(|(id, _)| *id != self.consensus.local.id);
         let answers = join_all(others.iter().map(|(id, _)| self.revoke_at(*id))).await;
@@ -99,7 +100,8 @@ impl Node {
     }
 
     async fn enrolled(&self, from: IpAddr, request: Request) -> Result<Enrolled, AdminError> {
-        let (cluster, now) = (self.own_cluster()?, Timestamp::now());
+        let cluster = self.own_cluster()?;
+        let now = Timestamp::now();
         let tls = &self.settings.tls;
         let admitted = tls
             .invitations()

@@ -179,7 +179,8 @@ impl Node {
         // The users of a domain that Jitsi takes over may be there for chat.
         let is_new = |it: &&Domain| old.is_none_or(|old| !Names::of(old).users.contains(&it.name));
         for new in wanted.iter().filter(is_new) {
-            let (name, present) = (&new.name, self.streams.domains.get(&router, &new.name));
+            let name = &new.name;
+            let present = self.streams.domains.get(&router, &new.name);
             let present = present.as_ref().map(|it| &it.settings);
             let directory = present.and_then(|it| it.directory.as_ref());
             let has_passwords = present.is_none_or(|it| it.passwords)
@@ -212,7 +213,8 @@ impl Node {
     /// Removes what an installation has and its successor has not. A domain with other users stays,
     /// for their passwords or their directory.
     async fn remove_unused(&self, old: &Site, new: Option<&Site>) -> Result<(), AdminError> {
-        let (names, kept) = (Names::of(old), new.map(Names::of));
+        let names = Names::of(old);
+        let kept = new.map(Names::of);
         let is_kept = |name: &String| {
             kept.as_ref()
                 .is_some_and(|it| it.users.contains(name) || it.rooms.contains(name))

@@ -66,7 +66,8 @@ impl Node {
         entries_after: for<'a> fn(&'a Router, &str) -> Entries<'a, V>,
         take: impl Fn(&Router, BareJid<'_>, &V) -> Option<T>,
     ) -> (Vec<T>, Option<String>) {
-        let (mut page, mut last_taken) = (Vec::new(), String::new());
+        let mut page = Vec::new();
+        let mut last_taken = String::new();
         let mut after = filter.after.clone();
         loop {
             {

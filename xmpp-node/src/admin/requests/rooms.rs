@@ -35,7 +35,8 @@ impl Node {
         let all = |field, addresses: &[String]| -> Result<Vec<Jid>, AdminError> {
             addresses.iter().map(|it| normalised(field, it)).collect()
         };
-        let (creators, owners) = (all("creators", creators)?, all("owners", owners)?);
+        let creators = all("creators", creators)?;
+        let owners = all("owners", owners)?;
         let salt = sealing::random()
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
         let command = Command::ServeRooms {

@@ -168,7 +168,8 @@ impl Node {
 }
 
 fn sender_of(application: &Application, from: Option<Jid>) -> Result<Jid, AdminError> {
-    let (name, own) = (&application.name, application.user.as_ref());
+    let name = &application.name;
+    let own = application.user.as_ref();
     match from {
         None => own.cloned().ok_or_else(|| errors::no_user(name)),
         Some(from) if application.has(Scope::SendAs) || own == Some(&from) => Ok(from),

@@ -13,7 +13,8 @@ impl Node {
     pub(super) async fn storage(&self) -> Result<Storage, AdminError> {
         let budgets = self.cluster_limits()?.budgets;
         let last_backup = self.read_last_backup().await;
-        let (status, upload) = (self.status_without_digest(), self.chat().upload);
+        let status = self.status_without_digest();
+        let upload = self.chat().upload;
         let stores = status
             .stores()
             .map(|(name, store)| (name.to_owned(), store.clone()));
@@ -44,7 +45,8 @@ impl Node {
     ) -> Result<WriteBackup, AdminError> {
         let write = self.backup(after).await?;
         let cluster = self.streams.applied.router().cluster().to_owned();
-        let (file, made) = (self.settings.dir.join(Self::LAST_BACKUP), Timestamp::now());
+        let file = self.settings.dir.join(Self::LAST_BACKUP);
+        let made = Timestamp::now();
         Ok(Box::new(move |out: &mut dyn Write| {
             write(out)?;
             // A full disk is a good reason for a backup, and must not make it fail.

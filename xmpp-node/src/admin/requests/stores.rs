@@ -19,7 +19,8 @@ impl Node {
     /// Lets this node's store go on without the records that no reachable member has. The others
     /// then fill theirs from it.
     pub(super) async fn accept_store_gap(&self) -> Result<(), AdminError> {
-        let (store, old) = (&self.streams.store, self.store_backend());
+        let store = &self.streams.store;
+        let old = self.store_backend();
         // A move away from a server that is lost for good would wait for ever.
         let is_left = |it: &StoreStatus| {
             it.backend == StoreBackend::Postgresql
@@ -42,10 +43,8 @@ impl Node {
         }
         let mut backend = Backend::decode(&old);
         let level = self.streams.applied.router().level();
-        let (kept, new) = (
-            backend.before_gap(is_left(&status), level),
-            backend.encode(),
-        );
+        let kept = backend.before_gap(is_left(&status), level);
+        let new = backend.encode();
         if new != old {
             let changed = self
                 .consensus

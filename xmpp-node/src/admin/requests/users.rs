@@ -147,7 +147,8 @@ impl Node {
         let (local, domain) = typed
             .split_once('@')
             .unwrap_or((typed, &self.settings.domain));
-        let (local, domain) = (normalised(local)?, domain.to_ascii_lowercase());
+        let local = normalised(local)?;
+        let domain = domain.to_ascii_lowercase();
         let is_known = self.streams.applied.router().is_local(&domain);
         match (domain == self.settings.domain, is_known) {
             (true, _) => Ok(local),

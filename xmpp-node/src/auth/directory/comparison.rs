@@ -76,7 +76,8 @@ pub(super) async fn compare(
         let problem = comparison.update(&name).await?;
         Ok::<_, DirectoryFault>(problem.map(|it| format!("{name}: {it}")))
     });
-    let (mut each, mut skipped) = (each.buffer_unordered(CONCURRENCY), Vec::new());
+    let mut each = each.buffer_unordered(CONCURRENCY);
+    let mut skipped = Vec::new();
     while let Some(outcome) = each.next().await {
         let has_room = skipped.len() < 10;
         skipped.extend(outcome?.filter(|_| has_room));
@@ -93,7 +94,8 @@ impl Comparison<'_> {
         listed: &BTreeMap<String, Person>,
         accounts: &BTreeMap<String, Account>,
     ) {
-        let (conflicts, users) = (&self.directory.conflicts, self.users);
+        let conflicts = &self.directory.conflicts;
+        let users = self.users;
         let mut by_id: HashMap<&str, Vec<(&str, &Account)>> = HashMap::new();
         for (name, account) in accounts {
             if let Some(id) = id_of(account) {
@@ -132,7 +134,8 @@ impl Comparison<'_> {
         accounts: &BTreeMap<String, Account>,
         doubt: &Mutex<Doubt>,
     ) -> Result<(), DirectoryFault> {
-        let (mut enabled, mut missing) = (0_usize, Vec::new());
+        let mut enabled = 0_usize;
+        let mut missing = Vec::new();
         for (name, account) in accounts {
             if account.subject.is_some() && account.disabled.is_none() {
                 enabled += 1;
@@ -140,7 +143,8 @@ impl Comparison<'_> {
             }
         }
         let is_empty = self.accepted.is_empty() && self.refused.is_empty();
-        let (mut count, tolerated) = (missing.len(), (enabled / 5).max(10));
+        let mut count = missing.len();
+        let tolerated = (enabled / 5).max(10);
         if (is_empty || count > tolerated) && self.is_search_due(doubt) {
             for name in missing {
                 count -= usize::from(self.disable_if_closed(name).await?);
@@ -210,7 +214,8 @@ impl Comparison<'_> {
 
     /// Returns the problem, if the user cannot be updated.
     async fn update(&self, name: &str) -> Result<Option<String>, DirectoryFault> {
-        let (users, accepted) = (self.users, self.accepted.get(name));
+        let users = self.users;
+        let accepted = self.accepted.get(name);
         let listed = accepted.or_else(|| self.refused.get(name));
         if listed.is_none() && users.needs_mark(name) {
             return Ok(self.mark(name).await?.err().map(|it| it.to_string()));

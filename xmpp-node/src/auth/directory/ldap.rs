@@ -112,7 +112,8 @@ impl Ldap {
         password: &Password,
     ) -> Result<Answer, DirectoryFault> {
         // A wrong password that is sent again counts twice towards the user's lockout.
-        let (began, is_sent) = (Instant::now(), AtomicBool::new(false));
+        let began = Instant::now();
+        let is_sent = AtomicBool::new(false);
         let is_too_late = || began.elapsed() >= LOGIN || is_sent.load(Ordering::Relaxed);
         let check = |session| log_in(session, local, password, &is_sent);
         self.in_turn(is_too_late, |url, address| {
@@ -142,7 +143,8 @@ impl Ldap {
 
     /// Tries all servers. While one of them works, the faults of the others are warnings.
     pub(super) async fn try_out(&self) -> DirectoryReport {
-        let (mut report, binds) = (DirectoryReport::default(), Binds::default());
+        let mut report = DirectoryReport::default();
+        let binds = Binds::default();
         for one in join_all(self.servers.iter().map(|it| self.try_server(it, &binds))).await {
             report.found.extend(one.found);
             report.faults.extend(one.faults);
@@ -162,7 +164,8 @@ impl Ldap {
 
     /// Connects to all addresses, and tries the settings at the first that answers.
     async fn try_server(&self, server: &Server, binds: &Binds) -> DirectoryReport {
-        let (deadline, url) = (Instant::now() + TRIAL, server.url.as_str());
+        let deadline = Instant::now() + TRIAL;
+        let url = server.url.as_str();
         let mut report = DirectoryReport::default();
         let addresses = server.addresses().await.unwrap_or_else(|fault| {
             report.faults.push(fault);

@@ -103,7 +103,8 @@ impl Directory {
         } else {
             CONFIRMED.to_owned()
         };
-        let (expected, domain) = (users.subject(local), users.domain);
+        let expected = users.subject(local);
+        let domain = users.domain;
         let linked = users.link(local, expected, &subject).await;
         linked.map_err(|error| not_committed(error, local))?;
         info!(

@@ -363,7 +363,8 @@ impl Users<'_> {
     }
 
     async fn propose(&self, command: Command<'_>, if_full: UpdateError) -> Result<(), UpdateError> {
-        let (proposals, applied) = (self.proposals, self.applied);
+        let proposals = self.proposals;
+        let applied = self.applied;
         let decision = proposals.propose_with(&command, |request| applied.expect_decision(request));
         match timeout(self.contact.patience(COMMIT_TIMEOUT), decision).await {
             Ok(Ok(Ok(()))) => Ok(()),

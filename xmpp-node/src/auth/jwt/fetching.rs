@@ -18,7 +18,8 @@ impl Tokens {
         requester: &Requester,
     ) -> Result<TokenClaims, TokenError> {
         let check = || {
-            let (tokens, token) = (Arc::clone(&self), zeroize::Zeroizing::new(token.to_owned()));
+            let tokens = Arc::clone(&self);
+            let token = zeroize::Zeroizing::new(token.to_owned());
             requester.run(move || tokens.check(Some(&token), SystemTime::now()))
         };
         let (Source::Remote(remote), Ok(signed)) = (&self.keys, Signed::parse(token)) else {

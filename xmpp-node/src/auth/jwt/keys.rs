@@ -270,7 +270,8 @@ pub(super) fn set(content: &[u8]) -> Result<Keys, String> {
     let content = text::decode(content).map_err(|fault| fault.to_string())?;
     let set: Set = serde_json::from_str(&content)
         .map_err(|error| format!("is not a valid key set (JWKS): line {}", error.line()))?;
-    let (mut usable, mut skipped) = (Vec::new(), Vec::new());
+    let mut usable = Vec::new();
+    let mut skipped = Vec::new();
     for (number, jwk) in (1..).zip(&set.keys).filter(|(_, jwk)| signs(jwk)) {
         let id = id(&jwk["kid"]);
         let algorithm = jwk["alg"].as_str().filter(|it| !it.is_empty());
@@ -331,7 +332,8 @@ fn material(jwk: &Value) -> Result<Material, String> {
     };
     let (material, algorithms): (_, &[&str]) = match (jwk["kty"].as_str(), jwk["crv"].as_str()) {
         (Some("RSA"), _) => {
-            let (modulus, exponent) = (number(&decode("n")?), number(&decode("e")?));
+            let modulus = number(&decode("n")?);
+            let exponent = number(&decode("e")?);
             if !(256..=1024).contains(&modulus.len()) {
                 return Err("an RSA key must have 2048 to 8192 bits".to_owned());
             }

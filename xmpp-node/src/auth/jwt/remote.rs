@@ -182,7 +182,8 @@ impl Remote {
             }
             status => return Err(format!("the server returned {status}")),
         }
-        let (lifetime, body) = (lifetime(&response), body(response).await?);
+        let lifetime = lifetime(&response);
+        let body = body(response).await?;
         let keys = if self.is_key_server {
             keys::single(&body)
         } else {

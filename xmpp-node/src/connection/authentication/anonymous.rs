@@ -12,11 +12,9 @@ impl Connection {
     /// Checks the client's token. A worker checks the signature, and the client's time to
     /// authenticate stands still meanwhile.
     pub(in crate::connection) fn check_token(&mut self) {
-        let (tokens, token, requester) = (
-            self.host.tokens.clone(),
-            self.token.clone(),
-            self.requester.clone(),
-        );
+        let tokens = self.host.tokens.clone();
+        let token = self.token.clone();
+        let requester = self.requester.clone();
         let left = self.negotiate_by.saturating_duration_since(Instant::now());
         self.negotiate_by = Instant::now() + QUEUED;
         self.pending = Pending::new(async move {

@@ -128,7 +128,8 @@ impl Connection {
         agent: UserAgent,
         change: TokenChange,
     ) -> Result<(), SealingError> {
-        let (device, nonce) = (agent.id, u64::from_le_bytes(sealing::random()?));
+        let device = agent.id;
+        let nonce = u64::from_le_bytes(sealing::random()?);
         let present = devices::tokens(&self.context.applied.router(), user.as_str(), device);
         let login = Login {
             user: user.clone(),
@@ -159,7 +160,8 @@ impl Connection {
         let Some(login) = self.recording.take() else {
             return;
         };
-        let (user, device) = (login.user.as_str(), login.device);
+        let user = login.user.as_str();
+        let device = login.device;
         let tokens = devices::tokens(&self.context.applied.router(), user, device);
         let issued = tokens.iter().find(|it| it.nonce == login.nonce);
         let token = issued.map(|it| NewToken {

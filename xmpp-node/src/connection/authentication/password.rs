@@ -17,14 +17,13 @@ use crate::connection::Connection;
 impl Connection {
     /// The client's time to authenticate stands still meanwhile.
     pub(super) fn check_password(&mut self, user: String, found: Found, password: Password) {
-        let (requester, now) = (self.requester.clone(), Instant::now());
+        let requester = self.requester.clone();
+        let now = Instant::now();
         let left = self.negotiate_by.saturating_duration_since(now);
         self.negotiate_by = now + QUEUED;
-        let (context, host, source) = (
-            Arc::clone(&self.context),
-            Arc::clone(&self.host),
-            self.source,
-        );
+        let context = Arc::clone(&self.context);
+        let host = Arc::clone(&self.host);
+        let source = self.source;
         self.pending = Pending::new(async move {
             let local = user.split('@').next().unwrap_or_default().to_owned();
             let is_local = host.directory.is_none()

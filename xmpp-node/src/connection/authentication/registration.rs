@@ -25,8 +25,10 @@ impl Connection {
                 return self.answer_registration(&reply.outcome(Err(Refusal::NoToken)), None);
             }
         };
-        let (context, host) = (Arc::clone(&self.context), Arc::clone(&self.host));
-        let (source, requester) = (self.source, self.requester.clone());
+        let context = Arc::clone(&self.context);
+        let host = Arc::clone(&self.host);
+        let source = self.source;
+        let requester = self.requester.clone();
         let attempt = async move {
             let invitation = context.find_invitation(source, hash).await?;
             if invitation.address.domain() != host.settings.name {

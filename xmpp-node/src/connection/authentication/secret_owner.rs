@@ -36,7 +36,9 @@ pub(super) fn search(
         return;
     }
     let context = Arc::clone(context);
-    let (domain, stream, presented) = (domain.to_owned(), stream.to_owned(), presented.to_owned());
+    let domain = domain.to_owned();
+    let stream = stream.to_owned();
+    let presented = presented.to_owned();
     // Nobody waits for the search: its result goes into the table of refusals.
     drop(spawn_blocking(move || {
         let found = find(&context, &domain, &stream, &presented);

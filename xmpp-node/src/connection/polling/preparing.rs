@@ -28,7 +28,8 @@ pub(super) struct Prepared {
 impl Prepared {
     /// Drops what is confirmed, and continues as far as possible.
     pub(super) fn advance(&mut self, store: &Arc<Store>, router: &Router, session: &Session) {
-        let (confirmed, responded) = (session.queue.confirmed(), session.responded());
+        let confirmed = session.queue.confirmed();
+        let responded = session.responded();
         self.stanzas.retain(|position, _| *position > confirmed);
         self.end = self.end.max(confirmed);
         let unsent = self.stanzas.range(responded + 1..);

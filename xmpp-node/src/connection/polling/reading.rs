@@ -135,7 +135,9 @@ impl PolledStream {
         let ServedSession::Bound(bound) = &mut connection.session else {
             return;
         };
-        let (session, stream, wait) = (bound.session, bound.stream, self.wait);
+        let session = bound.session;
+        let stream = bound.stream;
+        let wait = self.wait;
         let proposals = &connection.context.proposals;
         if self.login.take().is_some() {
             // A client notices a silent node only when a request has had its time.

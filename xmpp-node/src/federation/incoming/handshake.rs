@@ -64,7 +64,9 @@ async fn starttls(
     };
     let peer = Peer::new(Arc::clone(federation), Vec::new(), unauthenticated);
     let mut framer = Framer::for_server(federation.context.limits.before_authentication());
-    let (mut actions, mut local, mut total) = (Vec::new(), None, 0);
+    let mut actions = Vec::new();
+    let mut local = None;
+    let mut total = 0;
     while !machine.has_ended() {
         let input = match framer.next_frame() {
             Ok(Some(frame)) => Input::Frame(frame),

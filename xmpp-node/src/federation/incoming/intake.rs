@@ -123,7 +123,8 @@ impl Intake {
             self.submit();
             self.current = pair;
         }
-        let (context, origin) = (&self.federation.context, &self.origins[pair]);
+        let context = &self.federation.context;
+        let origin = &self.origins[pair];
         let router = context.applied.router();
         if reject.is_none() {
             stanza.remove_forgeries(|domain| router.is_local(domain));
@@ -170,7 +171,8 @@ impl Intake {
                 context, senders, ..
             } = &*self.federation;
             let Origin { pair, sender, .. } = &self.origins[self.current];
-            let (stanzas, bytes) = (self.packer.count(), self.packer.len());
+            let stanzas = self.packer.count();
+            let bytes = self.packer.len();
             let (command, raw) = self.packer.finish_remote(&pair.local, &pair.remote);
             let request = context.proposals.push(command, raw);
             self.window
@@ -193,7 +195,8 @@ impl Intake {
 
     /// Whether a further frame may be handled.
     pub(super) fn reads(&self) -> bool {
-        let (stanzas, bytes) = (self.packer.count().into(), self.packer.len() as u64);
+        let stanzas = self.packer.count().into();
+        let bytes = self.packer.len() as u64;
         (self.waits_until.is_none() || self.is_unlimited)
             && !self.turn.is_later()
             && self

@@ -17,7 +17,8 @@ impl Stream {
         }
 
         for pair in self.machine.pairs() {
-            let (local, remote) = (pair.local.clone(), pair.remote.clone());
+            let local = pair.local.clone();
+            let remote = pair.remote.clone();
             let lost = Command::StreamLost { local, remote };
             context.proposals.propose(&lost.into());
         }

@@ -79,7 +79,8 @@ impl Peer {
         }
         self.verify().await;
 
-        let (mut last, mut is_needed) = (None, false);
+        let mut last = None;
+        let mut is_needed = false;
         for pair in pairs {
             match self.admits(pair) {
                 Ok(()) | Err(Refusal::Limit) => is_needed = true,

@@ -42,8 +42,10 @@ struct Wanted {
 /// Claims routes and serves them, for ever. It has no timer while no route waits.
 pub(super) async fn run(links: Arc<Links>) {
     let mut changes = links.applied.route_changes();
-    let (mut welcome, mut gate) = (links.welcome.clone(), links.contact.watch());
-    let (mut wanted, mut attempts) = (HashMap::new(), Attempts::default());
+    let mut welcome = links.welcome.clone();
+    let mut gate = links.contact.watch();
+    let mut wanted = HashMap::new();
+    let mut attempts = Attempts::default();
     let (mut tasks, mut served) = (JoinSet::new(), HashMap::<Id, Served>::new());
     let mut capacities = links.capacity.subscribe();
     loop {
@@ -51,7 +53,8 @@ pub(super) async fn run(links: Arc<Links>) {
         let busy: HashSet<SessionId> = served.values().map(|it| it.route).collect();
         let capacity = *capacities.borrow_and_update();
         wanted = scan(&links, &wanted);
-        let (now, is_ready) = (Instant::now(), !links.is_shut() && links.contact.is_open());
+        let now = Instant::now();
+        let is_ready = !links.is_shut() && links.contact.is_open();
         let free = wanted
             .iter()
             .filter(|(id, _)| is_ready && !busy.contains(*id));
@@ -64,7 +67,8 @@ pub(super) async fn run(links: Arc<Links>) {
             && served.len() < capacity.links
             && let Some(slot) = attempts.begin(capacity.attempts, now)
         {
-            let (links, eviction) = (Arc::clone(&links), CancellationToken::new());
+            let links = Arc::clone(&links);
+            let eviction = CancellationToken::new();
             let evicted = eviction.clone();
             let task = tasks.spawn(async move { links.serve(route, epoch, slot, evicted).await });
             served.insert(

@@ -67,7 +67,8 @@ impl Destination {
         let mut dns_error = None;
         let targets = self.targets(network, &mut dns_error).await;
         let answers = join_all(targets.iter().map(|it| addresses(network, &it.host))).await;
-        let (mut candidates, mut refused) = (Vec::new(), None);
+        let mut candidates = Vec::new();
+        let mut refused = None;
         for (target, answer) in targets.iter().zip(answers) {
             let found = answer.unwrap_or_else(|error| {
                 dns_error = Some(error);

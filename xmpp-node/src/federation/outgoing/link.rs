@@ -200,7 +200,8 @@ impl Link<'_> {
 
     /// Handles the frames that have arrived.
     fn receive(&mut self, now: Duration) -> Result<(), End> {
-        let (mut text, mut confirmed) = (String::new(), None);
+        let mut text = String::new();
+        let mut confirmed = None;
         let result = loop {
             let fault = match next_step(&mut self.framer, &mut self.machine, &mut text) {
                 None => break Ok(()),
@@ -326,7 +327,8 @@ impl Link<'_> {
     }
 
     fn close(&mut self, condition: Option<StreamCondition>) {
-        let (error, mut text) = (condition.map(StreamError::new), String::new());
+        let error = condition.map(StreamError::new);
+        let mut text = String::new();
         self.machine.close(error.as_ref(), &mut text);
         self.out.bytes.extend_from_slice(text.as_bytes());
     }

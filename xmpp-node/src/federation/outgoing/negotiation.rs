@@ -90,7 +90,8 @@ impl Stream {
         pair: Pair<'_>,
         secret: &DialbackSecret,
     ) -> Result<Negotiated, Failure> {
-        let (step, mut deadline) = (TrialStep::Authentication, Instant::now() + STEP_TIMEOUT);
+        let step = TrialStep::Authentication;
+        let mut deadline = Instant::now() + STEP_TIMEOUT;
         loop {
             match within(deadline, step, self.next(step)).await? {
                 Step::Established(negotiated) => {
@@ -100,7 +101,8 @@ impl Stream {
                 Step::Restart => self.framer.reset(),
                 Step::Dialback(id) => {
                     deadline = Instant::now() + DIALBACK_TIMEOUT;
-                    let (key, mut out) = (secret.key(pair.remote, pair.local, &id), String::new());
+                    let key = secret.key(pair.remote, pair.local, &id);
+                    let mut out = String::new();
                     self.machine.dialback(&key, &mut out);
                     within(deadline, step, self.write(&out, step)).await?;
                 }

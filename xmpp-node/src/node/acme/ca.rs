@@ -145,7 +145,8 @@ impl Http {
         let request = self.client.get().await?.request(parts.method, url);
         let request = request.headers(parts.headers).body(content.to_bytes());
         let response = request.timeout(TIMEOUT).send().await.map_err(causes)?;
-        let (status, mut headers) = (response.status(), response.headers().clone());
+        let status = response.status();
+        let mut headers = response.headers().clone();
         let now = Timestamp::now().unix_ms();
         let pause = headers.remove(RETRY_AFTER);
         if let Some(pause) = pause.and_then(|it| pause_of(it.to_str().ok()?, now)) {

@@ -84,7 +84,8 @@ impl Leader {
     /// The names with a due step, and whether each is wanted.
     fn due(&self) -> Vec<(String, bool)> {
         let router = self.node.streams.applied.router();
-        let (state, wanted) = (acme::state(&router), self.node.acme_names(&router));
+        let state = acme::state(&router);
+        let wanted = self.node.acme_names(&router);
         let former = state.names.keys().filter(|it| !wanted.contains(*it));
         let all = wanted
             .iter()

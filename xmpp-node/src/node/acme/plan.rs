@@ -89,7 +89,8 @@ pub(super) fn next_attempt(record: &Record, directory: &str) -> u64 {
 
 /// After two thirds of the lifetime, or when the CA suggests, but with at least a tenth left.
 fn renewal(certificate: &Certificate) -> u64 {
-    let (end, lifetime) = (certificate.not_after, lifetime(certificate));
+    let end = certificate.not_after;
+    let lifetime = lifetime(certificate);
     let suggested = certificate.suggested.map(|it| it.min(end - lifetime / 10));
     suggested.unwrap_or(end - lifetime / 3)
 }
@@ -103,7 +104,8 @@ const fn lifetime(certificate: &Certificate) -> u64 {
 /// Let's Encrypt allows five failed validations for a name in an hour. The pauses of 2, 8, 32 and
 /// 128 minutes make at most four.
 pub(super) fn begin(record: &mut Record, now: u64) {
-    let (first, longest) = (Duration::from_mins(2), Duration::from_hours(6));
+    let first = Duration::from_mins(2);
+    let longest = Duration::from_hours(6);
     let pause = backoff::delay(first, longest, record.attempts.saturating_mul(2));
 
     record.attempts = record.attempts.saturating_add(1);

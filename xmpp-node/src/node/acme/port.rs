@@ -56,7 +56,8 @@ impl PortErrors {
 
 /// Serves the port at the IP addresses at which clients connect.
 pub(super) async fn serve(node: Arc<Node>, port: u16) {
-    let (listen, main) = (&node.settings.listen, node.settings.main_ip());
+    let listen = &node.settings.listen;
+    let main = node.settings.main_ip();
     let mut addresses = vec![main];
     addresses.extend(&listen.also_at);
     let mut all = Vec::new();

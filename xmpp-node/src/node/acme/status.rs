@@ -57,10 +57,8 @@ impl Node {
 
     /// The name that `xmpp cluster dns` gives this member.
     fn host_in_dns(&self) -> String {
-        let (host, suffix) = (
-            self.settings.advertise.host(),
-            format!(".{}", self.settings.domain),
-        );
+        let host = self.settings.advertise.host();
+        let suffix = format!(".{}", self.settings.domain);
         match host.parse::<IpAddr>() {
             Ok(_) => format!("{}{suffix}", self.settings.name.trim_end_matches(&suffix)),
             Err(_) => host.to_owned(),
@@ -68,7 +66,8 @@ impl Node {
     }
 
     fn acme_name(&self, router: &Router, name: String, status: &AcmeStatus) -> AcmeName {
-        let (state, now) = (acme::state(router), Timestamp::now());
+        let state = acme::state(router);
+        let now = Timestamp::now();
         let record = state.names.get(&name);
         let current = record.filter(|it| it.generation == state.generation && it.is_wanted);
         // An attempt is counted before its order is stored.

@@ -121,7 +121,8 @@ impl Node {
     pub async fn join(&self, address: &str, bridges: &[KnownBridge]) -> Result<(), ConsensusError> {
         let _one = self.joining.lock().await;
         let before = self.joins_through();
-        let (was_unknown, mut is_admitted) = (self.consensus.members().is_empty(), false);
+        let was_unknown = self.consensus.members().is_empty();
+        let mut is_admitted = false;
         // Before the request: the log may come before the answer.
         self.keep_joining(Some(address));
         let joined = self

@@ -99,10 +99,8 @@ impl Node {
             increment,
         };
         // With a store, the state is taken again after the rows.
-        let (router, runtime) = (
-            contents.store.is_none().then_some(router),
-            Handle::current(),
-        );
+        let router = contents.store.is_none().then_some(router);
+        let runtime = Handle::current();
         Ok(Box::new(move |out: &mut dyn Write| {
             let _one = one;
             writeln!(out, "{}", serde_json::to_string(&contents)?)?;

@@ -153,7 +153,8 @@ impl Node {
             )
         });
         let links = all.iter().take(limit).map(|&(session, route)| {
-            let (failure, state) = (route.failure.as_ref(), state(session, route));
+            let failure = route.failure.as_ref();
+            let state = state(session, route);
             FederationLink {
                 local: route.local.clone(),
                 remote: session.name.as_str().to_owned(),

@@ -27,7 +27,8 @@ impl Node {
     }
 
     pub(super) fn timing(&self) -> TimingStatus {
-        let (times, ms) = (self.consensus.times(), |time| micros(time) / 1_000);
+        let times = self.consensus.times();
+        let ms = |time| micros(time) / 1_000;
         let for_all = self.settings.timing.detach_timeout;
         let for_clients = self.settings.clients.detach_timeout;
         TimingStatus {

@@ -99,7 +99,8 @@ impl Resolver {
 
 impl Resolve for Resolver {
     fn resolve(&self, name: Name) -> Resolving {
-        let (found, may_be_public) = ((self.lookup)(name.as_str().to_owned()), self.may_be_public);
+        let found = (self.lookup)(name.as_str().to_owned());
+        let may_be_public = self.may_be_public;
 
         Box::pin(async move {
             let allowed = select(found.await?, may_be_public)?.into_iter();

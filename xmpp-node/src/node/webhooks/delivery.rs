@@ -80,7 +80,8 @@ impl Task {
     }
 
     async fn deliver(&self) {
-        let (mut failures, mut limit) = (0, MAX_EVENTS);
+        let mut failures = 0;
+        let mut limit = MAX_EVENTS;
         let mut ceiling = MAX_EVENTS;
         loop {
             let cursor = self.cursor();
@@ -160,7 +161,8 @@ impl Task {
 
             let status = self.send(post).await?;
             if event_sync::is_declined(status) {
-                let (application, event) = (&self.application, entry.kind.name());
+                let application = &self.application;
+                let event = entry.kind.name();
                 warn!(application, event, %status, "the webhook's receiver declined an event");
             } else if !status.is_success() {
                 return Err(rejected(status));
@@ -188,7 +190,8 @@ impl Task {
     async fn prepare(&self) -> Result<Receiver, String> {
         let sealing = self.node.streams.sealing.load_full();
         let sealing = sealing.ok_or("the leader has no sealing key")?;
-        let (application, webhook) = (self.application.clone(), self.webhook.clone());
+        let application = self.application.clone();
+        let webhook = self.webhook.clone();
 
         let build = move || Receiver::new(&application, &webhook, &sealing, addresses::system);
         let built = tokio::task::spawn_blocking(build).await;

@@ -121,7 +121,8 @@ impl Forwarding {
         let link = self.peers.link(node).ok_or(Outcome::Moved)?;
         let bytes = Bytes::from(postcard::to_allocvec(&message).map_err(|_| Outcome::Moved)?);
         drop(message);
-        let (budget, cost) = (self.budget(node), bytes.len().clamp(LEAST, BUDGET));
+        let budget = self.budget(node);
+        let cost = bytes.len().clamp(LEAST, BUDGET);
         let _share = budget.acquire_many(cost as u32).await;
         match link.request(KIND, bytes, FORWARD_TIMEOUT).await {
             Ok(answer) if answer.is_empty() => Ok(()),
@@ -189,7 +190,8 @@ impl Bosh {
         if !self.forwarding.peers.connected(ticket.node) {
             return Err(Outcome::Moved);
         }
-        let (outcome, bosh) = (self.enqueue(id, request)?, Arc::clone(self));
+        let outcome = self.enqueue(id, request)?;
+        let bosh = Arc::clone(self);
         self.tasks.spawn(async move {
             let (outcome, receipt) = outcome.await;
             let sent = bosh.forwarding.send_outcome(ticket, outcome);

@@ -107,7 +107,8 @@ async fn follow(
         Some(Ok(form)) => form,
     };
 
-    let (password, again) = (Password::new(password), Password::new(again));
+    let password = Password::new(password);
+    let again = Password::new(again);
     if password.expose() != again.expose() {
         return show(&name, Some(Fault::mismatch()));
     }

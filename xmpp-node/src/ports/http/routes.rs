@@ -193,7 +193,8 @@ fn check_client(
     headers: &HeaderMap,
     conversation: &HttpConnection<'_>,
 ) -> Result<Source, HttpError> {
-    let (context, source) = (&conversation.shared.context, source(headers, conversation));
+    let context = &conversation.shared.context;
+    let source = source(headers, conversation);
     check_protection(source, conversation)?;
     if !is_allowed(headers, &context.origins) && !web_client::is_origin(context, headers) {
         let origin = headers.get(header::ORIGIN).and_then(|it| it.to_str().ok());
@@ -211,8 +212,10 @@ fn upgrade(
     mut request: Request<Incoming>,
     conversation: &HttpConnection<'_>,
 ) -> Result<(Response<String>, UpgradeRequest), HttpError> {
-    let (shared, headers) = (conversation.shared, request.headers());
-    let (context, source) = (&shared.context, check_client(headers, conversation)?);
+    let shared = conversation.shared;
+    let headers = request.headers();
+    let context = &shared.context;
+    let source = check_client(headers, conversation)?;
     let response = match *request.method() {
         Method::GET => accepted(headers),
         _ => Err("a WebSocket request must use GET"),

@@ -57,11 +57,10 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
         shared,
     } = &*listening;
     let Shared { shown, tasks, .. } = shared;
-    let (context, handshake) = (Arc::clone(&shared.context), shared.handshake);
-    let (stopwatch, source) = (
-        &unauthenticated.requester().stopwatch,
-        unauthenticated.source(),
-    );
+    let context = Arc::clone(&shared.context);
+    let handshake = shared.handshake;
+    let stopwatch = &unauthenticated.requester().stopwatch;
+    let source = unauthenticated.source();
     let before = shown.in_force();
     let securing = async {
         let acceptor = match port {
@@ -139,7 +138,8 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
             return;
         }
     };
-    let (tls, certificate) = (stream.get_ref().1, certificate(stream.get_ref().1));
+    let tls = stream.get_ref().1;
+    let certificate = certificate(stream.get_ref().1);
     if matches!(port, Port::Component(_)) {
         stream_threads::spawn(tasks, async move {
             connection::serve_component(
@@ -234,7 +234,8 @@ async fn negotiate(
         !matches!(port, Port::Component(_)) && Domains::has_certificates(&context.applied.router());
     // The configuration of that port has further choices.
     let is_for_browsers = matches!(port, Port::WebSocket(_));
-    let (acceptor, context) = (acceptor.clone(), Arc::clone(context));
+    let acceptor = acceptor.clone();
+    let context = Arc::clone(context);
     let accept = async move |socket| {
         if !has_choice {
             return Ok(Secured::Tls(Box::new(acceptor.accept(socket).await?), None));

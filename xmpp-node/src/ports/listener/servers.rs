@@ -26,7 +26,8 @@ pub(super) async fn secure(
         unauthenticated,
         ..
     } = newcomer;
-    let (shared, source) = (&listening.shared, unauthenticated.source());
+    let shared = &listening.shared;
+    let source = unauthenticated.source();
     let stopwatch = &unauthenticated.requester().stopwatch;
     let securing = async {
         wait_for_place(&socket, &unauthenticated, &shared.context).await?;

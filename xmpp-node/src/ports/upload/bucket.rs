@@ -260,7 +260,8 @@ impl Bucket {
         };
         let is_attachment =
             has(CONTENT_TYPE, headers::ANY_TYPE) && has(CONTENT_DISPOSITION, "attachment");
-        let (status, mut body) = (response.status(), Vec::new());
+        let status = response.status();
+        let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(failed)? {
             body.extend_from_slice(&chunk);
             if body.len() > ANSWER_BYTES {

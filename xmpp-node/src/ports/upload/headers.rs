@@ -108,7 +108,8 @@ fn range_of(text: &str, size: u64) -> Option<Range<u64>> {
         ("", last) => size.saturating_sub(number(last)?)..size,
         (first, "") => number(first)?..size,
         (first, last) => {
-            let (first, last) = (number(first)?, number(last)?);
+            let first = number(first)?;
+            let last = number(last)?;
             (first <= last).then_some(first..last.saturating_add(1).min(size))?
         }
     })

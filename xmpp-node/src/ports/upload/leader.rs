@@ -38,8 +38,8 @@ impl Files {
     }
 
     async fn sign_slots(&self) {
-        let (mut applied, mut leadership) =
-            (self.context.applied.index(), self.consensus.leadership());
+        let mut applied = self.context.applied.index();
+        let mut leadership = self.consensus.leadership();
         // The senders live as long as this does.
         while applied.changed().await.is_ok() {
             self.context
@@ -79,7 +79,8 @@ impl Files {
     }
 
     async fn delete_objects(&self) {
-        let (mut applied, mut failures) = (self.context.applied.index(), 0);
+        let mut applied = self.context.applied.index();
+        let mut failures = 0;
         while applied.changed().await.is_ok() {
             sleep(backoff::delay(PERIOD, MAX_PAUSE, failures)).await;
             let next = || {

@@ -139,10 +139,8 @@ impl Files {
             if let Some(next) = pace.next {
                 sleep_until(next).await;
             }
-            let (began, decided) = (
-                Instant::now(),
-                self.consensus.configure(&part.clone().into()).await,
-            );
+            let began = Instant::now();
+            let decided = self.consensus.configure(&part.clone().into()).await;
             let parts = uploads(&applied.router()).parts();
             let intervals = parts.saturating_sub(pace.seen).clamp(1, MAX_INTERVALS);
             (pace.next, pace.seen) = (Some(began + INTERVAL * intervals as u32), parts);

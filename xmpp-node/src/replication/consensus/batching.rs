@@ -104,7 +104,8 @@ impl Proposer {
         let mut alarm = pin!(sleep_until(Instant::now()));
         let mut proposed = Instant::now();
         loop {
-            let (now, mut pause) = (Instant::now(), None);
+            let now = Instant::now();
+            let mut pause = None;
             let pipeline = pipeline();
             while in_flight.len() < ENTRIES_IN_FLIGHT + pipeline
                 && let (gathered, Some(since)) = self.gathered()

@@ -73,7 +73,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut leadership = consensus.leadership();
     let [mut unanswered, mut uncommitted, mut unreached] = <[Lasting; 3]>::default();
     let mut before = (0, 0);
-    let (mut doublings, mut next) = (0_u32, Instant::now());
+    let mut doublings = 0_u32;
+    let mut next = Instant::now();
     loop {
         let leads = leadership.borrow_and_update().role == NodeRole::Leader;
         tokio::select! {

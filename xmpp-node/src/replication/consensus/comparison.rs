@@ -191,7 +191,8 @@ impl Consensus {
     }
 
     async fn ask_states(&self, question: &Question) -> Vec<Reply> {
-        let (samples, body) = (&self.comparison.samples, rpc::encode(question));
+        let samples = &self.comparison.samples;
+        let body = rpc::encode(question);
         let members = self.members().into_iter();
         let others: Vec<_> = members.filter(|(id, _)| *id != self.local.id).collect();
         if others.is_empty() {
@@ -283,7 +284,8 @@ impl Consensus {
         // The member that differed is merely gone, so the log that wins may still be another than
         // this node's.
         if verdict != Verdict::Confirmed {
-            let (dir, node) = (self.comparison.dir.clone(), self.local.id);
+            let dir = self.comparison.dir.clone();
+            let node = self.local.id;
             ended = run_blocking(move || rescue::keep(&dir, node).map(drop)).await;
         }
         let mut known = self.comparison.lock();

@@ -53,9 +53,11 @@ impl Election {
 
 /// Starts an election whenever the election timeout has passed, until the Raft core ends.
 pub(super) async fn run(consensus: Arc<Consensus>) {
-    let (mut leadership, mut part) = (consensus.leadership(), consensus.part.subscribe());
+    let mut leadership = consensus.leadership();
+    let mut part = consensus.part.subscribe();
     let mut random = fastrand::Rng::with_seed(consensus.process);
-    let (mut since, mut chance) = (Instant::now(), random.f64());
+    let mut since = Instant::now();
+    let mut chance = random.f64();
     let mut led = consensus.own_vote().leader_id().term;
     loop {
         let Leadership {
@@ -176,7 +178,8 @@ impl Consensus {
 
     /// Answers whether this node would grant a vote.
     pub(super) fn pre_vote(&self, request: &VoteRequest<TypeConfig>) -> VoteResponse<TypeConfig> {
-        let (now, round_trip) = (Instant::now(), self.times().round_trip);
+        let now = Instant::now();
+        let round_trip = self.times().round_trip;
         let turn = self.election.lock().backing.turn(round_trip);
         let voter = Voter {
             vote: self.own_vote(),
@@ -187,7 +190,8 @@ impl Consensus {
 
         let is_granted = voter.would_grant(request);
         if is_granted {
-            let (rival, term) = (rank(request), request.vote.leader_id().term);
+            let rival = rank(request);
+            let term = request.vote.leader_id().term;
             self.election.lock().backing.granted(rival, term, now);
         }
         VoteResponse::new(voter.vote, voter.last, is_granted)

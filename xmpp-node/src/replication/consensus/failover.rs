@@ -77,7 +77,8 @@ fn is_lost(consensus: &Consensus, node: u64) -> bool {
 
 async fn elect(consensus: &Arc<Consensus>, leader: u64) {
     let start = Instant::now();
-    let (term, round_trip) = (consensus.term(), consensus.times().round_trip);
+    let term = consensus.term();
+    let round_trip = consensus.times().round_trip;
     let voters = consensus.voters();
     if !voters.contains(&consensus.local.id) || !consensus.is_confirmed_member() {
         return;

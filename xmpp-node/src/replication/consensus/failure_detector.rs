@@ -46,7 +46,8 @@ impl Vacated {
         search: impl FnOnce(&Router, NodeRun) -> bool,
     ) -> Option<NodeRun> {
         let record = router.node(node)?;
-        let (run, last) = (record.run, (record.run, record.last_request));
+        let run = record.run;
+        let last = (record.run, record.last_request);
         if self.0.get(&node) == Some(&last) {
             return None;
         }

@@ -40,7 +40,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut leadership = consensus.leadership.subscribe();
     let mut events = consensus.peers.events();
     let mut tick = ticks::every(PERIOD);
-    let (mut applied, mut moved) = (0, Instant::now());
+    let mut applied = 0;
+    let mut moved = Instant::now();
     let mut pipeline = ticks::every(PIPELINE_PERIOD);
     let mut linger: Option<Instant> = None;
     let mut known = *leadership.borrow();

@@ -32,7 +32,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let period = consensus.timing.heartbeat;
     let overdue = at_rest(&consensus.timing, period) + period;
     let beats = at_rest(&consensus.timing, period);
-    let (mut last, mut beaten) = (None, None);
+    let mut last = None;
+    let mut beaten = None;
     loop {
         consensus.follow_round_trips();
         let leads = consensus.leads_in(consensus.term());

@@ -136,7 +136,8 @@ impl Consensus {
             .filter(|(known, other)| *known != id && other.name != member.name);
         if let Some((_, other)) = others.find(|(_, other)| other.peer == member.peer) {
             // Only one of the two would answer at that address.
-            let (peer, other) = (member.peer, &other.name);
+            let peer = member.peer;
+            let other = &other.name;
             let fix = managed::either(
                 format!(
                     "set another address with `xmpp listen`; if {other} is permanently lost, run \

@@ -187,7 +187,8 @@ impl Consensus {
         }
         let voters = self.voters();
         let mut yes = usize::from(voters.contains(&self.local.id));
-        let (mut no, mut left_behind) = (0, false);
+        let mut no = 0;
+        let mut left_behind = false;
         for (id, member, reply) in &replies {
             let said = match reply {
                 Reply::Member(said) => *said,

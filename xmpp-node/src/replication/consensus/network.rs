@@ -126,7 +126,8 @@ impl Client {
     ) -> Option<()> {
         let mut concerned = self.network.applied.commit_interest().of(self.target);
         let mut pacing = Pacing::default();
-        let (mut alarm, mut armed) = (pin!(OptionFuture::default()), None);
+        let mut alarm = pin!(OptionFuture::default());
+        let mut armed = None;
         loop {
             let deadline = pacing.deadline();
             // A timer that is reset to a later time, or no longer awaited, would still wake the
@@ -193,7 +194,8 @@ impl Client {
         term: u64,
         answer: AppendResult<TypeConfig>,
     ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
-        let (matched, target) = (&self.network.matched, self.target);
+        let matched = &self.network.matched;
+        let target = self.target;
         match &answer {
             Ok(Some(done)) => {
                 matched.note(
@@ -291,8 +293,10 @@ impl RaftNetworkV2<TypeConfig> for Client {
             let sent = Arc::new(Sent::new(self.network.lagging.window_bytes()));
             let pump = self.clone().pump(input, sender, Arc::clone(&sent));
             let pump = AbortOnDropHandle::new(tokio::spawn(pump));
-            let (matched, target) = (&self.network.matched, self.target);
-            let (lagging, term) = (&self.network.lagging, self.term());
+            let matched = &self.network.matched;
+            let target = self.target;
+            let lagging = &self.network.lagging;
+            let term = self.term();
             let mut look = ticks::every(LOOK);
             // The first tick comes at once, before the member could confirm anything.
             look.reset_at(ticks::last_before(Instant::now() + 2 * LOOK, LOOK));

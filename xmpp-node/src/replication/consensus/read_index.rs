@@ -25,7 +25,8 @@ const TIMEOUT: Duration = Duration::from_millis(250);
 /// Asks for read indexes whenever the gate is closed or a stream waits, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let contact = &consensus.contact;
-    let (mut gate, mut leadership) = (contact.watch(), consensus.leadership());
+    let mut gate = contact.watch();
+    let mut leadership = consensus.leadership();
     loop {
         let unfinished = !contact.is_open() || contact.waiting().is_some();
         // The senders live as long as this does.
@@ -36,7 +37,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             _ = gate.changed() => {}
             _ = leadership.changed() => {}
         }
-        let (closed, waiting) = (!contact.is_open(), contact.waiting());
+        let closed = !contact.is_open();
+        let waiting = contact.waiting();
         if !closed && waiting.is_none() {
             continue;
         }
@@ -62,7 +64,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 }
 
 async fn read_index_applied(consensus: &Consensus) -> Option<()> {
-    let (leader, times) = (consensus.leader()?, consensus.times());
+    let leader = consensus.leader()?;
+    let times = consensus.times();
     // A state that differs is not up to date, whatever its index is.
     consensus.divergence().is_none().then_some(())?;
     let index = if leader == consensus.local.id {

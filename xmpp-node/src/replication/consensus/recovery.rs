@@ -83,7 +83,8 @@ pub(crate) async fn recover<T>(
         ),
         None => (Router::new(), None, Membership::default()),
     };
-    let (mut reader, guard) = (log.reader(), Guard::open(dir)?);
+    let mut reader = log.reader();
+    let guard = Guard::open(dir)?;
     loop {
         let next = last.map_or(0, |last| last.index + 1);
         let entries = reader.try_get_log_entries(next..next + READ).await?;

@@ -84,7 +84,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let erased_at = erased_at(&consensus.applied.router());
         // Without the entry, no new member and no other release can apply a step that was skipped.
         let index = erased_at.max(consensus.applied.guard().last_skipped());
-        let (time, members) = (consensus.clocks.now(), consensus.members());
+        let time = consensus.clocks.now();
+        let members = consensus.members();
         let position = members.iter().position(|(id, _)| *id == consensus.local.id);
         if index > last.index || position.is_some_and(|it| last.is_due(time, it, members.len())) {
             if scrub(&consensus).await.is_none() {

@@ -109,7 +109,8 @@ async fn append(
         request
     });
     let mut results = std::pin::pin!(consensus.raft.stream_append(requests));
-    let (mut held, mut last) = (Vec::new(), None);
+    let mut held = Vec::new();
+    let mut last = None;
     loop {
         let result = results.next().await.and_then(Result::ok);
         held.extend(result.as_ref().map(rpc::encode_raft));

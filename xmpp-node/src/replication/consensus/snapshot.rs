@@ -256,7 +256,8 @@ impl SnapshotStore {
         {
             return Ok(newer);
         }
-        let (begun, file) = (self.writing.begin(), create(&self.unfinished())?);
+        let begun = self.writing.begin();
+        let file = create(&self.unfinished())?;
         let mut out = Checked {
             out: BufWriter::with_capacity(BUFFER_BYTES, Watched::new(file, begun)),
             crc: crc32fast::Hasher::new(),
@@ -268,7 +269,8 @@ impl SnapshotStore {
         out.write_all(&encoded)?;
         let before = out.len;
         write(&mut out)?;
-        let (len, crc) = (out.len - before, out.crc.finalize());
+        let len = out.len - before;
+        let crc = out.crc.finalize();
         let Watched {
             file,
             begun: _syncs,

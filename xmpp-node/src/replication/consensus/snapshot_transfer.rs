@@ -80,7 +80,8 @@ pub(super) async fn send(
         offset: 0,
     };
     loop {
-        let (from, offset) = (data.clone(), head.offset);
+        let from = data.clone();
+        let offset = head.offset;
         let piece = run_blocking(move || from.piece(offset, PIECE_BYTES)).await?;
         let next = head.offset + piece.len() as u64;
         let pieces = vec![rpc::encode(&head), piece];
@@ -149,7 +150,8 @@ impl Receiver {
 
     /// Takes a piece from a member, and returns the answer.
     pub(super) async fn take(&self, from: u64, body: Bytes, raft: &Raft<StateMachine>) -> Bytes {
-        let (store, partial) = (Arc::clone(&self.store), Arc::clone(&self.partial));
+        let store = Arc::clone(&self.store);
+        let partial = Arc::clone(&self.partial);
         // The sender waits for the answer, so there is one piece at a time.
         let collected = run_blocking(move || {
             let mut partial = partial.lock().unwrap_or_else(PoisonError::into_inner);
@@ -227,7 +229,8 @@ fn collect(
     };
     now.data.push(piece)?;
     if now.data.len() < head.total {
-        let (received, total) = (now.data.len(), head.total);
+        let received = now.data.len();
+        let total = head.total;
         *partial = Some(now);
         return Ok(Collected::More { received, total });
     }

@@ -102,7 +102,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     {
         // Entries that openraft has ready together are applied under one lock.
         let mut ready = entries.ready_chunks(64);
-        let (began, mut deadline) = (Instant::now(), Instant::now() + SLICE);
+        let began = Instant::now();
+        let mut deadline = Instant::now() + SLICE;
         while let Some(chunk) = ready.next().await {
             let chunk: Vec<_> = chunk.into_iter().collect::<io::Result<_>>()?;
             let mut entries = chunk.iter().map(|(entry, _)| entry);
@@ -160,8 +161,10 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         meta: &SnapshotMeta,
         snapshot: SnapshotData,
     ) -> io::Result<()> {
-        let (store, saved) = (Arc::clone(&self.store), meta.clone());
-        let (bytes, samples) = (snapshot.len(), Arc::clone(&self.samples));
+        let store = Arc::clone(&self.store);
+        let saved = meta.clone();
+        let bytes = snapshot.len();
+        let samples = Arc::clone(&self.samples);
         let router = run_blocking(move || {
             samples.save();
             let router = Router::read_snapshot(&mut snapshot.reader())?;
@@ -215,8 +218,10 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             last_log_id: self.last.log_id,
             last_membership: self.last.membership.clone(),
         };
-        let (router, saved) = (std::mem::take(&mut self.router), meta);
-        let (store, samples) = (Arc::clone(&self.store), Arc::clone(&self.samples));
+        let router = std::mem::take(&mut self.router);
+        let saved = meta;
+        let store = Arc::clone(&self.store);
+        let samples = Arc::clone(&self.samples);
         let ((meta, snapshot), waiting) = run_blocking(move || {
             samples.save();
             let snapshot = store.save(&saved, |out| router.write_snapshot(out))?;

@@ -75,8 +75,10 @@ struct Timers {
 /// Runs the timers while this node leads, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut timers = Timers::default();
-    let (mut last, mut last_term) = (Instant::now(), 0);
-    let (mut links, mut leadership) = (consensus.peers.events(), consensus.leadership());
+    let mut last = Instant::now();
+    let mut last_term = 0;
+    let mut links = consensus.peers.events();
+    let mut leadership = consensus.leadership();
     loop {
         let leads = leadership.borrow().role == NodeRole::Leader;
         let closing = timers.detector.is_undecided();

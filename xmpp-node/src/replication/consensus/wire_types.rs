@@ -145,7 +145,8 @@ impl Wire for SnapshotMeta {
     );
 
     fn form(&self) -> Self::WireType {
-        let (last, membership) = (&self.last_log_id, &self.last_membership);
+        let last = &self.last_log_id;
+        let membership = &self.last_membership;
         (last.form(), membership.form(), String::new())
     }
 

@@ -57,10 +57,8 @@ impl Estimate {
         };
         let tags = memchr::memchr_iter(b'<', stanza.content()).count() as u64;
         // The fan-out of a request is only an upper bound.
-        let (bytes, fan_out) = (
-            stanza.sent_len() as u64,
-            if is_request { 0 } else { fan_out as u64 },
-        );
+        let bytes = stanza.sent_len() as u64;
+        let fan_out = if is_request { 0 } else { fan_out as u64 };
         let size = bytes / LOGGED + tags / TAGS + delivery(fan_out, fan_out * bytes);
         let size = u32::try_from(size).unwrap_or(u32::MAX);
         Self {

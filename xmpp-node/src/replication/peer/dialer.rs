@@ -227,7 +227,8 @@ struct Pause {
 
 impl Pause {
     fn new(settings: &Settings, seed: u64) -> Self {
-        let (first, most) = (settings.retry_first, settings.retry_most);
+        let first = settings.retry_first;
+        let most = settings.retry_most;
         Self {
             first,
             most,

@@ -28,7 +28,8 @@ pub(super) async fn accept(
     service: &dyn Service,
 ) -> io::Result<Option<TlsStream<TcpStream>>> {
     tcp.set_nodelay(true)?;
-    let (for_nodes, for_invited) = (tls.server(), tls.enrolment_server());
+    let for_nodes = tls.server();
+    let for_invited = tls.enrolment_server();
     let handshake = async move {
         let begun = LazyConfigAcceptor::new(Acceptor::default(), tcp).await?;
         let hello = begun.client_hello();

@@ -114,7 +114,8 @@ impl Registry {
     /// its end.
     pub(super) fn outgoing_up(&self, hello: &Hello) -> u64 {
         let serial = self.serials.fetch_add(1, Ordering::Relaxed);
-        let (id, run) = (hello.node_id, hello.run);
+        let id = hello.node_id;
+        let run = hello.run;
         if let Some(peer) = self.lock().get_mut(&id) {
             peer.failure = None;
             peer.down = None;

@@ -104,7 +104,8 @@ impl ServiceSide {
             outbox.push(failed(header, Failure::Busy));
             return;
         }
-        let (service, from) = (self.service.clone(), self.from.clone());
+        let service = self.service.clone();
+        let from = self.from.clone();
         self.requests.spawn(async move {
             let answering = async { service.request(&from, header.kind, body).await };
             match AssertUnwindSafe(answering).catch_unwind().await {

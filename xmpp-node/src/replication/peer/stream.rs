@@ -75,7 +75,8 @@ impl StreamSender {
             Err(LinkError::TooLarge) => return Err(LinkError::TooLarge),
             share => share.map_err(|_| LinkError::Closed)?,
         };
-        let (kind, id) = (self.kind, self.id);
+        let kind = self.kind;
+        let id = self.id;
         let queued = self
             .pipe
             .push(Command::Item { kind, id, parts }, Some(share));
@@ -87,7 +88,8 @@ impl StreamSender {
 
 impl Drop for StreamSender {
     fn drop(&mut self) {
-        let (kind, id) = (self.kind, self.id);
+        let kind = self.kind;
+        let id = self.id;
         // An error only says that the connection has ended, and the stream with it.
         let _ = self
             .pipe

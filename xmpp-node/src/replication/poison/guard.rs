@@ -155,7 +155,8 @@ impl Guard {
     }
 
     fn await_timeout(guard: &Weak<Self>, timeout: Duration) -> Option<Fault> {
-        let (mut last, mut checks) = (StepId::default(), 0);
+        let mut last = StepId::default();
+        let mut checks = 0;
         loop {
             std::thread::sleep(timeout / CHECKS);
             let guard = guard.upgrade()?;

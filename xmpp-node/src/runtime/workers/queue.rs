@@ -62,7 +62,8 @@ impl<J> Default for Queue<J> {
 impl<J> Queue<J> {
     pub(super) fn push(&mut self, rank: Rank, source: Option<Source>, job: J) -> Ticket {
         self.next += 1;
-        let (number, turns) = (self.next, &mut self.ranks[rank as usize]);
+        let number = self.next;
+        let turns = &mut self.ranks[rank as usize];
         let (_, jobs) = turns.sources.entry(source).or_insert_with(|| {
             turns.order.insert(number, source);
             (number, BTreeMap::new())

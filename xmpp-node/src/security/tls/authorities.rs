@@ -168,7 +168,8 @@ impl Authorities {
     ) -> Result<()> {
         let served_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         let served = self.domain.serve(domain, &served_key, Timestamp::now())?;
-        let (internal, of_domain) = (&self.internal, &self.domain);
+        let internal = &self.internal;
+        let of_domain = &self.domain;
         for (files, certificate, key) in [
             (INTERNAL_CA, &*internal.certificate, internal.key.expose()),
             (DOMAIN_CA, &*of_domain.certificate, of_domain.key.expose()),
@@ -249,11 +250,10 @@ impl Authority {
 
     /// Whether a certificate names this CA as its issuer.
     fn has_issued(&self, certificate: &str) -> Result<bool> {
-        let (leaf, ca) = (first(certificate)?, first(&self.certificate)?);
-        let (leaf, ca) = (
-            X509Certificate::from_der(&leaf)?.1,
-            X509Certificate::from_der(&ca)?.1,
-        );
+        let leaf = first(certificate)?;
+        let ca = first(&self.certificate)?;
+        let leaf = X509Certificate::from_der(&leaf)?.1;
+        let ca = X509Certificate::from_der(&ca)?.1;
         Ok(leaf.issuer() == ca.subject())
     }
 

@@ -59,7 +59,8 @@ impl Invitation {
     /// The text that people copy.
     #[must_use]
     pub fn text(&self) -> Secret {
-        let (address, secret) = (&self.address, self.secret.expose());
+        let address = &self.address;
+        let secret = self.secret.expose();
         Secret::new(format!("{address}/{}/{secret}", self.fingerprint))
     }
 }

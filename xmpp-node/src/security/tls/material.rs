@@ -183,7 +183,8 @@ impl PeerMaterial {
         usage: Use,
     ) -> Result<Self, Vec<Fault>> {
         let name = |key: &str| format!("{section}{key}");
-        let (cert_key, key_key) = (name("certificate"), name("key"));
+        let cert_key = name("certificate");
+        let key_key = name("key");
         let trust_key = name(files.trust.key());
         let keys = (cert_key.as_str(), key_key.as_str());
         let chain = certificates(reading, keys.0, &files.certificate);
@@ -228,7 +229,8 @@ impl PeerMaterial {
             (Err(IdentityError::NoRole), _) if matches!(trusted, Trusted::Pinned(_)) => {}
             (Err(error), _) => return Err(fault(error.to_string())),
             (Ok(identity), Some(role)) if *role != identity => {
-                let (found, wanted) = (identity.uri(), role.uri());
+                let found = identity.uri();
+                let wanted = role.uri();
                 return Err(fault(format!(
                     "is a certificate for {found}, not for {wanted}"
                 )));

@@ -24,7 +24,8 @@ pub async fn watch(
     let mut hangup = signal(SignalKind::hangup())?;
     let mut ticks = interval(INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (mut known, mut unrenewed) = (None, None);
+    let mut known = None;
+    let mut unrenewed = None;
     warn(&tls);
     loop {
         tokio::select! {
@@ -45,7 +46,8 @@ pub async fn watch(
 
 /// Renews what is due, and returns why it cannot. That is logged unless it was `known` before.
 fn renew(tls: &Tls, known: Option<String>) -> Option<String> {
-    let (domain, now) = (&tls.files.component.domain, jiff::Timestamp::now());
+    let domain = &tls.files.component.domain;
+    let now = jiff::Timestamp::now();
     let renewed = authorities::renew(tls.ca_dir()?, domain, now);
     if matches!(renewed, Ok(true)) {
         tracing::info!("the certificate for clients was renewed");

@@ -60,7 +60,8 @@ impl Destination {
         };
         let id = u64::from_le_bytes(sealing::random().map_err(internal)?) | 1;
         let database = login.database(cluster, &epochs(id)).map_err(unusable)?;
-        let (owner, place) = (database.owner().map_err(unusable)?, database.place());
+        let owner = database.owner().map_err(unusable)?;
+        let place = database.place();
         let unfinished = dir.join(UNFINISHED);
         if fs::read_to_string(&unfinished).is_ok_and(|it| it == owner.epoch.to_string()) {
             let left = login.database(cluster, &epochs(owner.epoch));

@@ -137,7 +137,8 @@ impl Store {
         key: &SealingKey,
         through: u64,
     ) -> Option<(Checksums, Option<LastRow>)> {
-        let (mut all, mut last_row) = (Vec::new(), None);
+        let mut all = Vec::new();
+        let mut last_row = None;
         let add = |record: &Record| {
             // A tombstone takes the number of its message, which then counts as erased.
             if record.change.is_tombstone() {

@@ -40,10 +40,8 @@ impl Unsigned<'_> {
         });
         let headers = headers.collect::<Vec<_>>().concat();
 
-        let (day, time) = (
-            now.strftime("%Y%m%d"),
-            now.strftime("%Y%m%dT%H%M%SZ").to_string(),
-        );
+        let day = now.strftime("%Y%m%d");
+        let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
         let scope = format!("{day}/{}/s3/aws4_request", bucket.region);
         let own = [
             ("X-Amz-Algorithm", ALGORITHM),

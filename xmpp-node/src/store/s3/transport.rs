@@ -258,7 +258,9 @@ fn page(text: &str) -> Option<(Vec<String>, Option<String>)> {
     let page: Page = quick_xml::de::from_str(text)
         .ok()
         .filter(|_| text.contains("ListBucket"))?;
-    let (mut keys, mut next, mut is_encoded) = (Vec::new(), None, false);
+    let mut keys = Vec::new();
+    let mut next = None;
+    let mut is_encoded = false;
     for child in page.children {
         match child {
             Child::Contents { key } => keys.push(key),

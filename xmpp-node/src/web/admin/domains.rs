@@ -124,7 +124,8 @@ fn put(form: &Form, name: String, present: Option<&DomainStatus>) -> Request {
 }
 
 async fn add(admin: Admin, mut form: Form) -> Page {
-    let (known, name) = (all(&admin).await?, dns_name::normal(&form.trimmed("name")));
+    let known = all(&admin).await?;
+    let name = dns_name::normal(&form.trimmed("name"));
     let request = |form: &Form| match known.iter().any(|it| it.name == name) {
         true => Err(invalid("name", "this domain already exists")),
         false => Ok(put(form, name, None)),

@@ -27,10 +27,8 @@ impl<S: Send + Sync> FromRequest<S> for Form {
     type Rejection = FormRejection;
 
     async fn from_request(request: Request, state: &S) -> Result<Self, FormRejection> {
-        let (path, is_sent) = (
-            request.uri().path().to_owned(),
-            request.method() == Method::POST,
-        );
+        let path = request.uri().path().to_owned();
+        let is_sent = request.method() == Method::POST;
         let axum::Form(values) = axum::Form::from_request(request, state).await?;
         Ok(Self {
             path,
@@ -120,11 +118,13 @@ impl Form {
                 .is_some_and(|(field, _)| field == name)
         });
         self.is_placed.fetch_or(fault.is_some(), Ordering::Relaxed);
-        let (hint_id, fault_id) = (format!("{name}-hint"), format!("{name}-fault"));
+        let hint_id = format!("{name}-hint");
+        let fault_id = format!("{name}-fault");
         let described = fault
             .map(|_| &fault_id)
             .or_else(|| (!hint.is_empty()).then_some(&hint_id));
-        let (is_wrong, invalid) = (fault.is_some(), fault.map(|_| "true"));
+        let is_wrong = fault.is_some();
+        let invalid = fault.map(|_| "true");
         let label = html! { label for=(name) { (label) } };
         let input = |kind: &str, value: Option<&str>, complete: &str, is_exact: bool| {
             html! {

@@ -74,16 +74,15 @@ fn domain(form: &Form) -> Option<String> {
 
 /// The group that a form names.
 async fn details(admin: &Admin, form: &Form) -> Result<GroupDetails, Trouble> {
-    let (name, domain) = (form.get("name").to_owned(), domain(form));
+    let name = form.get("name").to_owned();
+    let domain = domain(form);
     Ok(*admin.request(call::ShowGroup { name, domain }).await?)
 }
 
 async fn show(admin: Admin, form: Form) -> Page {
     let GroupDetails { group, members } = details(&admin, &form).await?;
-    let (name, domain) = (
-        ("name", group.name.as_str()),
-        ("domain", group.domain.as_str()),
-    );
+    let name = ("name", group.name.as_str());
+    let domain = ("domain", group.domain.as_str());
     let take = |field: &str, jid: &str| {
         let dialog = url("/group/take", &[name, domain, (field, jid)]);
         html! { @if admin.may_change() { a href=(dialog) { "Remove" span.unseen { " " (text(jid)) } } } }

@@ -149,7 +149,8 @@ fn grams(text: &str, mut found: impl FnMut(Term)) {
     const CLOSED: (u64, u8) = (0, GRAM_WEIGHT);
 
     // The two n-grams that began last; no n-gram has more than three characters.
-    let (mut older, mut newer) = (CLOSED, CLOSED);
+    let mut older = CLOSED;
+    let mut newer = CLOSED;
     for character in text.chars() {
         if character.is_ascii_whitespace() {
             (older, newer) = (CLOSED, CLOSED);

@@ -99,7 +99,8 @@ impl Candidates {
                 &*self.documents.entry(shard).or_insert(found)
             }
         };
-        let (mut times, mut numbers) = (Vec::new(), Vec::new());
+        let mut times = Vec::new();
+        let mut numbers = Vec::new();
         while times.len() < BLOCKS
             && let Some(Span::Indexed(block, document)) = (self.spans)
                 .pop_front_if(|it| matches!(it, Span::Indexed(block, _) if block.shard == shard))

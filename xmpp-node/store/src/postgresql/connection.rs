@@ -164,7 +164,8 @@ impl Pool {
             (state.endpoint.clone(), state.needed)
         };
         let choice = runtime.block_on(hosts::connect(&self.server, last, needed));
-        let (driver, mut state) = (Driver(Some(runtime)), self.state());
+        let driver = Driver(Some(runtime));
+        let mut state = self.state();
         let Some((endpoint, client)) = choice.best else {
             state.forget();
             return Err(Error::Failed(choice.failures.join("; ")).into());

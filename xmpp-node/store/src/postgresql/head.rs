@@ -100,7 +100,8 @@ pub(super) async fn set_owner(
     epoch: u64,
     cursor: u64,
 ) -> Result<(), Fault> {
-    let (epoch, cursor) = (epoch.cast_signed(), signed(cursor));
+    let epoch = epoch.cast_signed();
+    let cursor = signed(cursor);
     client
         .execute_typed(
             "UPDATE xmpp_store SET cluster = $1, epoch = $2, cursor = $3",

@@ -47,7 +47,9 @@ pub(super) async fn connect(server: &Server, last: Option<Endpoint>, needed: u64
     }
     let mut endpoints = resolve(server, server.hosts.iter(), &mut failures).await;
     endpoints.retain(|it| Some(it) != last.as_ref());
-    let (mut attempts, limit, is_alone) = (JoinSet::new(), server.timeout, endpoints.len() == 1);
+    let mut attempts = JoinSet::new();
+    let limit = server.timeout;
+    let is_alone = endpoints.len() == 1;
     for (at, endpoint) in endpoints.iter().enumerate() {
         let client = log_in(server, endpoint);
         attempts.spawn(async move {
@@ -64,7 +66,8 @@ pub(super) async fn connect(server: &Server, last: Option<Endpoint>, needed: u64
             (at, ranked.await)
         });
     }
-    let (mut results, mut usable) = (attempts.join_all().await, Vec::new());
+    let mut results = attempts.join_all().await;
+    let mut usable = Vec::new();
     results.sort_by_key(|(at, _)| *at);
     for ((at, result), endpoint) in results.into_iter().zip(endpoints) {
         match result {
@@ -125,7 +128,8 @@ async fn resolve(
             (at, host, found)
         });
     }
-    let (mut results, mut endpoints) = (lookups.join_all().await, Vec::new());
+    let mut results = lookups.join_all().await;
+    let mut endpoints = Vec::new();
     results.sort_by_key(|it| it.0);
     for (_, host, found) in results {
         match found {
@@ -143,7 +147,9 @@ fn log_in(
     server: &Server,
     endpoint: &Endpoint,
 ) -> impl Future<Output = Result<Client, String>> + use<> {
-    let (mut config, tls, limit) = (server.config.clone(), server.tls.clone(), server.timeout);
+    let mut config = server.config.clone();
+    let tls = server.tls.clone();
+    let limit = server.timeout;
     match &endpoint.host {
         Host::Tcp(name) => config.host(name),
         Host::Unix(folder) => config.host_path(folder),

@@ -55,10 +55,8 @@ pub(super) async fn layout(client: &Client, collection: i64) -> Result<Layout, F
         .query_typed(statement, &[(&collection, Type::INT8)])
         .await?;
     let block = |row: &tokio_postgres::Row| -> Result<Block, Fault> {
-        let (after, through) = (
-            (row.try_get("after_time")?, row.try_get("after_number")?),
-            schema::place(row)?,
-        );
+        let after = (row.try_get("after_time")?, row.try_get("after_number")?);
+        let through = schema::place(row)?;
         Ok(Block {
             range: Range { after, through },
             shard: row.try_get("shard")?,
@@ -79,7 +77,8 @@ pub(super) async fn step(client: &Client) -> Result<bool, Fault> {
         let Some(collection) = next_collection(client).await? else {
             return Ok(false);
         };
-        let (mut layout, mut tail) = (layout(client, collection).await?, 0);
+        let mut layout = layout(client, collection).await?;
+        let mut tail = 0;
         for gap in layout.gaps() {
             tail = fill(client, collection, &mut layout, gap, &mut left).await?;
         }
@@ -165,7 +164,8 @@ async fn add_block(
     mut range: Range,
     rows: &[tokio_postgres::Row],
 ) -> Result<Place, Fault> {
-    let (mut document, mut numbers) = (Document::new(), Vec::new());
+    let mut document = Document::new();
+    let mut numbers = Vec::new();
     for row in rows {
         range.through = schema::place(row)?;
         numbers.push(range.through.1);
@@ -174,7 +174,8 @@ async fn add_block(
         }
     }
     let shard = layout.add(range);
-    let (prefix, mut terms) = (Prefix::new(collection, shard), String::new());
+    let prefix = Prefix::new(collection, shard);
+    let mut terms = String::new();
     for (term, offsets) in document.terms() {
         terms += &prefix.token(term);
         for (at, offset) in offsets.enumerate() {

@@ -267,7 +267,8 @@ impl Reader<'_> {
 
     /// The condition for the visible rows of the collection, without its number.
     fn visible(&self) -> String {
-        let (content, cursor) = (self.collection.content as i16, signed(self.cursor));
+        let content = self.collection.content as i16;
+        let cursor = signed(self.cursor);
         format!("content + 0 = {content} AND number + 0 <= {cursor} AND {VISIBLE}")
     }
 

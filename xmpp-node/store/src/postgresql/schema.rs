@@ -191,7 +191,8 @@ pub(super) fn replacement(found: &tokio_postgres::Row) -> Result<Record, Fault> 
 
 /// The record that has made a row of `xmpp_erasures`.
 pub(super) fn erasure(row: &tokio_postgres::Row) -> Result<Record, Fault> {
-    let (of, id) = (collection(row)?, row_id(row)?);
+    let of = collection(row)?;
+    let id = row_id(row)?;
     Ok(Record {
         number: unsigned(row, "number")?,
         change: match row.try_get("kind")? {

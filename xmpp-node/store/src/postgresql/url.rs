@@ -195,11 +195,9 @@ impl Server {
 
 /// The last `overriding` ports are those of the parameter `port`, which replace the others.
 fn hosts(parsed: &Config, overriding: usize) -> Result<Vec<Endpoint>, String> {
-    let (hosts, addresses, mut ports) = (
-        parsed.get_hosts(),
-        parsed.get_hostaddrs(),
-        parsed.get_ports(),
-    );
+    let hosts = parsed.get_hosts();
+    let addresses = parsed.get_hostaddrs();
+    let mut ports = parsed.get_ports();
     if overriding > 0 && ports.len() != hosts.len() {
         ports = &ports[ports.len().saturating_sub(overriding)..];
     }

@@ -39,8 +39,12 @@ pub(super) async fn insert(
     records: impl Iterator<Item = &Record>,
     is_upgraded: bool,
 ) -> Result<(), Fault> {
-    let (mut rows, mut peers, mut data) = (Columns::default(), Vec::new(), Vec::new());
-    let (mut erasures, mut last_tags, mut kinds) = (Columns::default(), Vec::new(), Vec::new());
+    let mut rows = Columns::default();
+    let mut peers = Vec::new();
+    let mut data = Vec::new();
+    let mut erasures = Columns::default();
+    let mut last_tags = Vec::new();
+    let mut kinds = Vec::new();
     let mut replacements = Vec::new();
     for Record { number, change } in records {
         let (kind, of, id, last) = match *change {
@@ -235,7 +239,9 @@ pub(super) async fn purge(client: &Client, is_upgraded: bool) -> Result<bool, Fa
         };
         let numbers =
             format!("SELECT number FROM xmpp_rows WHERE {hidden} AND number + 0 < $3 LIMIT $4");
-        let (content, value, number) = (content as i16, signed(value), signed(number));
+        let content = content as i16;
+        let value = signed(value);
+        let number = signed(number);
         let deleted = delete_rows(
             client,
             &numbers,

@@ -106,7 +106,8 @@ pub(super) fn walk<E: From<rusqlite::Error>>(
 fn postings(connection: &Connection, token: &str) -> rusqlite::Result<HashMap<i64, u128>> {
     let mut statement =
         connection.prepare_cached("SELECT doc, col FROM postings WHERE term = ?")?;
-    let (mut found, mut masks) = (statement.query([token])?, HashMap::new());
+    let mut found = statement.query([token])?;
+    let mut masks = HashMap::new();
     while let Some(it) = found.next()? {
         *masks.entry(it.get(0)?).or_insert(0) |= 1 << offset(it)?;
     }
@@ -125,7 +126,8 @@ fn layout(connection: &Connection, key: i64) -> rusqlite::Result<Layout> {
         "SELECT after_time, after_number, time, number, shard, document FROM blocks WHERE collection = ? ORDER BY time, number",
     )?;
     let blocks = statement.query_map([key], |it| {
-        let (after, through) = ((it.get(0)?, it.get(1)?), (it.get(2)?, it.get(3)?));
+        let after = (it.get(0)?, it.get(1)?);
+        let through = (it.get(2)?, it.get(3)?);
         Ok(Block {
             range: Range { after, through },
             shard: it.get(4)?,
@@ -234,10 +236,8 @@ pub(super) fn purge(connection: &Connection) -> Result<bool, Error> {
     let mut statement = connection.prepare_cached(
         "SELECT term, col FROM postings WHERE term >= ? AND term <= ? AND doc = ?",
     )?;
-    let (mut found, mut columns) = (
-        statement.query(params![first, last, document])?,
-        vec![String::new(); BLOCK_ROWS],
-    );
+    let mut found = statement.query(params![first, last, document])?;
+    let mut columns = vec![String::new(); BLOCK_ROWS];
     while let Some(it) = found.next()? {
         columns[offset(it)?].extend([&it.get::<_, String>(0)?, " "]);
     }
@@ -253,7 +253,8 @@ fn change_terms(
     document: i64,
     columns: &[String],
 ) -> Result<(), Error> {
-    let (names, values) = (&*TERM_COLUMNS, ", ?".repeat(BLOCK_ROWS));
+    let names = &*TERM_COLUMNS;
+    let values = ", ?".repeat(BLOCK_ROWS);
     let sql = format!("INSERT INTO terms (terms, rowid, {names}) VALUES ({command}, ?{values})");
     let values =
         std::iter::once(&document as &dyn rusqlite::ToSql).chain(columns.iter().map(|it| it as _));
@@ -358,8 +359,9 @@ fn add_block(
     let mut statement = connection.prepare_cached(&format!(
         "SELECT {COLUMNS} FROM {IN_RANGE} ORDER BY time, number"
     ))?;
-    let (mut found, mut document, mut is_damaged) =
-        (statement.query(bounds(key, range))?, Document::new(), false);
+    let mut found = statement.query(bounds(key, range))?;
+    let mut document = Document::new();
+    let mut is_damaged = false;
     while let Some(it) = found.next()? {
         range.through = (it.get(0)?, it.get(1)?);
         let row = row(it);
@@ -369,9 +371,11 @@ fn add_block(
         }
     }
     drop(found);
-    let (shard, mut id) = (layout.add(range), None);
+    let shard = layout.add(range);
+    let mut id = None;
     if !is_damaged {
-        let (prefix, mut columns) = (Prefix::new(key, shard), vec![String::new(); BLOCK_ROWS]);
+        let prefix = Prefix::new(key, shard);
+        let mut columns = vec![String::new(); BLOCK_ROWS];
         for (term, offsets) in document.terms() {
             let token = prefix.token(term) + " ";
             offsets.for_each(|it| columns[it].push_str(&token));

@@ -87,7 +87,9 @@ pub(super) fn purge_times(connection: &Connection) -> Result<bool, Error> {
 /// Deletes the next rows and inserts them again, unchanged. Returns the number of the last one, if
 /// there were any.
 pub(super) fn pack(connection: &Connection, after: i64) -> Result<Option<i64>, Error> {
-    let (mut rows, mut bytes, mut last) = (Vec::new(), 0, None);
+    let mut rows = Vec::new();
+    let mut bytes = 0;
+    let mut last = None;
     let mut select =
         connection.prepare_cached("SELECT * FROM rows WHERE number > ? ORDER BY number")?;
     let mut found = select.query([after])?;

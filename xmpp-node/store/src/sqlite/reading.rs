@@ -223,7 +223,8 @@ pub(super) fn batch(connection: &Connection, after: u64, through: u64) -> Result
     let is_any_pending: bool = connection
         .prepare_cached(any)?
         .query_row([], |it| it.get(0))?;
-    let (mut bytes, mut seen) = (0, 0);
+    let mut bytes = 0;
+    let mut seen = 0;
     while let Some(it) = found.next()? {
         let (place, key): (Place, i64) = ((it.get(0)?, it.get(1)?), it.get(2)?);
         let number = place.1.cast_unsigned();
@@ -263,7 +264,8 @@ pub(super) fn batch(connection: &Connection, after: u64, through: u64) -> Result
 fn erasure(connection: &Connection, columns: &rusqlite::Row<'_>) -> Result<Option<Record>, Error> {
     let (number, kind, key, time, first, last): (i64, i64, i64, i64, i64, i64) =
         columns.try_into()?;
-    let (collection, time) = (collection_of(key)?, time.cast_unsigned());
+    let collection = collection_of(key)?;
+    let time = time.cast_unsigned();
     let change = match kind {
         ROWS => Change::Erase(
             collection,

@@ -214,7 +214,9 @@ fn insert(
     collection: Collection,
     row: &Row,
 ) -> Result<(), Error> {
-    let (key, id, data) = (key(collection), row.id, &row.data.0[..]);
+    let key = key(collection);
+    let id = row.id;
+    let data = &row.data.0[..];
     let checksum = checksum(key, id, &row.peer, data);
     statement.execute(params![
         signed(number),
@@ -300,12 +302,10 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
             ));
         }
         Change::Erase(collection, id, last) => {
-            let (key, time, first, last) = (
-                key(collection),
-                signed(id.time),
-                tag_key(id.tag),
-                tag_key(last),
-            );
+            let key = key(collection);
+            let time = signed(id.time);
+            let first = tag_key(id.tag);
+            let last = tag_key(last);
             indexing::delete(
                 connection,
                 "DELETE FROM rows WHERE collection = ? AND time = ? AND tag BETWEEN ? AND ?",
@@ -315,7 +315,8 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
         }
         Change::Replace(collection, ref row) => {
             overwrite(connection, collection, row)?;
-            let (time, tag) = (signed(row.id.time), tag_key(row.id.tag));
+            let time = signed(row.id.time);
+            let tag = tag_key(row.id.tag);
             [number, REPLACEMENT, key(collection), time, tag, tag]
         }
         Change::EraseAll(collection) => {
@@ -326,7 +327,8 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
             [number, COLLECTION, key(collection), 0, 0, 0]
         }
         Change::Expire(content, time) => {
-            let (content, time) = (content_key(content), signed(time));
+            let content = content_key(content);
+            let time = signed(time);
             // It hides all that these hide. One that has begun goes on, or a long purge would never
             // reach the last collections.
             run(

@@ -35,7 +35,8 @@ impl Converter {
         is_room: bool,
         given: api::Message,
     ) -> Result<Message, String> {
-        let (time, now) = (given.time.unix_ms(), self.now.unix_ms());
+        let time = given.time.unix_ms();
+        let now = self.now.unix_ms();
         if time > now {
             return Err("its time is in the future: check the clocks, and import again".to_owned());
         }
@@ -71,7 +72,8 @@ impl Converter {
 pub(crate) fn chunks(messages: Vec<Message>) -> impl Iterator<Item = Vec<Message>> {
     let mut rest = messages.into_iter().peekable();
     std::iter::from_fn(move || {
-        let (mut chunk, mut bytes) = (Vec::new(), 0);
+        let mut chunk = Vec::new();
+        let mut bytes = 0;
         while let Some(message) =
             rest.next_if(|it| bytes == 0 || bytes + it.size() <= WINDOW as u64)
         {

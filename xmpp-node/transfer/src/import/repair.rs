@@ -155,7 +155,8 @@ fn invalid_settings(node: &api::PepNode) -> Vec<String> {
 /// Removes each invalid `<jid/>` from archive preferences, and returns their number.
 fn remove_invalid_addresses(parse: &Parse, text: &mut String) -> usize {
     let mut parts = text.split("<jid>");
-    let (mut kept, mut removed) = (parts.next().unwrap_or_default().to_owned(), 0);
+    let mut kept = parts.next().unwrap_or_default().to_owned();
+    let mut removed = 0;
     for part in parts {
         let is_invalid = |jid: &str| {
             xml::element(&format!("<jid>{jid}</jid>"))

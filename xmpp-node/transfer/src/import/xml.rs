@@ -34,7 +34,8 @@ pub(super) fn element(text: &str) -> Result<Element, String> {
 /// is stored as it was before.
 pub(super) fn checked(text: &str) -> Result<String, String> {
     element(text)?;
-    let (text, added) = (text.trim(), format!(" xmlns:stream='{}'", ns::STREAMS));
+    let text = text.trim();
+    let added = format!(" xmlns:stream='{}'", ns::STREAMS);
     let (name, rest) = text.split_at(text.find([' ', '>', '\t', '\r', '\n']).unwrap_or_default());
     Ok([name, rest.strip_prefix(&added).unwrap_or(rest)].concat())
 }

@@ -82,7 +82,8 @@ pub fn take_freed(
     steps: &mut Vec<Step>,
     done: &mut Merged,
 ) -> Vec<(usize, Jid)> {
-    let (mut removed, mut reused) = (Vec::new(), BTreeSet::new());
+    let mut removed = Vec::new();
+    let mut reused = BTreeSet::new();
     for (record, command) in steps.iter().filter(|_| !request.follows.is_empty()) {
         if let transfer::Command::User(user, _) = command
             && user

@@ -30,7 +30,8 @@ impl Account {
     pub fn new(name: &str, password: &str) -> Result<Self, PasswordError> {
         check_name(name)?;
         check_password(password)?;
-        let (mut salt, mut hash) = (vec![0; SALT_BYTES], vec![0; HASH_BYTES]);
+        let mut salt = vec![0; SALT_BYTES];
+        let mut hash = vec![0; HASH_BYTES];
         SystemRandom::new()
             .fill(&mut salt)
             .map_err(|_| PasswordError::Random)?;
@@ -60,7 +61,8 @@ impl Account {
             salt,
             hash,
         } = &self.0;
-        let (salt, hash) = (BASE64.encode(salt), BASE64.encode(hash));
+        let salt = BASE64.encode(salt);
+        let hash = BASE64.encode(hash);
         let role = if *role == Role::Admin { ADMIN } else { "" };
         format!("{name}:{SCHEME}{iterations}${salt}${hash}{role}")
     }

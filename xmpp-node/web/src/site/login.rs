@@ -60,7 +60,8 @@ pub(super) async fn log_in(
             if let Some(before) = before {
                 site.0.sessions.end(&before);
             }
-            let (cookie, seconds) = (&site.0.cookie, LIFETIME.as_secs());
+            let cookie = &site.0.cookie;
+            let seconds = LIFETIME.as_secs();
             let set = |cookie: &str, value: &str, seconds: u64| {
                 let flags = "HttpOnly; Secure; SameSite=Strict";
                 let set = format!("{cookie}={value}; Path=/; Max-Age={seconds}; {flags}");

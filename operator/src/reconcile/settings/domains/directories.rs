@@ -98,7 +98,8 @@ async fn vet(
         let status = node.domains.iter().find(|it| it.name == domain)?;
         status.directory.clone()
     };
-    let (at, has_one) = (entry.thing.field(), in_force(leader).is_some());
+    let at = entry.thing.field();
+    let has_one = in_force(leader).is_some();
     let Some(failure) = failure else {
         // A member notices the end of a failure only when it calls the directory.
         for node in ctx.view.statuses() {

@@ -106,7 +106,8 @@ fn chart_objects(
     ctx: &ReconcileContext<'_>,
     asked: &JitsiSpec,
 ) -> (BTreeSet<String>, BTreeSet<String>) {
-    let (objects, read) = (asked.chart_objects(), &ctx.observed.secrets.chart.objects);
+    let objects = asked.chart_objects();
+    let read = &ctx.observed.secrets.chart.objects;
     let those = |exists: bool| {
         let objects = objects.iter().filter(|it| read.get(*it) == Some(&exists));
         objects.map(shown).collect()
@@ -123,7 +124,8 @@ fn lost(object: &str) -> Fault {
 }
 
 fn unapproved(ctx: &ReconcileContext<'_>, asked: &JitsiSpec) -> Option<Fault> {
-    let (cluster, names) = (ctx.cluster, &ctx.cluster.names);
+    let cluster = ctx.cluster;
+    let names = &ctx.cluster.names;
     let is_approved = cluster
         .annotations
         .get(APPLY_JITSI_CHART)

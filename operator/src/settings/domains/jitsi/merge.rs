@@ -46,10 +46,8 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
     // The chart enables guests by default, which means nothing without authentication.
     if theirs.login != JitsiLogin::Anonymous {
         merge.login(&mut ours.login, theirs.login);
-        let (field, variable) = (
-            ("guests", asked.guests.is_some()),
-            merge.first_set(&["ENABLE_GUESTS"]),
-        );
+        let field = ("guests", asked.guests.is_some());
+        let variable = merge.first_set(&["ENABLE_GUESTS"]);
         merge.take(field, variable, &mut ours.guests, theirs.guests);
     }
     merge.features(&mut ours.features, &theirs.features);

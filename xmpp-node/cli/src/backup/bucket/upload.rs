@@ -144,7 +144,8 @@ impl Upload<'_> {
         let compare = observed(async {
             let object = self.bucket.0.store().get(&self.path).await?;
             let length = object.meta.size;
-            let (mut pieces, mut found) = (object.into_stream(), Vec::new());
+            let mut pieces = object.into_stream();
+            let mut found = Vec::new();
             while found.len() < expected.len()
                 && let Some(piece) = pieces.try_next().await?
             {
@@ -159,7 +160,8 @@ impl Upload<'_> {
     }
 
     fn read(&self, offset: u64, bytes: u64) -> Result<Vec<u8>, Failure> {
-        let (mut file, mut part) = (self.file, Vec::new());
+        let mut file = self.file;
+        let mut part = Vec::new();
         file.seek(SeekFrom::Start(offset))
             .map_err(|error| scratch(&error))?;
         file.take(bytes)

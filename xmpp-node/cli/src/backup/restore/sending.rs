@@ -98,7 +98,8 @@ impl Ready {
     }
 
     fn replay(self, out: &mut Outgoing, meter: &Meter) -> Result<u64, Failure> {
-        let (mut replay, chosen) = (Replay::default(), &self.chosen);
+        let mut replay = Replay::default();
+        let chosen = &self.chosen;
         for (member, (location, _)) in self.ancestors.iter().zip(chosen.file.iter().cycle()) {
             let file = member
                 .locked(location, meter)

@@ -64,8 +64,9 @@ impl<'a> Job<'a> {
         let newest = dated::made_by(&names, &cluster, Timestamp::now())
             .first()
             .map(|it| it.name.to_owned());
-        let (location, lock, meter) =
-            (location.clone(), Arc::clone(&self.lock), self.meter.clone());
+        let location = location.clone();
+        let lock = Arc::clone(&self.lock);
+        let meter = self.meter.clone();
         let find = move || match newest {
             Some(newest) => Ok(chain::previous(&location, &newest, &lock, days, &meter)),
             None => Ok(Err(Restart::Ordinary(
@@ -125,7 +126,8 @@ impl<'a> Job<'a> {
     }
 
     pub(super) fn stored(&self, written: Written, place: String, name: String) -> Stored {
-        let (contents, now) = (&written.contents, Timestamp::now());
+        let contents = &written.contents;
+        let now = Timestamp::now();
         let made = contents.label.made;
         let ahead = (made > dated::horizon(now)).then(|| Warning {
             problem: format!(
@@ -202,12 +204,10 @@ impl Stored {
         };
         let mut others = dated::others(&names, new, keep);
         if let Some(keep) = keep.filter(|_| !others.surplus.is_empty()) {
-            let (location, listed, name, meter) = (
-                location.clone(),
-                names.clone(),
-                self.name.clone(),
-                meter.clone(),
-            );
+            let location = location.clone();
+            let listed = names.clone();
+            let name = self.name.clone();
+            let meter = meter.clone();
             let found =
                 blocking(move || Ok(uncounted(&location, &listed, &name, keep, &meter))).await?;
             others = dated::others(&names, new, Some(keep + found.len()));

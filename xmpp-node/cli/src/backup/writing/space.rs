@@ -170,7 +170,8 @@ pub(super) async fn making_space<T>(
         // The new backup may be smaller, so a failure here is not the end.
         let _ = folder.free(removed);
     }
-    let (mut outcome, before) = (attempt().await, removed.len());
+    let mut outcome = attempt().await;
+    let before = removed.len();
     if outcome.as_ref().is_err_and(|it| it.is_full) {
         folder.free(removed)?;
     }

@@ -59,7 +59,8 @@ struct Files<'a> {
 impl Files<'_> {
     /// Follows a backup's chain to its full backup.
     fn is_usable(&mut self, name: &str) -> bool {
-        let (mut name, mut expected) = (name.to_owned(), None);
+        let mut name = name.to_owned();
+        let mut expected = None;
         for _ in 0..chain::MAX_FILES {
             let entry = self.read.entry(name);
             let head = match entry

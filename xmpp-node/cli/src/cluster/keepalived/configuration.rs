@@ -30,7 +30,8 @@ pub(super) struct Instance {
 pub(super) fn text(check: &Check, instances: &[Instance]) -> Result<String, Failure> {
     refuse_equal_router_ids(instances)?;
 
-    let (program, dir) = (word(&check.program)?, word(&check.dir)?);
+    let program = word(&check.program)?;
+    let dir = word(&check.dir)?;
     let user = check.user.as_deref().unwrap_or("root");
     let addresses: Vec<String> = instances.iter().map(|it| it.address.to_string()).collect();
     let addresses = addresses.join(" ");
@@ -82,7 +83,8 @@ impl Instance {
             address, interface, ..
         } = self;
         let name = address.to_string().replace(['.', ':'], "_");
-        let (router_id, priority) = (self.router_id(), self.priority());
+        let router_id = self.router_id();
+        let priority = self.priority();
         format!(
             r"
 vrrp_instance xmpp_{name} {{

@@ -14,11 +14,15 @@ struct Header {
 }
 
 pub(super) fn read(text: &str) -> Result<List, String> {
-    let (mut list, mut header, mut heading) = (List::default(), None, None);
-    let (mut rest, mut number) = (text, 1);
+    let mut list = List::default();
+    let mut header = None;
+    let mut heading = None;
+    let mut rest = text;
+    let mut number = 1;
     while !rest.is_empty() {
         let whole = rest.split('\n').next().unwrap_or_default();
-        let (line, mut length) = (whole.trim(), whole.len());
+        let line = whole.trim();
+        let mut length = whole.len();
         let is_blank = line.chars().all(|c| c == ' ' || DELIMITERS.contains(&c));
 
         // Files that were joined repeat their header.
@@ -165,7 +169,8 @@ fn hosts(names: &str, domains: &mut Vec<String>) -> Result<Option<String>, Strin
 /// The cells of the record of CSV (RFC 4180) with which a text begins, and its length without the
 /// end of the line.
 fn record(text: &str, delimiter: char) -> (Vec<String>, usize) {
-    let (mut cells, mut rest) = (Vec::new(), text);
+    let mut cells = Vec::new();
+    let mut rest = text;
     loop {
         let (cell, after) = quoted(rest.trim_start_matches(' '), delimiter).unwrap_or_else(|| {
             let (cell, after) = rest.split_at(rest.find([delimiter, '\n']).unwrap_or(rest.len()));
@@ -182,7 +187,8 @@ fn record(text: &str, delimiter: char) -> (Vec<String>, usize) {
 /// A cell in quotes and the text after it. A stray quote is ordinary text, so that it cannot
 /// swallow the next rows.
 fn quoted(text: &str, delimiter: char) -> Option<(String, &str)> {
-    let (mut cell, mut rest) = (String::new(), text.strip_prefix('"')?);
+    let mut cell = String::new();
+    let mut rest = text.strip_prefix('"')?;
     loop {
         let (part, after) = rest.split_once('"')?;
         cell += part;

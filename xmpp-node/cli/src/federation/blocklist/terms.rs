@@ -15,7 +15,8 @@ use Token::{Sign, Text, Word};
 
 pub(super) fn read(text: &str) -> Result<List, String> {
     let (tokens, lines) = tokens(text)?;
-    let (mut list, mut rest) = (List::default(), &tokens[..]);
+    let mut list = List::default();
+    let mut rest = &tokens[..];
     // The line of the brace that is open.
     let mut open = None;
     while !rest.is_empty() {
@@ -94,7 +95,8 @@ fn check_name(name: &str) -> Result<(), String> {
 /// The tokens of a text, and the line of each.
 fn tokens(text: &str) -> Result<(Vec<Token<'_>>, Vec<usize>), String> {
     let is_word = |c: char| c.is_alphanumeric() || c == '_';
-    let (mut tokens, mut lines) = (Vec::new(), Vec::new());
+    let mut tokens = Vec::new();
+    let mut lines = Vec::new();
     for (line, number) in text.lines().zip(1..) {
         let mut rest = line.trim_start();
         while let Some(first) = rest.chars().next()

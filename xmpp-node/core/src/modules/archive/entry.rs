@@ -63,7 +63,8 @@ impl MessageId {
         }
         let collection = open_for_room(cx, room);
         let mut entry = Self::new(cx, collection, message)?;
-        let (now, rooms) = (entry.id.time, &cx.state(THIS).rooms);
+        let now = entry.id.time;
+        let rooms = &cx.state(THIS).rooms;
         let last = rooms.get(room.as_str()).map_or(0, |it| it.time);
         entry.id.time = (last + 1).clamp(now, now + MAX_LEAD).max(last);
         note_room(cx, room, collection, entry.id.time);
@@ -79,7 +80,8 @@ impl MessageId {
         added: &Xml,
     ) {
         let data = Data(String::from(message.forwarded(added)).into());
-        let (id, peer) = (self.id, peer.to_owned());
+        let id = self.id;
+        let peer = peer.to_owned();
         store::append(cx, Change::Put(self.collection, Row { id, peer, data }));
         cx.note_archived(self);
     }
@@ -94,7 +96,8 @@ impl MessageId {
     ) {
         let foreign = (known != self.id.to_string()).then(|| stanza_id(known, owner));
         let data = Data(String::from(tombstone.forwarded(&foreign.unwrap_or_default())).into());
-        let (id, peer) = (self.id, peer.to_owned());
+        let id = self.id;
+        let peer = peer.to_owned();
         store::replace(cx, self.collection, Row { id, peer, data });
     }
 }
@@ -229,7 +232,8 @@ pub(super) fn charge(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Ou
     if cx.level() >= Level::ARCHIVE_ROW_QUOTA {
         return None;
     }
-    let (client, today) = (cx.jid_of(envelope.sender)?, cx.now() / (24 * HOUR));
+    let client = cx.jid_of(envelope.sender)?;
+    let today = cx.now() / (24 * HOUR);
     let sent = cx.change_user(THIS, client.entity()?, |it| {
         // The clock of a new leader may be behind.
         let (day, before) = it.sent.max((today, 0));

@@ -20,7 +20,8 @@ fn readdressed(owner: BareJid<'_>, row: &Row) -> Option<RoutedStanza> {
         tag_len: u32::try_from(end_of_tag(&row.data.0)?).ok()?,
         bytes: row.data.0.clone(),
     };
-    let (from, to) = (message.from()?, message.to()?);
+    let from = message.from()?;
+    let to = message.to()?;
     let is_received = BareJid::of(&from) == BareJid::of(&row.peer);
     let old = BareJid::of(if is_received { &to } else { &from })?;
     if old == owner || old.domain() != owner.domain() {

@@ -90,13 +90,11 @@ fn metadata(
         (Some(only), None) if page.is_complete => end("start", only) + end("end", only),
         (Some(first), None) => {
             // The request keeps the first answer until the second one comes.
-            let (request, query) = (
-                request.with(None, &end("start", first)),
-                Query {
-                    backwards: true,
-                    ..lookup.query.clone()
-                },
-            );
+            let request = request.with(None, &end("start", first));
+            let query = Query {
+                backwards: true,
+                ..lookup.query.clone()
+            };
             return match store::look_up(cx, lookup.session, &request, query) {
                 Outcome::Error(condition) => Some(Err(condition)),
                 _ => None,
@@ -135,7 +133,8 @@ pub(super) fn outline(lookup: &Lookup, page: &Page) -> Option<Page> {
 
 /// Queues a request for each row of an outline, and then the result.
 pub(super) fn defer(cx: &mut Effects<'_>, lookup: &Lookup, number: u64, outline: &Page) {
-    let (session, request) = (lookup.session, lookup.request());
+    let session = lookup.session;
+    let request = lookup.request();
     let [from, to, id] =
         [request.from(), request.to(), request.id()].map(Option::unwrap_or_default);
     let attributes = [("from", &*from), ("to", &to), ("id", &id), ("type", "get")];

@@ -104,7 +104,8 @@ pub(in crate::modules) fn import(
     };
     let mut history = Vec::new();
     for message in messages {
-        let (mut stanza, id) = (message.stanza(), message.row_id());
+        let mut stanza = message.stanza();
+        let id = message.row_id();
         // Other servers store the real JID of each sender, and hide it when they answer.
         if shows_addresses == Some(false) {
             stanza = stanza.without_child("x", ns::MUC_USER);

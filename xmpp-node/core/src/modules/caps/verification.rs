@@ -20,7 +20,9 @@ pub(super) fn has_hash(text: &str, key: &str) -> bool {
 
 /// The verification string of an answer (XEP-0115, 5.1).
 pub(super) fn verification(query: &Child<'_>) -> String {
-    let (mut identities, mut features, mut forms) = (Vec::new(), Vec::new(), Vec::new());
+    let mut identities = Vec::new();
+    let mut features = Vec::new();
+    let mut forms = Vec::new();
     for child in query.children() {
         let value = |name| child.value(name).unwrap_or_default().into_owned();
         match child.name {

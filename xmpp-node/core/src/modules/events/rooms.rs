@@ -55,7 +55,8 @@ fn join(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) -> Option<Entry> {
         return None;
     }
 
-    let (occupant, now) = (occupant(cx, room, nick, client)?, cx.now());
+    let occupant = occupant(cx, room, nick, client)?;
+    let now = cx.now();
     cx.change_state(THIS, |it| it.joins.insert(key, now));
     entry(cx, Kind::RoomJoined, room, Some(occupant))
 }
@@ -80,7 +81,8 @@ fn entry(
     room: BareJid<'_>,
     occupant: Option<OccupantInfo>,
 ) -> Option<Entry> {
-    let (domain, found) = (domain_of(router, room)?, muc::find_room(router, room)?);
+    let domain = domain_of(router, room)?;
+    let found = muc::find_room(router, room)?;
     let info = RoomInfo {
         jid: room.to_jid(),
         parent: found.traits.parent.clone(),

@@ -90,7 +90,8 @@ pub(super) fn iq(
 /// The stanza at the end of a path of children. `None` also if it could depend on a prefix that is
 /// declared outside of its content, or if it is an error.
 fn unwrapped(outer: &RoutedStanza, path: &[&str]) -> Option<RoutedStanza> {
-    let (mut children, mut inner) = (outer.children(), None);
+    let mut children = outer.children();
+    let mut inner = None;
     for name in path {
         let child = children
             .find(|it| it.name == *name)

@@ -112,7 +112,8 @@ impl State {
 
     /// Gives all entries of a user a new JID, or removes them.
     pub(super) fn move_user(&mut self, old: &str, new: Option<&str>) {
-        let (seats, noted) = (self.seats.take(old), self.backlog.seats.take(old));
+        let seats = self.seats.take(old);
+        let noted = self.backlog.seats.take(old);
         let was_noted = self.backlog.users.remove(old).is_some();
         for (room, _) in &seats {
             self.holders.remove(room, old);
@@ -225,7 +226,8 @@ impl<V: ChecksumInput + Clone> Pairs<V> {
 
     pub(super) fn pop(&mut self) -> Option<(String, String)> {
         let (first, second) = self.pairs().next()?;
-        let (first, second) = (first.to_owned(), second.to_owned());
+        let first = first.to_owned();
+        let second = second.to_owned();
         self.remove(&first, &second);
         Some((first, second))
     }

@@ -69,7 +69,8 @@ impl Invitation {
             Kind::Contact => ("roster", ""),
             Kind::ContactOrAccount => ("roster", ";ibr=y"),
         };
-        let (local, domain) = (local.unwrap_or_default(), self.address.domain());
+        let local = local.unwrap_or_default();
+        let domain = self.address.domain();
         format!("xmpp:{local}{domain}?{action};preauth={token}{more}")
     }
 }

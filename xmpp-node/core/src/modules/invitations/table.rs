@@ -133,7 +133,8 @@ impl Table {
         if self.pending.contains_key(&hash) {
             return Err(ConfigureError::Changed);
         }
-        let (owner, is_of_user) = (new.owner().map(Jid::as_str), new.creator.is_some());
+        let owner = new.owner().map(Jid::as_str);
+        let is_of_user = new.creator.is_some();
         let (is_full, of_owner) = match is_of_user {
             true => (self.of_users >= OF_USERS, OF_USER),
             false => (self.pending.len() - self.of_users >= OF_ADMINISTRATORS, 1),

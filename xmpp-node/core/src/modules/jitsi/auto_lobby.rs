@@ -25,7 +25,8 @@ pub(super) fn follow_token(
     room: BareJid<'_>,
     session: SessionId,
 ) {
-    let (rules, claims) = (rules(cx), claims(cx, session));
+    let rules = rules(cx);
+    let claims = claims(cx, session);
     if rules.token_lobby_on_demand && claims.needs_lobby {
         if lobby::lobby_of(cx, room).is_none() {
             open(cx, site, room);
@@ -38,7 +39,8 @@ pub(super) fn follow_token(
 
 /// Whether the token of a session bypasses the lobby.
 pub(super) fn bypasses(router: &Router, session: SessionId) -> bool {
-    let (rules, claims) = (rules(router), claims(router, session));
+    let rules = rules(router);
+    let claims = claims(router, session);
     let has_token = || standing(router, session).is_some_and(|it| it.token.is_some());
     rules.token_lobby_bypass && claims.bypasses_lobby
         || rules.token_lobby_on_demand && !claims.needs_lobby && has_token()

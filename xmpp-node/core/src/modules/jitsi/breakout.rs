@@ -27,7 +27,8 @@ const EMPTY: (u64, u64) = (5_000, 60_000);
 const BATCH_SIZE: usize = 4096;
 
 pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(), StanzaCondition> {
-    let (site, command) = (request.site, request.child("breakout_rooms")?);
+    let site = request.site;
+    let command = request.child("breakout_rooms")?;
     let main = main_room(cx, request.moderator(cx, None)?.room()?);
     let main = main.entity().ok_or(REFUSED)?;
     let name = command
@@ -42,7 +43,8 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     match command.value("type").as_deref() {
         Some("features/breakout-rooms/add") => add(cx, site, main, &name?)?,
         Some("features/breakout-rooms/rename") => {
-            let (room, name) = (named?, name?);
+            let room = named?;
+            let name = name?;
             change(cx, main, |it| {
                 it.breakouts.insert(room.as_str(), name.to_string())
             });
@@ -220,7 +222,8 @@ pub(super) fn settle(cx: &mut Effects<'_>, site: &Site, main: BareJid<'_>) {
     let (Some(found), Some(room)) = (conference(cx, main), muc::find_room(cx, main)) else {
         return;
     };
-    let (head, was_pinned) = (&found.head, room.traits.pinned);
+    let head = &found.head;
+    let was_pinned = room.traits.pinned;
     let is_awaited = head.awaits_host || head.lobby.is_some() && rules(cx).opens_lobbies();
     let grace = (head.room_counter > 0)
         .then_some(EMPTY.0)

@@ -38,8 +38,10 @@ enum Change<'a> {
 }
 
 pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(), StanzaCondition> {
-    let (command, seat) = (request.child("file-sharing")?, request.seat(cx, None)?);
-    let (site, room) = (request.site, seat.room()?);
+    let command = request.child("file-sharing")?;
+    let seat = request.seat(cx, None)?;
+    let site = request.site;
+    let room = seat.room()?;
     let is_owner = muc::affiliation_of(cx, room, request.from.bare_str()) == Affiliation::Owner;
     if !permissions::allows(cx, request.sender, "file-upload").unwrap_or(is_owner) {
         return Err(StanzaCondition::Forbidden);

@@ -139,7 +139,8 @@ fn admit_to_conference(
         from,
         stanza,
     } = *request;
-    let (features, is_host) = (&site.features, is_host(cx, site, sender, from));
+    let features = &site.features;
+    let is_host = is_host(cx, site, sender, from);
     let lacks_host =
         features.wait_for_host && conference(cx, room).is_none_or(|it| !it.head.had_host);
     if lacks_host && !is_host {

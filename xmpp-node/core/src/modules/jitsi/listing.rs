@@ -117,7 +117,8 @@ pub(super) fn update(cx: &mut Effects<'_>, site: &Site, main: BareJid<'_>) {
         .map(|(_, nick, _)| nick.clone())
         .collect();
     nicks.sort_unstable();
-    let (people, most) = (found.attendees.len(), STEP.0.div_ceil(stanza.bytes.len()));
+    let people = found.attendees.len();
+    let most = STEP.0.div_ceil(stanza.bytes.len());
     let last = nicks.get(most - 1).filter(|_| nicks.len() > most).cloned();
     nicks.truncate(most);
     let rooms: Vec<Jid> = all_rooms(cx, main).map(BareJid::to_jid).collect();

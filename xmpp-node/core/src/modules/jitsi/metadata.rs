@@ -49,10 +49,8 @@ struct Assignment<'a> {
 
 pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(), StanzaCondition> {
     let command = request.child("room_metadata")?;
-    let (seat, text) = (
-        request.moderator(cx, Some(&command.value("room").ok_or(REFUSED)?))?,
-        command.text(),
-    );
+    let seat = request.moderator(cx, Some(&command.value("room").ok_or(REFUSED)?))?;
+    let text = command.text();
     let room = seat.room()?;
     if text.len() as u64 > BYTES {
         return Err(cx.exceeds(TOO_LARGE));

@@ -58,10 +58,8 @@ struct Medium<'a> {
 }
 
 pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(), StanzaCondition> {
-    let (command, seat) = (
-        request.child("av_moderation")?,
-        request.moderator_of_main_room(cx)?,
-    );
+    let command = request.child("av_moderation")?;
+    let seat = request.moderator_of_main_room(cx)?;
     let name = MEDIA
         .into_iter()
         .find(|it| command.value("mediaType").as_deref() == Some(it))
@@ -76,12 +74,10 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
         return Ok(());
     }
     let approved = command.value("jidToWhitelist");
-    let (approves, jid) = (
-        approved.is_some(),
-        approved
-            .or_else(|| command.value("jidToBlacklist"))
-            .ok_or(REFUSED)?,
-    );
+    let approves = approved.is_some();
+    let jid = approved
+        .or_else(|| command.value("jidToBlacklist"))
+        .ok_or(REFUSED)?;
     let is_occupant = |(room, nick): &(&str, &str)| {
         room.eq_ignore_ascii_case(medium.room.as_str())
             && muc::find_occupant(cx, medium.room, nick).is_some()

@@ -67,7 +67,8 @@ pub(super) fn announce(
 ) -> Option<Xml> {
     let occupant = muc::find_occupant(cx, presence.room, presence.nick)
         .filter(|it| !site.is_admin(cx, &it.address))?;
-    let (session, is_moderator) = (occupant.session?, occupant.role == Role::Moderator);
+    let session = occupant.session?;
+    let is_moderator = occupant.role == Role::Moderator;
     if standing(cx, session).is_some_and(|it| it.is_moderator) == is_moderator
         && !presence.is_joining
     {

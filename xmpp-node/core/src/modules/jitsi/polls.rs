@@ -87,15 +87,14 @@ struct OldPolls<'a> {
 }
 
 pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(), StanzaCondition> {
-    let (seat, text) = (
-        request.seat(cx, None)?,
-        request.child("json-message")?.text(),
-    );
+    let seat = request.seat(cx, None)?;
+    let text = request.child("json-message")?.text();
     let command: Command = Some(text)
         .filter(|it| it.len() < COMMAND_BYTES)
         .and_then(|it| serde_json::from_str(&it).ok())
         .ok_or(REFUSED)?;
-    let (room, name) = (seat.room()?, seat.occupant(cx).and_then(display_name));
+    let room = seat.room()?;
+    let name = seat.occupant(cx).and_then(display_name);
     let found = conference(cx, room).ok_or(REFUSED)?;
     let (Command::NewPoll { poll_id, .. } | Command::AnswerPoll { poll_id, .. }) = &command;
     match (

@@ -70,7 +70,8 @@ fn may_moderate(router: &Router, site: &Site, room: BareJid<'_>, item: &Child<'_
             .address
             .clone(),
     };
-    let (account, main) = (router.account(jid.entity()?)?, main_room(router, room));
+    let account = router.account(jid.entity()?)?;
+    let main = main_room(router, room);
     let main = main.entity()?;
 
     let has_token = |session: &SessionId| {

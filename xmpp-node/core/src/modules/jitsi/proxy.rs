@@ -78,10 +78,8 @@ pub(super) fn pass(cx: &mut Effects<'_>, request: &Request<'_>, resource: Option
 
 /// Brings the error for a request that the focus has never confirmed back to its sender.
 pub(super) fn return_error(cx: &mut Effects<'_>, error: &RoutedStanza) -> Option<bool> {
-    let (proxy, to) = (
-        cx.state(THIS).site.as_ref()?.domain_of(Service::Focus),
-        error.to()?,
-    );
+    let proxy = cx.state(THIS).site.as_ref()?.domain_of(Service::Focus);
+    let to = error.to()?;
     let asker = Jid::from_normalized(to.strip_prefix(&proxy)?.strip_prefix('/')?).ok()?;
     let error = error.readdressed(&proxy, asker.as_str());
     let session = cx.session_of(&asker, &error);

@@ -51,7 +51,8 @@ fn decide(
     room: BareJid<'_>,
     nick: Option<&str>,
 ) -> Option<Outcome> {
-    let (stanza, own) = (request.stanza, muc::nick_of(cx, request.from, room));
+    let stanza = request.stanza;
+    let own = muc::nick_of(cx, request.from, room);
     let kind = stanza.stanza_type();
     match (stanza.kind, kind.as_deref(), nick) {
         (Kind::Presence, None, Some(nick)) => match own {
@@ -237,10 +238,8 @@ pub(super) fn follow(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>, event
         return;
     }
     let main = main_room(cx, room);
-    let (main, is_lobby) = (
-        main.entity().unwrap_or(room),
-        conference(cx, room).is_none(),
-    );
+    let main = main.entity().unwrap_or(room);
+    let is_lobby = conference(cx, room).is_none();
     match event {
         RoomEvent::Ended => return ended(cx, site, room, main),
         RoomEvent::Configured { actor } if room == main => {

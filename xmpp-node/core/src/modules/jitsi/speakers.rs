@@ -42,7 +42,8 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
         .child("speakerstats")
         .or_else(|_| request.child("faceLandmarks"))?;
     let seat = request.seat(cx, Some(&command.value("room").ok_or(REFUSED)?))?;
-    let (room, now) = (seat.room()?, cx.now());
+    let room = seat.room()?;
+    let now = cx.now();
     let found = conference(cx, room)
         .filter(|_| request.site.is_person(cx, request.from))
         .ok_or(REFUSED)?;

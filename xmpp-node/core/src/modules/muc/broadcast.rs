@@ -210,7 +210,9 @@ pub(super) fn broadcast_notice(
     room: BareJid<'_>,
     notice: &Notice<'_>,
 ) -> Vec<Jid> {
-    let (mut hidden, mut open, sees_own) = (None, None, sees_own_address(cx));
+    let mut hidden = None;
+    let mut open = None;
+    let sees_own = sees_own_address(cx);
     let is_leaving = notice.role == Role::None || notice.new_nick.is_some();
     let mut added = match is_leaving {
         true => Xml::default(),
@@ -309,7 +311,8 @@ pub(super) fn broadcast_occupant(
     let Some(mut occupant) = found.occupants.get(nick).cloned() else {
         return;
     };
-    let (shows, was_shown) = (found.settings.shows(occupant.role), occupant.shown);
+    let shows = found.settings.shows(occupant.role);
+    let was_shown = occupant.shown;
     let affiliation = occupant.affiliation(cx, room);
     let mut full = Vec::new();
     if shows != was_shown {

@@ -163,7 +163,8 @@ impl Router {
     /// A room that is empty now may be full when the newcomer enters. If it admits only those on
     /// its list, that is unlikely to be more than two devices of each.
     fn fan_out_of_joining(&self, room: BareJid<'_>, from: &Jid) -> usize {
-        let (rooms, full) = (self.state(THIS), OCCUPANTS as usize);
+        let rooms = self.state(THIS);
+        let full = OCCUPANTS as usize;
         let is_listed =
             |it: &&Room| it.settings.members_only && it.affiliations.contains_key(from.bare_str());
 
@@ -201,7 +202,9 @@ impl Router {
     /// rooms.
     #[must_use]
     pub fn audience<'a>(&'a self, stanza: &'a Stanza) -> Option<&'a str> {
-        let (rooms, from, to) = (self.state(THIS), stanza.from.as_ref()?, stanza.to.as_ref()?);
+        let rooms = self.state(THIS);
+        let from = stanza.from.as_ref()?;
+        let to = stanza.to.as_ref()?;
         let room = match to.entity() {
             Some(room) => (rooms.serves(room.domain())
                 && (stanza.kind == Kind::Presence || to.is_bare()))

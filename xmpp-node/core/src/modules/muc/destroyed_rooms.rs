@@ -97,7 +97,8 @@ impl Tombstones {
 
 /// Removes the expired tombstones, if that is due.
 pub(super) fn expire(cx: &mut Effects<'_>) {
-    let (now, due) = (cx.now(), cx.state(THIS).tombstones.next_expiry);
+    let now = cx.now();
+    let due = cx.state(THIS).tombstones.next_expiry;
     if due.is_some_and(|it| it <= now) {
         cx.change_state(THIS, |it| it.tombstones.expire(now));
     }

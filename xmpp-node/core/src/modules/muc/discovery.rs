@@ -246,7 +246,8 @@ fn page(names: &[&str], request: &RoutedStanza) -> Result<(Range<usize>, Xml), S
         let number = text(name).map(|it| it.trim().parse::<usize>());
         number.transpose().map_err(|_| StanzaCondition::BadRequest)
     };
-    let (count, most) = (names.len(), number("max")?.unwrap_or(LISTED).min(LISTED));
+    let count = names.len();
+    let most = number("max")?.unwrap_or(LISTED).min(LISTED);
     let from = |start: usize| start..count.min(start + most);
     let range = match (text("after"), text("before")) {
         (Some(after), _) => from(names.partition_point(|it| *it <= after.as_str())),

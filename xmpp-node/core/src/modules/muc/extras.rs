@@ -105,7 +105,8 @@ pub(super) fn set_archived(cx: &mut Effects<'_>, room: BareJid<'_>, is_archived:
 
 /// Replaces the reason of a ban, as far as there is space.
 pub(super) fn set_ban_reason(cx: &mut Effects<'_>, room: BareJid<'_>, address: &str, reason: &str) {
-    let (level, root) = (cx.level(), cx.state(THIS).root(room).to_jid());
+    let level = cx.level();
+    let root = cx.state(THIS).root(room).to_jid();
     let root = root.entity().unwrap_or(room);
     let affiliation = find_room(cx, root).and_then(|it| it.affiliations.get(address));
     if level < Level::BAN_REASONS || affiliation != Some(&Affiliation::Outcast) {

@@ -46,7 +46,8 @@ pub(in crate::modules) fn try_add_member(
     room: BareJid<'_>,
     user: BareJid<'_>,
 ) -> bool {
-    let (address, member) = (user.as_str(), Affiliation::Member);
+    let address = user.as_str();
+    let member = Affiliation::Member;
     let is_added = cx.state(THIS).affiliation(room, address) == Affiliation::None
         && !is_shut_to(cx, room, user)
         && check_space_for_affiliation(cx, room, address, member).is_ok();

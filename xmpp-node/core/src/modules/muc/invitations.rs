@@ -157,7 +157,8 @@ fn fallbacks(router: &Router, request: &RoomRequest<'_>, inviter: &str, password
     if router.level() < Level::NAMED_INVITERS {
         return added;
     }
-    let (room, stanza) = (request.room, request.stanza);
+    let room = request.room;
+    let stanza = request.stanza;
     if !stanza.has_child("x", ns::CONFERENCE) {
         added += element("x")
             .ns(ns::CONFERENCE)

@@ -173,7 +173,8 @@ fn is_detached(router: &Router, occupant: &Occupant) -> bool {
 
 /// For an owner of all rooms, takes a nick away from everybody who is none.
 pub(super) fn vacate(cx: &mut Effects<'_>, request: &RoomRequest<'_>, nick: &str) {
-    let (name, entitled) = (request.room, has_guards(cx) && request.owns_all(cx));
+    let name = request.room;
+    let entitled = has_guards(cx) && request.owns_all(cx);
     let Some(room) = find_room(cx, name).filter(|_| entitled) else {
         return;
     };
@@ -337,7 +338,8 @@ pub(super) fn introduce(
         return;
     };
     let with_address = room.shows_addresses_to(newcomer.role);
-    let (to, mut fits) = (newcomer.recipient(), true);
+    let to = newcomer.recipient();
+    let mut fits = true;
     let others = room
         .occupants
         .iter()

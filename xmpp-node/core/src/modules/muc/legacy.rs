@@ -71,7 +71,8 @@ pub(super) fn follow_affiliation(
     let Some(room) = find_room(cx, name) else {
         return;
     };
-    let (moderated, members_only) = (room.settings.moderated, room.settings.members_only);
+    let moderated = room.settings.moderated;
+    let members_only = room.settings.members_only;
     let shuts_out_domain = members_only && new == Affiliation::None && is_user_domain(cx, address);
     let is_admitted = |jid: &Jid| admitted_as(cx, name, jid) >= Affiliation::Member;
     let occupants = room.occupants.iter();

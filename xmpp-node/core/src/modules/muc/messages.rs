@@ -132,7 +132,8 @@ pub(super) fn say(
     if changes_subject && request.stanza.bytes.len() > PRESENCE_BYTES {
         return Err(StanzaCondition::NotAcceptable);
     }
-    let (to, author) = (request.room, Some((nick, &request.from)));
+    let to = request.room;
+    let author = Some((nick, &request.from));
     let message = |stanza| Message { to, author, stanza };
     let arriving = first!(cx, M => M::message_arriving(cx, message(request.stanza)));
     let stored = match arriving.transpose() {

@@ -48,7 +48,8 @@ impl Submission<'_> {
     }
 
     fn unmet_fixed_field(&self) -> Result<Option<&'static str>, StanzaCondition> {
-        let (asked, new) = (self.room.settings.changed(self.form, &[])?, self.new);
+        let asked = self.room.settings.changed(self.form, &[])?;
+        let new = self.new;
         let may_write =
             |settings: &RoomSettings, role| settings.private_messages.is_some_and(|it| role >= it);
         let roles = [Role::Visitor, Role::Participant, Role::Moderator];
@@ -91,7 +92,8 @@ impl Submission<'_> {
     /// What to do instead, if a field of XEP-0045, Prosody or ejabberd asks for an unmet
     /// protection.
     fn alternative_to(&self, var: &str, value: &str) -> Option<&'static str> {
-        let (new, is_off) = (self.new, matches!(value, "0" | "false"));
+        let new = self.new;
+        let is_off = matches!(value, "0" | "false");
         let is_open = !new.members_only && new.password.is_empty();
 
         let (is_unmet, advice) = match var {

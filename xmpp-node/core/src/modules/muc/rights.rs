@@ -80,7 +80,8 @@ impl Review {
             return;
         };
 
-        let (mut leaving, mut staying) = (Vec::new(), Vec::new());
+        let mut leaving = Vec::new();
+        let mut staying = Vec::new();
         let mut has_excluded = false;
         for (nick, before) in &self.before {
             let Some(occupant) = room.occupants.get(nick) else {

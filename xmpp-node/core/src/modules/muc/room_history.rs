@@ -106,7 +106,8 @@ pub(super) fn newcomers<'a>(
 
 /// Adds a newcomer. One that waits already only changes what it wants.
 pub(super) fn add_newcomer(cx: &mut Effects<'_>, room: BareJid<'_>, new: Newcomer) {
-    let (key, wanted) = (key(room, &new.address), new.wanted);
+    let key = key(room, &new.address);
+    let wanted = new.wanted;
     change(cx, |it| {
         it.newcomers.to_mut().entry(key).or_insert(new).wanted = wanted;
     });

@@ -88,10 +88,8 @@ pub(super) fn set_creator(cx: &mut Effects<'_>, room: BareJid<'_>, new: Party) {
     if cx.level() < Level::ROOM_CREATORS {
         return;
     }
-    let (old, bytes) = (
-        creator(cx, room).clone(),
-        find_room(cx, room).map_or(0, kept_bytes),
-    );
+    let old = creator(cx, room).clone();
+    let bytes = find_room(cx, room).map_or(0, kept_bytes);
     cx.attribute(THIS, &old, (bytes, 0));
     cx.attribute(THIS, &new, (0, bytes));
     cx.change_usage(|it| {

@@ -201,7 +201,8 @@ fn welcome(
 
 /// Removes the message with this `stanza-id` from the index of a room, and from the held messages.
 pub(super) fn remove(cx: &mut Effects<'_>, room: BareJid<'_>, id: &str) {
-    let (own, foreign) = (id.parse().ok(), RowId::foreign(id));
+    let own = id.parse().ok();
+    let foreign = RowId::foreign(id);
     room_history::retain(cx, room.as_str(), |it| {
         Some(*it) != own && !foreign.names(*it)
     });

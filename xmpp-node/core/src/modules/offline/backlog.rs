@@ -175,7 +175,8 @@ impl Backlog {
     /// others.
     pub(crate) fn of_sender(&self, stanza: &RoutedStanza) -> Load {
         self.sum(|it| {
-            let (own, others) = (it.of(sender_key(stanza)), it.of(OTHERS));
+            let own = it.of(sender_key(stanza));
+            let others = it.of(OTHERS);
             (own.0 + others.0, own.1 + others.1)
         })
     }

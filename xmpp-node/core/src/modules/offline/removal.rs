@@ -96,7 +96,8 @@ pub(super) fn continue_with(
         .last()
         .filter(|_| !page.is_complete)
         .map(|it| it.id);
-    let (number, found) = (query.collection.number, items.len() as u64);
+    let number = query.collection.number;
+    let found = items.len() as u64;
     let expected = cx.change_state(THIS, |it| {
         let collections = it.collections.to_mut();
         let (before, _, runs) = collections.remove(&number).unwrap_or_default();

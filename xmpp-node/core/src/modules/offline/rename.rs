@@ -28,7 +28,8 @@ fn with_new_jid(message: &RoutedStanza, user: BareJid<'_>) -> Option<RoutedStanz
     let own = own.map(|from| message.readdressed(&user.with_resource_of(&from), &to));
     // The summary of stored messages knows only the old full JIDs, so a message for a resource
     // could overtake them.
-    let (message, to) = (own.as_ref().unwrap_or(message), user.as_str());
+    let message = own.as_ref().unwrap_or(message);
+    let to = user.as_str();
     let Some(id) = message
         .children()
         .next()

@@ -156,7 +156,9 @@ pub(super) fn read(
     }
     let page = answer.as_ref().ok();
     let rows = page.map_or(&[][..], |it| &it.rows);
-    let (mut stored, mut taken, mut bytes) = (Vec::new(), 0, 0);
+    let mut stored = Vec::new();
+    let mut taken = 0;
+    let mut bytes = 0;
     for next in rows.iter().map(|it| waiting(cx, user, it)) {
         bytes += next.as_ref().map_or(0, |it| it.cost);
         if !cx.has_space_for_offline(lookup.session, bytes) {
@@ -171,7 +173,8 @@ pub(super) fn read(
         return false;
     }
     for run in rows[..taken].chunk_by(|a, b| a.id.time == b.id.time) {
-        let (first, last) = (run[0].id, run[run.len() - 1].id);
+        let first = run[0].id;
+        let last = run[run.len() - 1].id;
         store::append(cx, Change::Erase(lookup.query.collection, first, last.tag));
     }
     uncount(cx, user, &stored);
@@ -254,7 +257,8 @@ fn is_current(router: &Router, user: BareJid<'_>, cursor: u64) -> bool {
 
 /// Accounts for messages whose rows were just erased.
 fn uncount(cx: &mut Effects<'_>, user: BareJid<'_>, stored: &[StoredItem]) {
-    let (changed, mut unknown) = (store::journal(cx).last(), 0);
+    let changed = store::journal(cx).last();
+    let mut unknown = 0;
     change(cx, user, |summary| {
         (summary.changed, summary.is_stalled) = (changed, false);
         unknown = stored.iter().filter(|it| !summary.remove(it)).count();

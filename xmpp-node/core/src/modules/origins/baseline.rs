@@ -171,7 +171,8 @@ impl Baseline {
     ) -> Vec<Change> {
         let only_here = here.keys().filter(|it| !source.contains_key(*it));
         let change = |key: &String| {
-            let (here, source) = (here.get(key), source.get(key));
+            let here = here.get(key);
+            let source = source.get(key);
             let rights = |entry: Option<&Entry>| entry.map_or(0, |it| it.rights);
             (here.map(|it| it.value) != source.map(|it| it.value)).then(|| Change {
                 topic,

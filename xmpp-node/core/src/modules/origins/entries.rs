@@ -137,7 +137,8 @@ fn contacts(router: &Router, user: BareJid<'_>, all: &[(String, Contact)]) -> En
     let groups_grant = pep::transfer::admits_groups(router, user);
     let bits = |flags: [bool; 3]| flags.iter().fold(0, |sum, it| 2 * sum + u64::from(*it));
     let entry = |it: &Contact| {
-        let (grants, groups) = (bits([it.to, it.from, it.approved]), sum(&it.groups));
+        let grants = bits([it.to, it.from, it.approved]);
+        let groups = sum(&it.groups);
         let rest = bits([it.listed, it.pending_in, it.pending_out]);
         Entry {
             value: checksum_numbers([grants, groups, rest, checksum(&it.name)]),

@@ -27,10 +27,8 @@ const TOLD: usize = 2000;
 /// published.
 fn current<'a>(router: &'a Router, user: BareJid<'_>) -> Option<(String, &'a Item)> {
     let all = directory(router, user);
-    let (metadata, data) = (
-        parsed(all.node(METADATA)?.items.last()?.inline()?)?,
-        all.node(DATA)?,
-    );
+    let metadata = parsed(all.node(METADATA)?.items.last()?.inline()?)?;
+    let data = all.node(DATA)?;
     let mut infos = metadata
         .children()
         .filter(|it| it.name == "info" && it.value("url").is_none());
@@ -118,7 +116,8 @@ pub(super) fn items_for(
 
 /// Routes an available presence with the hash of the avatar in its place, if it lacks that.
 pub(super) fn add_hash(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
-    let (client, stanza) = (cx.jid_of(envelope.sender)?, envelope.stanza);
+    let client = cx.jid_of(envelope.sender)?;
+    let stanza = envelope.stanza;
     let hash = hash(cx, client.entity()?, stanza.to().is_some())
         .filter(|_| stanza.stanza_type().is_none())?;
     let changed = with_hash(stanza, &hash, true)?;
@@ -183,7 +182,8 @@ pub(super) fn watch(
             had_avatar && (old[at].is_some() || old[0].is_none()),
         )
     };
-    let (mut told, mut seen) = (0, std::collections::BTreeSet::new());
+    let mut told = 0;
+    let mut seen = std::collections::BTreeSet::new();
     for session in cx.sessions_of(user) {
         if is_changed(0) {
             presence::renew(cx, session, |it| renewed(0, it));

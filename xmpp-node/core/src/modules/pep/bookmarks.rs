@@ -112,8 +112,10 @@ impl List {
             .iter()
             .map(|it| (it.id.as_str(), it))
             .collect();
-        let (mut items, mut rest, mut seen, mut is_cut) =
-            (Vec::new(), Xml::default(), BTreeSet::new(), false);
+        let mut items = Vec::new();
+        let mut rest = Xml::default();
+        let mut seen = BTreeSet::new();
+        let mut is_cut = false;
         for child in storage.children() {
             let is_room = child.is("conference", LEGACY) && !child.declares_prefix();
             let id = child

@@ -65,7 +65,9 @@ pub(super) fn describe(
     cx: &mut Effects<'_>,
     request: &Request<'_>,
 ) -> Option<Result<Xml, PepError>> {
-    let (owner, reader, namespace) = (request.owner, request.from.as_str(), request.iq.request.2);
+    let owner = request.owner;
+    let reader = request.from.as_str();
+    let namespace = request.iq.request.2;
     let name = request.payload.value("node").filter(|it| !it.is_empty());
     if request.is_of_owner() {
         if namespace == ns::DISCO_INFO && name.is_none() {

@@ -22,7 +22,8 @@ pub(super) fn schedule(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str) {
 
 /// Removes the expired items of a user.
 pub(super) fn expire(cx: &mut Effects<'_>, owner: BareJid<'_>) {
-    let (now, nodes) = (cx.now(), directory(cx, owner).nodes());
+    let now = cx.now();
+    let nodes = directory(cx, owner).nodes();
     let nodes = nodes.filter_map(|(name, node)| Some((next_expiry(node)?, name.to_owned())));
     for (time, name) in nodes.collect::<Vec<_>>() {
         if time <= now {

@@ -123,7 +123,8 @@ pub(super) fn put_before_chunks(cx: &mut Effects<'_>, owner: BareJid<'_>, id: &s
 
 /// Begins a lookup for a request that must wait for the chunks.
 pub(super) fn intercept(cx: &mut Effects<'_>, request: &Request<'_>) -> Option<Outcome> {
-    let (owner, iq) = (request.owner, request.iq);
+    let owner = request.owner;
+    let iq = request.iq;
     directory(cx, owner)
         .node(NODE)
         .filter(|_| offload::is_on(cx))?;
@@ -223,7 +224,8 @@ fn serve(
     (owner, load): (BareJid<'_>, &Load),
     page: &Page,
 ) -> Outcome {
-    let (request, collection) = (load.request(), lookup.query.collection);
+    let request = load.request();
+    let collection = lookup.query.collection;
     let execute = |cx: &mut Effects<'_>| {
         let outcome = request
             .as_ref()
@@ -238,7 +240,8 @@ fn serve(
     let is_pending = |id: RowId| {
         (!page.is_complete || id.tag > lookup.cursor) && page.rows.iter().all(|it| it.id != id)
     };
-    let (before, is_partial) = (node.items.clone(), chunks(node).any(is_pending));
+    let before = node.items.clone();
+    let is_partial = chunks(node).any(is_pending);
     let (items, dropped) = expand(&before, &page.rows, is_pending);
     let bytes: u64 = items.iter().map(Item::size).sum();
     let may_write = store::claim(cx, bytes as usize, Priority::Normal).is_ok();
@@ -315,7 +318,8 @@ fn expand(
         }
         Some(_) | None => vec![item.clone()],
     });
-    let (mut ids, mut bytes) = (BTreeSet::new(), 0);
+    let mut ids = BTreeSet::new();
+    let mut bytes = 0;
     let (mut kept, dropped): (Vec<Item>, Vec<Item>) = all.rev().partition(|item| {
         if item.chunk().is_some() {
             return true;
@@ -347,7 +351,8 @@ fn write_chunks(cx: &mut Effects<'_>, owner: BareJid<'_>) {
         };
         let data = Data(postcard::to_stdvec(&content).unwrap_or_default().into());
         let tag = store::journal(cx).last() + 1;
-        let (id, peer) = (RowId { time: 0, tag }, String::new());
+        let id = RowId { time: 0, tag };
+        let peer = String::new();
         items.push(Item {
             id: String::new(),
             time,

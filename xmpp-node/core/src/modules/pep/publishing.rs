@@ -316,7 +316,9 @@ fn only<'a>(parent: &Child<'a>, if_none: &'static str) -> Result<Child<'a>, PepE
 /// An element with the namespaces that it inherits from those `around` it, of which the innermost
 /// comes first.
 pub(super) fn detached(child: &Child<'_>, around: &[&str]) -> String {
-    let (mut known, mut added, mut after_name) = (BTreeSet::new(), String::new(), 0);
+    let mut known = BTreeSet::new();
+    let mut added = String::new();
+    let mut after_name = 0;
     for (depth, text) in [child.whole].iter().chain(around).enumerate() {
         let Ok(mut reader) = TagReader::new(first_tag(text)) else {
             continue;

@@ -93,7 +93,8 @@ pub(super) fn begin(cx: &mut Effects<'_>, session: SessionId, request: &RoutedSt
 
 /// Goes on with a request whose lookup has ended.
 pub(super) fn resume(cx: &mut Effects<'_>, lookup: &Lookup, answer: &Answer) {
-    let (session, request) = (lookup.session, lookup.request());
+    let session = lookup.session;
+    let request = lookup.request();
     let outcome = match answer {
         Ok(page) => attempt(cx, session, &request, &page.rows, Some(&lookup.query)),
         Err(Failure::NotFound) => attempt(cx, session, &request, &[], Some(&lookup.query)),
@@ -365,7 +366,8 @@ fn page<'a>(all: &[&'a Item], set: Option<&Child<'_>>) -> Result<(Vec<&'a Item>,
 
 /// How many of these items one page of the store has space for; at least one.
 fn fitting<'a>(items: impl Iterator<Item = &'a Item>) -> usize {
-    let (mut rows, mut bytes) = (0, 0);
+    let mut rows = 0;
+    let mut bytes = 0;
     let fits = |item: &&Item| {
         rows += u32::from(item.inline().is_none());
         bytes += item.stored_bytes();

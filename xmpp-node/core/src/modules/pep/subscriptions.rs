@@ -34,7 +34,8 @@ pub(super) fn subscribe(
     name: &str,
     action: &Child<'_>,
 ) -> Result<Xml, PepError> {
-    let (owner, from) = (request.owner, request.from);
+    let owner = request.owner;
+    let from = request.from;
     let jid = own_jid(request, action).ok_or(PepError::bad("invalid-jid"))?;
     if cx.is_temporary(request.iq.sender) {
         return Err(PepError::ANONYMOUS);
@@ -53,10 +54,8 @@ pub(super) fn subscribe(
                 .with("too-many-subscriptions"));
         }
         // Anybody can subscribe to the open nodes of all, and must leave space for their keys.
-        let (party, bytes) = (
-            Party::User(owner.to_jid()),
-            size + cx.budget(THIS).limit / 4,
-        );
+        let party = Party::User(owner.to_jid());
+        let bytes = size + cx.budget(THIS).limit / 4;
         if cx.claim(THIS, &party, bytes, Priority::Optional).is_err() {
             return Err(PepError::no_space(cx));
         }
@@ -86,11 +85,13 @@ pub(super) fn subscribe(
 /// Whether the sender is at another server, and its subscription would take space that contacts and
 /// local users need.
 fn exceeds_remote_share(router: &Router, request: &Request<'_>) -> bool {
-    let (owner, from) = (request.owner, request.from);
+    let owner = request.owner;
+    let from = request.from;
     if !router.is_route(request.iq.sender) || roster::is_listed(router, owner, from.bare_str()) {
         return false;
     }
-    let (all, budget) = (directory(router, owner), router.budget(THIS));
+    let all = directory(router, owner);
+    let budget = router.budget(THIS);
     let party = federation::party_name(from.domain());
     let subscribers = all.nodes().flat_map(|(_, it)| &it.subscribers);
     let of_domain = subscribers.filter(|it| {

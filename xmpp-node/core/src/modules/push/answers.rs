@@ -84,13 +84,15 @@ pub(super) fn take_undelivered(cx: &mut Effects<'_>, error: &RoutedStanza) {
 fn take(cx: &mut Effects<'_>, user: BareJid<'_>, number: u64, answer: &RoutedStanza) {
     if answer.stanza_type().as_deref() != Some("error") {
         change(cx, number, |it| {
-            let (is_idle, details) = (it.state.unconfirmed.is_none(), &mut it.state.details);
+            let is_idle = it.state.unconfirmed.is_none();
+            let details = &mut it.state.details;
             (it.errors, details.failing_since) = (0, 0);
             details.notice.take_if(|_| is_idle);
         });
         return;
     }
-    let (failure, now) = (Failure::of(answer), cx.now());
+    let failure = Failure::of(answer);
+    let now = cx.now();
     change(cx, number, |it| {
         let details = &mut it.state.details;
         if failure != Failure::Temporary {
@@ -117,7 +119,8 @@ fn retry(cx: &mut Effects<'_>, number: u64) {
     let Some((user, registration)) = find(cx, number) else {
         return;
     };
-    let (now, details) = (cx.now(), &registration.state.details);
+    let now = cx.now();
+    let details = &registration.state.details;
     let paused_until = details.paused_until;
     if let Some(waiting) = registration.state.unconfirmed {
         // A later notification takes the place of the retry.

@@ -35,7 +35,9 @@ impl Content {
     pub(super) fn read(message: &RoutedStanza) -> Option<Self> {
         let from = message.from().filter(|_| message.answerable)?.into_owned();
         let is_groupchat = message.stanza_type().as_deref() == Some("groupchat");
-        let (mut body, mut call, mut fixed) = (None, None, None);
+        let mut body = None;
+        let mut call = None;
+        let mut fixed = None;
         for child in message.children() {
             match (child.namespace(), child.name) {
                 (None, "body") if body.is_none() => body = Some(child.text()),

@@ -30,12 +30,14 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
     let Some((user, registration)) = find(cx, number) else {
         return;
     };
-    let (now, extensions) = (cx.now(), registration.extensions());
+    let now = cx.now();
+    let extensions = registration.extensions();
     if extensions.is_some_and(|it| !it.admits(message)) {
         return;
     }
     let position = connected(cx, &user, registration);
-    let (waiting, details) = (registration.state.unconfirmed, &registration.state.details);
+    let waiting = registration.state.unconfirmed;
+    let details = &registration.state.details;
     let notice = Some(Notice::new(message, extensions, now, cx.position()))
         .filter(|it| it.is_lasting() || details.paused_until <= now)
         .unwrap_or_default();
@@ -166,10 +168,8 @@ fn publish(cx: &mut Effects<'_>, number: u64, notice: &Notice) {
         find(cx, number).filter(|(user, _)| is_on(cx) && !is_disabled(cx, user))
     {
         let notice = (cx.level() >= Level::PUSH_EXTENSIONS).then_some(notice);
-        let (service, request) = (
-            registration.service.clone(),
-            registration.notification(user.domain(), cx.position(), notice),
-        );
+        let service = registration.service.clone();
+        let request = registration.notification(user.domain(), cx.position(), notice);
         // The settings may have changed since the registration. Routing enforces them.
         let _ = refusals::check(cx, user.domain(), &service);
 

@@ -101,7 +101,8 @@ fn in_room(
     };
     let outside = (router.level() >= Level::SESSIONLESS_AUTHORS).then_some(muc::Role::Participant);
     let role = room.occupants.get(nick).map(|it| it.role).or(outside);
-    let (mut recipients, mut present) = (Vec::new(), BTreeSet::new());
+    let mut recipients = Vec::new();
+    let mut present = BTreeSet::new();
     for occupant in room.occupants.values() {
         let hears = role.is_some_and(|it| room.connects(it, occupant.role));
         for client in occupant.addresses() {

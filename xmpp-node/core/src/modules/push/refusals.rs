@@ -71,12 +71,14 @@ pub(super) fn check(
     local: &str,
     service: &Jid,
 ) -> Result<(), StanzaCondition> {
-    let (remote, is_domain) = (service.domain(), service.as_str() == service.domain());
+    let remote = service.domain();
+    let is_domain = service.as_str() == service.domain();
     let Some(condition) = error(cx, local, remote, is_domain) else {
         return Ok(());
     };
 
-    let (level, at) = (cx.level(), cx.now());
+    let level = cx.level();
+    let at = cx.now();
     cx.change_state(THIS, |index| {
         let Some(all) = index.refusals.get_mut(level) else {
             return;

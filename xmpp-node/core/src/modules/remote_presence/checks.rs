@@ -180,7 +180,9 @@ pub(super) fn tick(cx: &mut Effects<'_>) {
 /// Does what is due for a pair. Returns the number of JIDs that it has handled.
 fn step(cx: &mut Effects<'_>, name: &str) -> Option<usize> {
     let (local, remote) = name.split_once('/')?;
-    let (mut check, now, mut work) = (*cx.state(THIS).checks.by_name.get(name)?, cx.now(), 0);
+    let mut check = *cx.state(THIS).checks.by_name.get(name)?;
+    let now = cx.now();
+    let mut work = 0;
     let next = |cursor| cx.state(THIS).client_after(name, cursor);
     let is_deaf = matches!(check.phase, Phase::Listen { is_deaf: true, .. });
     let may_answer = pairs::is_reachable(cx, name) || is_deaf && pairs::is_open(cx, name);
@@ -228,14 +230,16 @@ fn listen(cx: &mut Effects<'_>, (local, remote): (&str, &str), check: &mut Check
     else {
         return;
     };
-    let (name, now) = (name_of(local, remote), cx.now());
+    let name = name_of(local, remote);
+    let now = cx.now();
     let route = route_of(cx, &name);
     let is_failing = route.is_some_and(|it| it.failure.is_some());
     let is_heard = route.and_then(|it| it.heard).is_some_and(|it| it >= since);
     let is_reachable = pairs::is_reachable(cx, &name);
 
     if is_heard && !is_failing && is_reachable {
-        let (began, cursor) = (now, None);
+        let began = now;
+        let cursor = None;
         (check.phase, check.has_rooms) = (Phase::Exchange { began, cursor }, false);
         return;
     }
@@ -268,7 +272,8 @@ fn route_of<'a>(router: &'a Router, name: &str) -> Option<&'a Route> {
 
 /// Changes the check of a pair, if that has clients.
 fn change(cx: &mut Effects<'_>, name: &str, change: impl FnOnce(&mut Check, u64)) {
-    let (pairs, level) = (cx.state(THIS), cx.level());
+    let pairs = cx.state(THIS);
+    let level = cx.level();
     if level < Level::REMOTE_CHECKS || pairs.client_after(name, None).is_none() {
         return;
     }

@@ -174,7 +174,8 @@ impl ChecksumInput for Pair {
 }
 
 pub(super) fn add_client(cx: &mut Effects<'_>, local: &str, remote: &str, client: SessionId) {
-    let (name, mut new) = (name_of(local, remote), Pair::default());
+    let name = name_of(local, remote);
+    let mut new = Pair::default();
     if !is_open(cx, &name) {
         new.status = Status::Closed;
     }
@@ -193,7 +194,8 @@ pub(super) fn add_client(cx: &mut Effects<'_>, local: &str, remote: &str, client
 }
 
 pub(super) fn remove_client(cx: &mut Effects<'_>, local: &str, remote: &str, client: SessionId) {
-    let (name, level) = (name_of(local, remote), cx.level());
+    let name = name_of(local, remote);
+    let level = cx.level();
     cx.change_state(THIS, |pairs| {
         pairs.clients.remove(&ClientKey(name.clone(), Some(client)));
         if pairs.client_after(&name, None).is_none() {
@@ -264,7 +266,9 @@ pub(super) fn tick(cx: &mut Effects<'_>) {
 /// handled.
 fn step(cx: &mut Effects<'_>, name: &str) -> Option<usize> {
     let (local, remote) = name.split_once('/')?;
-    let (mut pair, now, mut work) = (*cx.state(THIS).by_name.get(name)?, cx.now(), 0);
+    let mut pair = *cx.state(THIS).by_name.get(name)?;
+    let now = cx.now();
+    let mut work = 0;
     let next = cx.state(THIS).client_after(name, pair.cursor);
     let route = cx.session(SessionId::of_route(local, remote));
     let is_idle = route.is_none_or(|it| it.queue.is_empty());

@@ -124,7 +124,8 @@ pub(super) fn see_received(
     from: &Jid,
     stanza: &RoutedStanza,
 ) {
-    let (full, bare) = (from.as_str(), from.bare_str());
+    let full = from.as_str();
+    let bare = from.bare_str();
     match stanza.stanza_type().as_deref() {
         None if stanza.has_child("x", ns::MUC_USER) => {
             let has_joined = || presence::directed_by(cx, session, bare).next().is_some();
@@ -277,7 +278,8 @@ fn removal(nick: &str, client: &Jid, reason: &str) -> RoutedStanza {
 }
 
 fn add(cx: &mut Effects<'_>, client @ (session, user): Client<'_>, jid: &str, entry: Entry) {
-    let (key, remote) = (key_of(jid), domain_of(jid));
+    let key = key_of(jid);
+    let remote = domain_of(jid);
     if watch(cx, client, remote) && cx.claim_for(THIS, user, entry.size(&key)).is_ok() {
         put(cx, session, key, Some(entry));
         pairs::on_change(cx, user.domain(), remote);

@@ -104,7 +104,8 @@ pub(super) fn remove_in_room(
         .collect();
     let queued = queued_around(cx, room, &retraction.target);
 
-    let (mut ids, mut files) = (Vec::new(), Vec::new());
+    let mut ids = Vec::new();
+    let mut files = Vec::new();
     for candidates in [history, queued] {
         let mut versions = Versions::new(retraction, cx.level());
         candidates.iter().for_each(|it| versions.append(it, it));
@@ -125,7 +126,8 @@ pub(super) fn queued_around<'a>(
     room: BareJid<'_>,
     id: &str,
 ) -> Vec<Candidate<'a>> {
-    let (finder, windows) = (Finder::new(id), windows(router, room));
+    let finder = Finder::new(id);
+    let windows = windows(router, room);
     let has_id = |window: &&Window| window.items(router).any(|it| may_have(it, &finder));
     let Some(window) = windows.iter().rev().take(PROBED_QUEUES).find(has_id) else {
         return Vec::new();
@@ -178,7 +180,8 @@ pub(super) fn remove_queued(
     peer: &str,
     retraction: &Retraction,
 ) -> Vec<FileId> {
-    let (finder, mut files) = (Finder::new(peer), Vec::new());
+    let finder = Finder::new(peer);
+    let mut files = Vec::new();
     for window in windows(cx, user) {
         let candidates = window.items(cx).map(|item| {
             let candidate = may_have(item, &finder).then(|| Candidate::queued(item))?;
@@ -221,7 +224,8 @@ pub(super) fn remove_by_ids(
             .count()
     };
     let start = &first.as_bytes()[..ids.last().map_or(0, common)];
-    let (finder, mut verdicts) = (Finder::new(start), BTreeMap::new());
+    let finder = Finder::new(start);
+    let mut verdicts = BTreeMap::new();
     let has_id = |item: &Item| {
         let candidate = Candidate::queued(item).filter(|it| it.has_id_by(owner));
         candidate
@@ -268,7 +272,8 @@ fn find<'a>(
         .iter()
         .for_each(|it| versions.append_queued(&it.1, it));
 
-    let (has_original, keys) = (versions.has_original(), files::keys(router));
+    let has_original = versions.has_original();
+    let keys = files::keys(router);
     let found = versions.finish();
     Found {
         indices: found.iter().map(|it| it.0).collect(),

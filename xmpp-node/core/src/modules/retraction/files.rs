@@ -40,10 +40,8 @@ pub(super) struct FileSearch {
 impl FileSearch {
     /// `None` if the author has not uploaded the file, or has too many rooms to search.
     pub(super) fn new(router: &Router, pending: &Pending, file: FileId) -> Option<Self> {
-        let (keys, uploader) = (
-            keys(router)?,
-            uploader(router, &pending.retraction.author, file)?,
-        );
+        let keys = keys(router)?;
+        let uploader = uploader(router, &pending.retraction.author, file)?;
 
         let rooms = rooms_of(router, uploader.entity()?);
         if rooms.len() > MAX_ROOMS {
@@ -169,7 +167,8 @@ pub(super) fn delete(
     uploader: &Jid,
     head: &Head,
 ) -> Result<(), ConfigureError> {
-    let (pending, level) = (take(cx, number)?, cx.level());
+    let pending = take(cx, number)?;
+    let level = cx.level();
     if let Some(file) = *pending.file {
         upload::withdraw(cx, uploader.bare_str(), file, head);
         forget_file(cx, file);

@@ -50,7 +50,8 @@ enum Source {
 
 impl RowSearch {
     pub(super) fn new(router: &Router, pending: &Pending) -> Self {
-        let (owner, retraction) = (pending.owner.as_str(), &pending.retraction);
+        let owner = pending.owner.as_str();
+        let retraction = &pending.retraction;
         let source = if pending.collection.content == Content::Items {
             Source::Offline(
                 router
@@ -123,7 +124,9 @@ impl RowSearch {
             corrections.reverse();
         }
 
-        let (mut rows, mut files, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
+        let mut rows = Vec::new();
+        let mut files = BTreeSet::new();
+        let mut bytes = 0;
         for row in &found {
             self.source.read(row, |candidate| {
                 files.extend(files::of(self.keys, candidate));
@@ -229,7 +232,8 @@ impl Source {
                 take(&candidate);
             }
         } else if let Some(message) = str::from_utf8(&row.data.0).ok().and_then(parsed) {
-            let (id, time) = (Some(archive::id_of(row)), row.id.time);
+            let id = Some(archive::id_of(row));
+            let time = row.id.time;
             take(&Candidate { message, id, time });
         }
     }

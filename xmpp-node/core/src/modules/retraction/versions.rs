@@ -186,7 +186,8 @@ impl<T> Versions<T> {
 
     /// For each entry, the index of the first known version of its message.
     fn firsts(&self) -> Vec<usize> {
-        let (mut by_id, mut firsts) = (BTreeMap::new(), Vec::new());
+        let mut by_id = BTreeMap::new();
+        let mut firsts = Vec::new();
         for (at, Entry { version, .. }) in self.entries.iter().enumerate() {
             let first = match &version.replaces {
                 Some(id) => *by_id.entry(id).or_insert(at),

@@ -18,7 +18,8 @@ pub(super) struct Window {
 
 impl Window {
     pub(super) fn items<'a>(&self, router: &'a Router) -> impl Iterator<Item = &'a Item> + use<'a> {
-        let (session, skipped) = (router.session(self.session), self.skipped);
+        let session = router.session(self.session);
+        let skipped = self.skipped;
         session
             .into_iter()
             .flat_map(move |it| it.queue.items().skip(skipped))
@@ -49,7 +50,8 @@ pub(super) fn windows(router: &Router, owner: BareJid<'_>) -> Vec<Window> {
 fn share(mut queues: Vec<(usize, SessionId)>) -> Vec<Window> {
     queues.sort_unstable();
 
-    let (mut left, mut windows) = (MAX_ITEMS, Vec::new());
+    let mut left = MAX_ITEMS;
+    let mut windows = Vec::new();
     for &(length, session) in &queues {
         let taken = length.min(left / (queues.len() - windows.len()));
         left -= taken;

@@ -101,7 +101,8 @@ pub(in crate::modules) fn replace(
         .user_state(THIS, user)
         .and_then(|it| it.get(jid))
         .unwrap_or_default();
-    let (is_listed, is_subscribed) = (new.listed, new.from);
+    let is_listed = new.listed;
+    let is_subscribed = new.from;
     check_space(cx, user, jid).map_err(|_| ConfigureError::Full)?;
     let replace = |contact: &mut Contact| {
         *contact = new;

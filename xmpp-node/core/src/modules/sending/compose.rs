@@ -58,7 +58,8 @@ impl Draft<'_> {
         framer.buffer().extend_from_slice(parts.concat().as_bytes());
 
         // Bytes are left over if `xml` has ended the message.
-        let (_header, frame) = (framer.next_frame()?, framer.next_frame()?);
+        let _header = framer.next_frame()?;
+        let frame = framer.next_frame()?;
         let stanza = match frame {
             Some(Frame::Element(element)) if framer.is_empty() => {
                 Stanza::parse(&element, None, ns::CLIENT, self.from.domain())?

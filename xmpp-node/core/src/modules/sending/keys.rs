@@ -57,7 +57,8 @@ impl Keys {
     }
 
     pub(super) fn expire(&mut self, now: u64) {
-        let (until, mut left) = (now.saturating_sub(LIFETIME), EXPIRED_AT_ONCE);
+        let until = now.saturating_sub(LIFETIME);
+        let mut left = EXPIRED_AT_ONCE;
         self.0.retain(|_, table| {
             while left > 0 && table.pop(until) {
                 left -= 1;

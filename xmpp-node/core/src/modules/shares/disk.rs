@@ -57,7 +57,8 @@ pub(super) fn check(cx: &Effects<'_>, payer: &Party) -> Result<(), StanzaConditi
     let Some(Disk { used, free }) = disks.max_by_key(|it| it.free) else {
         return Ok(());
     };
-    let (today, earlier) = (usage.rows.bytes.of(payer), usage.earlier_rows.of(payer));
+    let today = usage.rows.bytes.of(payer);
+    let earlier = usage.earlier_rows.of(payer);
     // The first daily quota of a party, and of a domain, does not count.
     let counted = |bytes| aging(cx)(bytes).min(used).saturating_sub(daily_quota(cx));
     let held = Held {

@@ -168,7 +168,8 @@ impl Scope {
 impl DailyRows {
     /// What a party and its group have stored, without blocked domains.
     fn counted(&self, party: &Party) -> Held {
-        let (all, blocked) = (self.bytes.of(party), self.blocked.of(party));
+        let all = self.bytes.of(party);
+        let blocked = self.blocked.of(party);
         Held {
             own: all.own.saturating_sub(blocked.own),
             domain: all.domain.saturating_sub(blocked.domain),
@@ -207,7 +208,8 @@ pub(super) fn exceeded(
 
 /// Counts anew what the blocked domains have stored.
 pub(super) fn follow_blocks(cx: &mut Effects<'_>) {
-    let (rows, level) = (&cx.usage().rows, cx.level());
+    let rows = &cx.usage().rows;
+    let level = cx.level();
     if level < Level::REMOTE_CONTACT_SHARES {
         return;
     }

@@ -241,7 +241,8 @@ pub(super) fn begin(
             budget,
             has_reserve: false,
         };
-        let (payer, number) = (cx.payer().clone(), journal(cx).counters.1 + 1);
+        let payer = cx.payer().clone();
+        let number = journal(cx).counters.1 + 1;
         let held = cx.usage().lookups.tally.of(&payer);
         // Anybody can add guests, so only one lookup of each is outside their share. A remote
         // domain can add routes.

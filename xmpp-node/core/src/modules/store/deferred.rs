@@ -81,13 +81,15 @@ impl Deferred {
     /// nothing to deliver.
     #[must_use]
     pub fn placeholder(&self) -> RoutedStanza {
-        let (from, to) = (self.iq.from(), self.iq.to());
+        let from = self.iq.from();
+        let to = self.iq.to();
         let (client, entity) = if self.is_request() {
             (from, to)
         } else {
             (to, from)
         };
-        let (client, entity) = (client.unwrap_or_default(), entity.unwrap_or_default());
+        let client = client.unwrap_or_default();
+        let entity = entity.unwrap_or_default();
         let attributes = [("from", &*entity), ("to", &client), ("type", "headline")];
         RoutedStanza::made(Kind::Message, &attributes, "")
     }

@@ -134,7 +134,8 @@ impl Query {
                 count: Some(count),
             };
         }
-        let (mut taken, mut bytes) = (Vec::new(), 0);
+        let mut taken = Vec::new();
+        let mut bytes = 0;
         let is_complete = loop {
             let Some(row) = rows.next() else { break true };
             if taken.len() >= self.limit.min(PAGE_ROWS) as usize || bytes >= PAGE_BYTES {

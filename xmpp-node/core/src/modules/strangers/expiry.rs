@@ -50,7 +50,8 @@ impl Stored for Sweep {
 
 /// Begins the lifetime of a request anew. The first request starts the daily sweeps.
 pub(super) fn renew(cx: &mut Effects<'_>, user: BareJid<'_>, from: &str) {
-    let (hash, level) = (checksum(from), cx.level());
+    let hash = checksum(from);
+    let level = cx.level();
     if details(cx, user).is_some_and(|it| it.requests.contains_key(&hash)) {
         change(cx, user, |it| {
             if let Some(times) = it.requests.get_mut(level) {
@@ -83,7 +84,8 @@ pub(super) fn tick(cx: &mut Effects<'_>) {
 }
 
 fn review(cx: &mut Effects<'_>, user: BareJid<'_>) {
-    let (now, level) = (cx.now(), cx.level());
+    let now = cx.now();
+    let level = cx.level();
     let old = details(cx, user).map(|it| (*it.requests).clone());
     let old = old.unwrap_or_default();
 

@@ -21,7 +21,8 @@ pub(super) fn add_waiting(
     user: BareJid<'_>,
     messages: &[Message],
 ) -> Result<(), ConfigureError> {
-    let (mut done, mut seen) = (Ok(()), BTreeSet::new());
+    let mut done = Ok(());
+    let mut seen = BTreeSet::new();
     // An export of this very cluster has messages that still wait here, in other words.
     let items = cx
         .account(user)

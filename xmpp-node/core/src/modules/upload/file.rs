@@ -98,7 +98,8 @@ impl FileId {
     }
 
     pub(super) fn put_part(self, attempt: u8, index: u16, data: Data) -> Change {
-        let (id, peer) = (self.row_id(attempt, index), String::new());
+        let id = self.row_id(attempt, index);
+        let peer = String::new();
         Change::Put(self.rows(), Row { id, peer, data })
     }
 
@@ -191,7 +192,8 @@ impl Keys {
         let secret = u128::from_le_bytes(*secret);
         let both =
             u128::from_le_bytes(masked.try_into().ok()?) ^ self.derive(Purpose::Mask, secret);
-        let (collection, time) = ((both >> 64) as u64, both as u64);
+        let collection = (both >> 64) as u64;
+        let time = both as u64;
         (collection.max(time) <= LOW_48_BITS).then_some(FileId {
             collection,
             time,

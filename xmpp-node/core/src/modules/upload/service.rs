@@ -102,13 +102,15 @@ fn request(
             "only registered users may upload files",
         )
     })?;
-    let (owner, user) = (sender.bare_str(), sender.entity());
+    let owner = sender.bare_str();
+    let user = sender.entity();
     let head = read(envelope.stanza, settings)?;
 
     let state = uploads(cx);
     // A clock that went back must not add to a day that has expired.
     let time = cx.now().max(u64::from(state.first_day) * DAY);
-    let (day, own) = (day_of(time), usage::of(cx, owner));
+    let day = day_of(time);
+    let own = usage::of(cx, owner);
     let quotas = if user.is_some() { 1 } else { BRIDGE_QUOTAS };
     let today = own.map_or(0, |it| it.bytes_of(day));
     let wait = |text| refusal(StanzaCondition::ResourceConstraint, text);

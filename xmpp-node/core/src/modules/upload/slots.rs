@@ -114,7 +114,8 @@ pub(super) fn grant(
             SLOT_SECONDS * 1000,
         )
     };
-    let (owner, until) = (owner.to_owned(), cx.now() + wait);
+    let owner = owner.to_owned();
+    let until = cx.now() + wait;
     let slot = Slot {
         head,
         owner,
@@ -159,7 +160,8 @@ pub(super) fn take_part(
     (attempt, index): (u8, u16),
     data: Data,
 ) -> Result<(), ConfigureError> {
-    let (now, has_space) = (cx.now(), takes_part(cx));
+    let now = cx.now();
+    let has_space = takes_part(cx);
     let finished = cx.change_state(THIS, |it| {
         let slot = it.slots.get_mut(&file).ok_or(ConfigureError::Unknown)?;
         let expected = (slot.head.attempt, slot.parts, slot.head.part_bytes(index));
@@ -232,7 +234,8 @@ pub(super) fn revoke(cx: &mut Effects<'_>, owner: &str) {
 
 /// Ends the slots whose time is over.
 pub(super) fn expire(cx: &mut Effects<'_>) {
-    let (state, now) = (uploads(cx), cx.now());
+    let state = uploads(cx);
+    let now = cx.now();
     if state.slots.is_empty() || now < state.slots_due {
         return;
     }

@@ -93,8 +93,10 @@ pub(super) fn check_share(
     in_bucket: bool,
     settings: &Settings,
 ) -> Result<(), StanzaCondition> {
-    let (place, used) = (usize::from(in_bucket), uploads(cx).bytes(in_bucket));
-    let (own, limit) = (bytes_of(cx, user)[place], super::total_bytes(cx, settings));
+    let place = usize::from(in_bucket);
+    let used = uploads(cx).bytes(in_bucket);
+    let own = bytes_of(cx, user)[place];
+    let limit = super::total_bytes(cx, settings);
     // The daily quota that an administrator has chosen stays usable on a small volume.
     let is_granted = own <= settings.daily_bytes.min(limit / 2);
     let pool = Pool {
@@ -141,11 +143,9 @@ pub(super) fn count_domains(cx: &mut Effects<'_>) {
 pub(super) fn add(cx: &mut Effects<'_>, owner: &str, time: u64, head: &Head) -> FileId {
     let known = of(cx, owner).and_then(|it| it.collection);
     let collection = known.unwrap_or_else(|| store::new_collection(cx, Content::Files));
-    let (day, place, first_day) = (
-        day_of(time),
-        usize::from(head.in_bucket),
-        uploads(cx).first_day,
-    );
+    let day = day_of(time);
+    let place = usize::from(head.in_bucket);
+    let first_day = uploads(cx).first_day;
     change(cx, owner, |it| {
         it.collection = Some(collection);
         it.days = it.days.split_off(&first_day);

@@ -44,7 +44,8 @@ pub(in crate::router) fn write(router: &Router, out: &mut dyn Write) -> io::Resu
         |it| (Presence::session(&it.slots), Rosters::session(&it.slots)),
         |jid, it| (jid.local(), Rosters::user(&it.slots)),
     );
-    let (level, rooms) = (router.level, &Muc::entry(&router.modules).state);
+    let level = router.level;
+    let rooms = &Muc::entry(&router.modules).state;
     let additions = Additions {
         clients: router
             .sessions()

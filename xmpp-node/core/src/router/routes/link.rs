@@ -186,7 +186,8 @@ impl Router {
         if let Some(local) = is_first.then(|| route.local.clone())
             && let Some(remote) = self.jid_of(id)
         {
-            let (local, remote) = (local.as_str(), remote.as_str());
+            let local = local.as_str();
+            let remote = remote.as_str();
             self.emit(Event::RemoteReached { local, remote }, context);
         }
     }
@@ -229,7 +230,8 @@ impl Router {
         let local = route.local.clone();
         let error = (cause.condition(), cause.text());
         if has_given_up {
-            let (local, remote) = (Some(local.as_str()), remote.as_str());
+            let local = Some(local.as_str());
+            let remote = remote.as_str();
             // A room can return an error only in the name of an occupant that it still has.
             let items = self.take_routed(id, |_, _| true, context);
             self.return_routed(id, &items, error, context);
@@ -242,7 +244,8 @@ impl Router {
             self.trim_route(id, error, context);
             // Any sender can cause a rejection, and it shows that the server is there.
             if cause != LinkFault::Rejected {
-                let (local, remote) = (local.as_str(), remote.as_str());
+                let local = local.as_str();
+                let remote = remote.as_str();
                 self.emit(Event::LinkFailed { local, remote }, context);
             }
         }
@@ -260,7 +263,8 @@ impl Router {
             return;
         };
         let queue = &session.queue;
-        let (first, written) = (queue.confirmed() + 1, written.min(queue.end()));
+        let first = queue.confirmed() + 1;
+        let written = written.min(queue.end());
         let item = queue.items().next().filter(|_| written >= first);
         let (Some(item), Some(route)) = (item, &mut session.route) else {
             return;

@@ -76,10 +76,8 @@ impl Router {
         if self.level < Level::FEDERATION {
             return Ok(());
         }
-        let (access, id) = (
-            federation::access(self, local, remote),
-            SessionId::of_route(local, remote),
-        );
+        let access = federation::access(self, local, remote);
+        let id = SessionId::of_route(local, remote);
         if access == Access::Full && count > 0 && !self.is_route(id) {
             self.open_for_receiver(local, remote, context);
         }
@@ -157,7 +155,8 @@ impl Router {
         }
         let name = stanza.id()?;
         if let Some(number) = name.strip_prefix(TRIAL) {
-            let (number, trials) = (number.parse().ok()?, &mut self.route_mut(id)?.trials);
+            let number = number.parse().ok()?;
+            let trials = &mut self.route_mut(id)?.trials;
             trials.insert(0, number);
             trials.truncate(TRIALS);
         } else {

@@ -90,7 +90,8 @@ impl Router {
         self.change_route_queue(id, |queue| {
             let mut before = BTreeMap::<u64, u64>::new();
             let mut turns = Vec::with_capacity(queue.len());
-            let (mut last_lookup, mut turn) = (None, 0);
+            let mut last_lookup = None;
+            let mut turn = 0;
             for (position, item) in (queue.confirmed() + 1..).zip(queue.take()) {
                 let bytes = before.entry(sender_of(&item)).or_default();
                 let lookup = Deferred::of(&item.stanza).map(|it| it.lookup);
@@ -150,7 +151,8 @@ impl Router {
         };
         let fits_queue = |halves: u64, own_stanzas: u64| {
             let (stanzas, bytes) = session.queue_limits(&self.limits);
-            let (stanzas, bytes) = (stanzas * halves / 2, bytes.saturating_mul(halves) / 2);
+            let stanzas = stanzas * halves / 2;
+            let bytes = bytes.saturating_mul(halves) / 2;
             let load = own_load(session);
             load.stanzas + margin((own_stanzas, 0), load.stanzas, stanzas) < stanzas
                 && load.bytes + cost + margin((own.bytes, cost), load.bytes, bytes) <= bytes

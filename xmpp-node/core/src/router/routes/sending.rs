@@ -53,7 +53,8 @@ impl Router {
             return Err((StanzaCondition::RemoteServerNotFound, None));
         }
         let from = stanza.from().unwrap_or_default();
-        let (local, remote) = (domain_of(&from), domain_of(to));
+        let local = domain_of(&from);
+        let remote = domain_of(to);
         if let Some(denial) = federation::refusal(self, local, remote)
             && !is_exempt(self, (local, remote), stanza)
         {

@@ -184,7 +184,8 @@ impl Router {
         remote: &str,
         context: &mut Context,
     ) -> Result<SessionId, &'static str> {
-        let (payer, hour) = (self.effects(context).payer().clone(), context.stamp / HOUR);
+        let payer = self.effects(context).payer().clone();
+        let hour = context.stamp / HOUR;
         let most = OPENED[usize::from(self.route_count() > MAX_ROUTES / 2)];
         let history = &mut self.routes.history;
         if history.hour < hour {

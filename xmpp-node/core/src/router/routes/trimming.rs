@@ -63,7 +63,8 @@ impl Router {
             return Vec::new();
         }
         self.detach_route(id, context);
-        let (mut taken, mut gone) = (Vec::new(), Gone::default());
+        let mut taken = Vec::new();
+        let mut gone = Gone::default();
         self.change_route_queue(id, |queue| {
             for (at, item) in queue.take().into_iter().enumerate() {
                 if is_taken(at, &item) {
@@ -157,11 +158,13 @@ impl Effects<'_> {
     /// Ends the routes of closed pairs, bounces what may no longer be sent, and tells modules and
     /// nodes.
     pub(crate) fn apply_federation_policy(&mut self) {
-        let (router, context) = (&mut *self.router, &mut *self.context);
+        let router = &mut *self.router;
+        let context = &mut *self.context;
         let routes: Vec<(SessionId, Access, bool)> = router
             .routes()
             .map(|(id, session, route)| {
-                let (local, remote) = (route.local.as_str(), session.name.as_str());
+                let local = route.local.as_str();
+                let remote = session.name.as_str();
                 let access = federation::access(router, local, remote);
                 (id, access, federation::is_closing(router, local, remote))
             })

@@ -146,7 +146,8 @@ impl Router {
     /// Removes presences after `written` from the queue of a client, if later ones replace them.
     /// The counters of XEP-0198 stay right, as nothing after `written` was sent to the client.
     pub(crate) fn condense(&mut self, id: SessionId, written: u64) {
-        let (quick, modules) = (self.level >= Level::GUARDS, &self.modules);
+        let quick = self.level >= Level::GUARDS;
+        let modules = &self.modules;
         let session = self.sessions.get_mut(&id);
         // The responses to a client that polls are recorded by their positions.
         let Some(session) = session.filter(|it| it.is_client() && it.polling.is_none()) else {

@@ -78,7 +78,8 @@ impl Session {
     /// the stanza that brings it to about `bytes`.
     #[must_use]
     pub fn next_response(&self, bytes: usize) -> Option<u64> {
-        let (start, added) = (self.responded(), ADDED_BYTES + 2 * self.name.as_str().len());
+        let start = self.responded();
+        let added = ADDED_BYTES + 2 * self.name.as_str().len();
         let mut size = 0;
         let fitting = self.queue.after(start).take_while(|item| {
             let fits = size < bytes;
@@ -117,10 +118,8 @@ impl Router {
         else {
             return;
         };
-        let (accepted, unsent) = (
-            session.accepted,
-            session.responded() + 1..=session.queue.end(),
-        );
+        let accepted = session.accepted;
+        let unsent = session.responded() + 1..=session.queue.end();
         let polling = session.polling.get_or_insert_default();
         match step {
             Poll::Request { rid, wait } if rid > polling.rid => {

@@ -294,7 +294,8 @@ impl Queue {
 
     /// Removes all items up to `position`.
     pub(crate) fn confirm(&mut self, position: u64) -> Gone {
-        let (originals, cost) = (self.originals(), self.cost);
+        let originals = self.originals();
+        let cost = self.cost;
         let mut shared = Vec::new();
         while self.confirmed < position
             && let Some(item) = self.pop()

@@ -90,7 +90,8 @@ impl Effects<'_> {
         let Some(session) = self.router.sessions.get_mut(&id) else {
             return;
         };
-        let (mut bounced, before) = (Vec::new(), session.queue.cost());
+        let mut bounced = Vec::new();
+        let before = session.queue.cost();
         for (position, item) in (session.queue.confirmed() + 1..).zip(session.queue.take()) {
             if !item.is_request() || !is_chosen(&item) {
                 session.queue.push(item);

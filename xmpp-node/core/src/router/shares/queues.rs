@@ -29,7 +29,8 @@ impl Effects<'_> {
         to: SessionId,
         item: Item,
     ) -> Result<(), StanzaCondition> {
-        let (position, cost) = ((item.index, item.offset), item.cost());
+        let position = (item.index, item.offset);
+        let cost = item.cost();
         let mut leased = None;
         if self.context.cause.is_charged
             && let Some(session) = self.session(to)
@@ -86,10 +87,8 @@ impl Effects<'_> {
         else {
             return Ok(());
         };
-        let (load, limits) = (
-            user.offline.load(),
-            (self.limits.queue_stanzas.into(), self.limits.queue_bytes),
-        );
+        let load = user.offline.load();
+        let limits = (self.limits.queue_stanzas.into(), self.limits.queue_bytes);
         // The queue counts senders by `from`, which changes with each guest, each remote name, and
         // each room that invites.
         if matches!(self.payer(), Party::Guests | Party::Remote(_))

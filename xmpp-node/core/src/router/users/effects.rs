@@ -74,7 +74,8 @@ impl Effects<'_> {
     /// Leaves a user without a password.
     pub(crate) fn erase_password(&mut self, user: BareJid<'_>) {
         self.router.users.change(user, |user| {
-            let (generation, sealed) = (user.generation() + 1, Vec::new());
+            let generation = user.generation() + 1;
+            let sealed = Vec::new();
             user.credentials = SealedSecret { generation, sealed }.into();
         });
     }
@@ -82,7 +83,8 @@ impl Effects<'_> {
     /// Voids the proofs of a user's clients that have no session yet.
     pub(crate) fn void_proofs(&mut self, user: BareJid<'_>) {
         self.router.users.change(user, |user| {
-            let (generation, sealed) = (user.generation() + 1, user.credentials.sealed.clone());
+            let generation = user.generation() + 1;
+            let sealed = user.credentials.sealed.clone();
             user.credentials = SealedSecret { generation, sealed }.into();
         });
     }

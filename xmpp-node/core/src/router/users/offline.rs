@@ -178,10 +178,12 @@ impl Effects<'_> {
     /// quarters of the space at most, and the rest remains for users who are available.
     pub(crate) fn store(&mut self, jid: BareJid<'_>, stanza: RoutedStanza) -> Outcome {
         let item = self.context.item(stanza, true);
-        let (cost, limits) = (item.cost(), self.limits);
+        let cost = item.cost();
+        let limits = self.limits;
         let fits = self.users.get(jid).is_some_and(|user| {
             let own = user.offline.share_of_sender(&item.stanza);
-            let (all, stored) = (user.offline_load(), self.stored_share(user, &item.stanza));
+            let all = user.offline_load();
+            let stored = self.stored_share(user, &item.stanza);
             all.stanzas + own.stanzas + stored.stanzas < u64::from(limits.queue_stanzas)
                 && all.bytes + own.bytes + stored.bytes + cost <= limits.queue_bytes
                 && self.personal_bytes() + cost <= limits.state_bytes
@@ -220,7 +222,8 @@ impl Effects<'_> {
         stanza: RoutedStanza,
         stamp: u64,
     ) -> bool {
-        let (cost, limits) = (cost_of(&stanza), self.limits);
+        let cost = cost_of(&stanza);
+        let limits = self.limits;
         let fits = self.users.get(jid).is_some_and(|user| {
             user.offline_messages() < u64::from(limits.queue_stanzas)
                 && user.offline_load().bytes + cost <= limits.queue_bytes
@@ -247,7 +250,8 @@ impl Effects<'_> {
         };
         let most = u64::from(self.limits.queue_stanzas) * 2;
         let most_bytes = self.limits.queue_bytes.saturating_mul(2);
-        let (mut stanzas, before) = (user.offline_messages(), user.offline_load().bytes);
+        let mut stanzas = user.offline_messages();
+        let before = user.offline_load().bytes;
         let mut bytes = before;
         let (kept, refused): (Vec<Item>, Vec<Item>) = items.into_iter().partition(|item| {
             let fits = stanzas < most && bytes + item.cost() <= most_bytes;

@@ -218,7 +218,8 @@ impl ClientStream {
     }
 
     fn without_session(&self, inline: Inline, out: &mut Vec<Action>) -> State {
-        let (user, mut success) = (inline.user, inline.success);
+        let user = inline.user;
+        let mut success = inline.success;
         success.features = features::after_authentication(&self.server, self.is_polled, true);
         out.push(success.write(&self.address(&user), Xml::default()));
         State::AwaitBind { user }
@@ -231,7 +232,8 @@ impl ClientStream {
         (accepted, base): (u64, u64),
         out: &mut Vec<Action>,
     ) -> State {
-        let (lang, mut success) = (inline.user.lang, inline.success);
+        let lang = inline.user.lang;
+        let mut success = inline.success;
         let Some(bind) = inline.bind.filter(|_| inline.awaited == Awaited::Bind) else {
             let resumed = negotiation::resumed(session, (accepted - base) as u32);
             out.push(success.write(name.as_str(), resumed));

@@ -339,7 +339,8 @@ impl ClientStream {
             lang: None,
             device: None,
         };
-        let (own, from) = (self.address(&user), self.from.take());
+        let own = self.address(&user);
+        let from = self.from.take();
         if let Some(request) = &mut self.sasl2 {
             if from.is_some_and(|it| it.bare_str() != own) {
                 return Err(StreamError::new(StreamCondition::InvalidFrom));

@@ -112,7 +112,8 @@ impl ClientStream {
         out: &mut Vec<Action>,
     ) -> Result<State, StreamError> {
         let content = element.content();
-        let (mut request, mut first) = (Request::default(), None);
+        let mut request = Request::default();
+        let mut first = None;
         for child in Children::new(element.start_tag(), checked(&content)) {
             match (child.name, child.namespace().unwrap_or_default()) {
                 ("initial-response", ns::SASL2) => first = Some(child.text()),

@@ -381,7 +381,8 @@ impl IncomingStream {
         self.has_header = true;
         // A restarted stream needs another id (RFC 6120, 4.3.3).
         let id = format!("{}-{}", self.id, self.pairs.len());
-        let (from, to) = (self.local.as_deref(), self.remote.as_deref());
+        let from = self.local.as_deref();
+        let to = self.remote.as_deref();
         self.write(super::header(from, to, Some(&id)), out);
     }
 

@@ -66,7 +66,8 @@ impl Node {
 
         // The leader removes corrections and files. It continues after this wait if the store is
         // slow.
-        let (applied, end) = (&self.streams.applied, Instant::now() + REMAINS_TIMEOUT);
+        let applied = &self.streams.applied;
+        let end = Instant::now() + REMAINS_TIMEOUT;
         while retraction::is_pending(&applied.router(), id) && Instant::now() < end {
             sleep(Duration::from_millis(20)).await;
         }
@@ -99,7 +100,8 @@ impl Node {
         self.apply_cursors(search, archive, &mut query, &mut history)
             .await?;
 
-        let (limit, backwards) = (query.limit as usize, query.backwards);
+        let limit = query.limit as usize;
+        let backwards = query.backwards;
         let (mut found, more) = match archive {
             Some(collection) => {
                 self.archived_messages(Query {
@@ -165,7 +167,9 @@ impl Node {
 
             let at = history.iter().position(|it| it.stored.id == *id);
             let at = at.ok_or_else(|| no_message(field, &search.owner, id))?;
-            let (time, first, last) = (history[at].time, *query.times.start(), *query.times.end());
+            let time = history[at].time;
+            let first = *query.times.start();
+            let last = *query.times.end();
             if is_start {
                 history.drain(..=at);
                 query.times = time + 1..=last;

@@ -127,7 +127,8 @@ fn of_domain(
     if new.is_some_and(|it| it != Mode::Off) {
         reject_jitsi(router, "domains", domain)?;
     }
-    let (old, name) = (stored.cloned().unwrap_or_default(), || domain.to_owned());
+    let old = stored.cloned().unwrap_or_default();
+    let name = || domain.to_owned();
     let expected = wanted.expected_mode.map(stored_mode);
     if expected.is_some_and(|it| it != old.mode) {
         return Err(mode_changed());
@@ -142,7 +143,8 @@ fn of_domain(
             listed.insert(remote_domain(&field, remote)?, allows);
         }
     }
-    let (push, rejects) = (wanted.push, wanted.reject_strangers);
+    let push = wanted.push;
+    let rejects = wanted.reject_strangers;
     let differs = new.is_some_and(|it| it != old.mode)
         || push.is_some_and(|it| it != old.push)
         || rejects.is_some_and(|it| it != old.refuses_strangers)
@@ -240,7 +242,8 @@ fn of_trust(
     router: &Router,
     wanted: &BTreeMap<String, Option<String>>,
 ) -> Result<Vec<Change>, AdminError> {
-    let (old, mut named) = (&federation::settings(router).trusted, BTreeMap::new());
+    let old = &federation::settings(router).trusted;
+    let mut named = BTreeMap::new();
     for (typed, pem) in wanted {
         let remote = remote_domain("trusted", typed)?;
         if named.insert(remote, pem.as_ref()).is_some() {

@@ -183,10 +183,8 @@ impl Node {
         let RecordData::User(_) = record.data else {
             return None;
         };
-        let (user, key) = (
-            Jid::parse(&record.owner).ok()?,
-            self.streams.sealing.load_full()?,
-        );
+        let user = Jid::parse(&record.owner).ok()?;
+        let key = self.streams.sealing.load_full()?;
         let open = |sealed: &[u8]| {
             Credentials::decode(key.open(user.as_str(), sealed).ok()?.expose_secret())
         };

@@ -100,7 +100,8 @@ pub(super) fn domains(wanted: &Jitsi, site: &Site) -> Vec<Domain> {
 }
 
 pub(super) fn services(wanted: &Jitsi, site: &Site) -> Result<Vec<RoomService>, AdminError> {
-    let (names, auth) = (Names::of(site), wanted.domains().auth);
+    let names = Names::of(site);
+    let auth = wanted.domains().auth;
     let programs = site
         .accounts
         .iter()

@@ -36,7 +36,8 @@ impl Node {
         search: &Search,
         caller: Option<&Application>,
     ) -> UserPage {
-        let (filter, members) = (Filter::of(search), self.consensus.members());
+        let filter = Filter::of(search);
+        let members = self.consensus.members();
         let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
             let has_state = match search.only {
                 None => true,
@@ -80,10 +81,8 @@ impl Node {
         name: &str,
     ) -> Result<UserDetails, AdminError> {
         let name = self.user_name(name)?;
-        let (jid, members) = (
-            address(&name, &self.settings.domain),
-            self.consensus.members(),
-        );
+        let jid = address(&name, &self.settings.domain);
+        let members = self.consensus.members();
         let found = {
             let router = self.streams.applied.router();
             let user = router.user(&name).filter(|it| !it.is_temporary());

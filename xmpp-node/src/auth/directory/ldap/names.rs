@@ -88,7 +88,8 @@ impl UserFilter {
 
 /// The filter for a localpart, which may stand for itself or for its unescaped form.
 fn any_spelling(local: &str, filter: impl Fn(&str) -> String) -> String {
-    let (unescaped, literal) = (unescape(local), filter(&ldap_escape(local)));
+    let unescaped = unescape(local);
+    let literal = filter(&ldap_escape(local));
     if unescaped == local {
         literal
     } else {
@@ -111,7 +112,8 @@ pub(super) fn filter(text: &str) -> Result<String, &'static str> {
 
 /// The alternatives of a filter for the groups that list a member.
 pub(super) fn member_condition(dn: &str, uid: &str) -> String {
-    let (dn, uid) = (ldap_escape(dn), ldap_escape(uid));
+    let dn = ldap_escape(dn);
+    let uid = ldap_escape(uid);
     format!("(member={dn})(uniqueMember={dn})(memberUid={uid})")
 }
 
@@ -157,7 +159,9 @@ pub(super) fn normal_dn(dn: &str) -> Vec<String> {
 
 /// The parts of a DN without spaces and escapes.
 fn split_dn(dn: &str) -> Vec<String> {
-    let (mut parts, mut part, mut rest) = (Vec::new(), Vec::new(), dn.as_bytes());
+    let mut parts = Vec::new();
+    let mut part = Vec::new();
+    let mut rest = dn.as_bytes();
     let normal = |part: &[u8]| {
         String::from_utf8_lossy(part)
             .splitn(2, '=')

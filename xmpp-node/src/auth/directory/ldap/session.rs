@@ -137,7 +137,8 @@ impl Session<'_> {
         let settings = &self.ldap.settings;
         let login = self.groups(settings.login_groups.as_deref()).await?;
         let shared = self.groups(settings.shared_groups.as_deref()).await?;
-        let (mut all, mut unusable) = (BTreeMap::new(), Unusable::default());
+        let mut all = BTreeMap::new();
+        let mut unusable = Unusable::default();
         let add = |entry: SearchEntry| {
             if let Some(local) = self.admitted(&entry, login.as_ref(), &mut unusable)
                 && let Some(subject) = self.subject(&entry)
@@ -172,7 +173,8 @@ impl Session<'_> {
         if closed::is_closed(entry) {
             return None;
         }
-        let (local, names) = (self.name(entry), values(entry, &self.ldap.users.attribute));
+        let local = self.name(entry);
+        let names = values(entry, &self.ldap.users.attribute);
         let uid = self.uid(entry, local.as_deref().unwrap_or_default());
         let is_member = login.is_none_or(|it| !it.of(entry, uid).is_empty());
         unusable.note(&entry.dn, names, local.as_deref(), is_member);
@@ -188,10 +190,8 @@ impl Session<'_> {
     /// What `memberUid` has for an entry, with its capitals. The name for log-ins may be of another
     /// attribute, and be another person's `uid`.
     fn uid<'a>(&self, entry: &'a SearchEntry, local: &'a str) -> &'a str {
-        let (uids, names) = (
-            values(entry, "uid"),
-            values(entry, &self.ldap.users.attribute),
-        );
+        let uids = values(entry, "uid");
+        let names = values(entry, &self.ldap.users.attribute);
         let spelled = |all: &'a [String]| all.iter().find(|it| it.to_lowercase() == local);
         spelled(uids)
             .or_else(|| uids.first())

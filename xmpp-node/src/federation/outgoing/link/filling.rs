@@ -28,10 +28,8 @@ impl Link<'_> {
             let position = self.in_flight.written() + 1;
             let mut completed = None;
             if let Some(deferred) = Deferred::of(&item.stanza) {
-                let (host, completer) = (
-                    &self.attachment.links.host,
-                    self.completer.get_or_insert_default(),
-                );
+                let host = &self.attachment.links.host;
+                let completer = self.completer.get_or_insert_default();
                 let Some(stanza) = host.complete(completer, (router, session), position, &deferred)
                 else {
                     break;

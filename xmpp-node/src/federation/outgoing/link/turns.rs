@@ -24,7 +24,8 @@ impl Link<'_> {
     /// Writes what it can, unless the queue must be sorted first. The caller holds the lock of the
     /// router.
     pub(super) fn fill_in_turns(&mut self, router: &Router, session: &Session, now: Duration) {
-        let (turns, queue) = (&mut self.turns, &session.queue);
+        let turns = &mut self.turns;
+        let queue = &session.queue;
         let pause = INTERVAL + PER_STANZA * u32::try_from(queue.len()).unwrap_or(u32::MAX);
         if let Some(request) = turns.request {
             if self.attachment.links.applied.last_request() < request {

@@ -60,7 +60,8 @@ impl<'a> Pages<'a> {
         token: &str,
         form: Option<Markup>,
     ) -> Response<String> {
-        let (uri, address) = (invitation.uri(token), &invitation.address);
+        let uri = invitation.uri(token);
+        let address = &invitation.address;
         let title = match invitation.kind {
             Kind::Account => format!("Join the chat at {}", self.organization()),
             Kind::Reset => format!("Choose a new password for {address}"),

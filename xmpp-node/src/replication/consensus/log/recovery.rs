@@ -212,7 +212,9 @@ impl Scan {
         let end = HEAD_BYTES;
         let zeros = file.iter().rev().take_while(|byte| **byte == 0).count();
         let written = file.len() - zeros;
-        let (sealed, clean_end, fault) = (false, false, None);
+        let sealed = false;
+        let clean_end = false;
+        let fault = None;
         Ok(Self {
             path,
             file,
@@ -279,7 +281,8 @@ impl Scan {
     /// Returns whether the seal has still to be written: a crash came between the successor's
     /// creation and the seal, so nothing can stand in the successor yet.
     fn check_end(&self, end: u64, successor_just_created: bool) -> Result<bool, LogError> {
-        let (found, behind) = (self.end as u64, Damage::Length(end));
+        let found = self.end as u64;
+        let behind = Damage::Length(end);
         if found < end {
             let fault = self.fault.unwrap_or(Fault {
                 offset: found,

@@ -335,7 +335,8 @@ fn answer(mut inner: MutexGuard<'_, Inner>) {
 impl Inner {
     /// Whether the queue has more than a few deferred entries.
     fn is_urgent(&self) -> bool {
-        let (mut count, mut bytes) = (0, 0);
+        let mut count = 0;
+        let mut bytes = 0;
         self.queue.iter().any(|operation| {
             let entries = operation.entries();
             count += entries.len();

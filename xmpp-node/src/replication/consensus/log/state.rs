@@ -61,7 +61,8 @@ impl Wire for State {
     );
 
     fn form(&self) -> Self::WireType {
-        let (committed, purged) = (self.committed.form(), self.purged.form());
+        let committed = self.committed.form();
+        let purged = self.purged.form();
         (self.vote.form(), committed, purged, self.last.form())
     }
 

@@ -304,7 +304,8 @@ impl Files {
         if self.active.is_dirty() {
             self.sync()?;
         }
-        let (number, end) = (self.active.number() + 1, self.active.len());
+        let number = self.active.number() + 1;
+        let end = self.active.len();
         let mut next = Segment::create(&self.dir, number, end, &self.state, &mut self.group)?;
         next.write_ahead(self.ahead_bytes);
         let full = std::mem::replace(&mut self.active, next);

@@ -23,7 +23,8 @@ impl Hint {
             return None;
         }
 
-        let (link, timeout) = (client.link().ok()?, client.network.heartbeat);
+        let link = client.link().ok()?;
+        let timeout = client.network.heartbeat;
         let end = async move {
             let answer = link.request(rpc::END, Vec::new(), timeout).await.ok()?;
             rpc::decode_raft::<LogId>("end of the log", &answer).ok()

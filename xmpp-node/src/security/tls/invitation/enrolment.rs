@@ -111,7 +111,8 @@ impl Invitation {
         let request = Zeroizing::new(serde_json::to_vec(request)?);
         stream.write_all(&request).await?;
         stream.shutdown().await?;
-        let (mut bounded, mut answer) = (stream.take(MAX_ANSWER_BYTES), Zeroizing::new(Vec::new()));
+        let mut bounded = stream.take(MAX_ANSWER_BYTES);
+        let mut answer = Zeroizing::new(Vec::new());
         bounded.read_to_end(&mut answer).await?;
         Ok((answer, own))
     }

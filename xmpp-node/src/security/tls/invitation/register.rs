@@ -89,7 +89,8 @@ impl Register {
         from: IpAddr,
         now: Timestamp,
     ) -> Result<(), InvitationError> {
-        let (source, now_ms) = (self.hasher.hash_one(from), now.unix_ms());
+        let source = self.hasher.hash_one(from);
+        let now_ms = now.unix_ms();
         if let Some(wrong) = self.wrong.get(source) {
             let passed = Duration::from_millis(now_ms.abs_diff(wrong.last_ms));
             let doublings = wrong.count.checked_sub(FREE_ATTEMPTS);

@@ -87,7 +87,8 @@ impl Store {
 
     /// Whether one of the last rows that remain up to a number was accepted after a time.
     async fn has_younger_rows(&self, mut through: u64, time: u64) -> Option<bool> {
-        let (mut width, mut has_rows) = (COMPARED, false);
+        let mut width = COMPARED;
+        let mut has_rows = false;
         while through > 0 && !has_rows {
             let is_younger = |record: &Record| {
                 let Change::Put(_, row) = &record.change else {

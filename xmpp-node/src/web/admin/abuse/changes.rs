@@ -161,7 +161,8 @@ fn dialog(
     fields: Markup,
 ) -> Page {
     let fields = html! { @if confirms.is_some() { input type="hidden" name="confirmed" value="on"; } (fields) };
-    let (button, destroys) = (confirms.unwrap_or("Continue"), confirms.is_some());
+    let button = confirms.unwrap_or("Continue");
+    let destroys = confirms.is_some();
     admin.dialog(
         form,
         Dialog {

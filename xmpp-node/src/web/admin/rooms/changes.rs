@@ -184,10 +184,8 @@ fn dialog(
     (heading, button, destroys): (&str, &str, bool),
     fields: Markup,
 ) -> Page {
-    let (fields, back) = (
-        html! { (form.hidden("name")) (fields) },
-        &about("/room", &room.jid),
-    );
+    let fields = html! { (form.hidden("name")) (fields) };
+    let back = &about("/room", &room.jid);
     admin.dialog(
         form,
         Dialog {

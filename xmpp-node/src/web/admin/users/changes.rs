@@ -159,7 +159,8 @@ async fn enable(admin: Admin, mut form: Form) -> Page {
 }
 
 async fn end(admin: Admin, mut form: Form) -> Page {
-    let (user, resource) = (user(&admin, &form).await?, form.get("resource").to_owned());
+    let user = user(&admin, &form).await?;
+    let resource = form.get("resource").to_owned();
     if admin
         .submit(&mut form, |_| {
             Ok(Request::EndSession {
@@ -187,7 +188,8 @@ async fn end(admin: Admin, mut form: Form) -> Page {
 }
 
 async fn revoke(admin: Admin, mut form: Form) -> Page {
-    let (user, device) = (user(&admin, &form).await?, form.trimmed("device"));
+    let user = user(&admin, &form).await?;
+    let device = form.trimmed("device");
     let request = |_: &Form| {
         Ok(Request::RevokeDevice {
             name: user.jid.clone(),
@@ -305,10 +307,8 @@ fn dialog(
     (heading, button, destroys): (&str, &str, bool),
     fields: Markup,
 ) -> Page {
-    let (fields, back) = (
-        html! { (form.hidden("name")) (fields) },
-        &about("/user", &user.jid),
-    );
+    let fields = html! { (form.hidden("name")) (fields) };
+    let back = &about("/user", &user.jid);
     admin.dialog(
         form,
         Dialog {

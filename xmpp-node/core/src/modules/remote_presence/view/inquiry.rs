@@ -71,7 +71,8 @@ pub(in crate::modules::remote_presence) fn see_self_ping(
     if cx.level() < Level::REMOTE_CHECKS {
         return None;
     }
-    let (from, client) = (stanza.from()?, cx.jid_of(session)?);
+    let from = stanza.from()?;
+    let client = cx.jid_of(session)?;
     let known = || of_bare(cx, session, bare_of(&from)).into_iter();
     let pinged = || Some(known().find(|(_, it)| *it == Entry::Pinged)?.0);
 

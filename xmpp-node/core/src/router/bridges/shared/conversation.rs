@@ -27,7 +27,8 @@ pub(crate) struct Conversation(u64);
 impl Conversation {
     /// The conversation of a stanza that is sent to the bridge.
     pub(crate) fn of(stanza: &RoutedStanza) -> Self {
-        let (from, to) = (stanza.from(), stanza.to());
+        let from = stanza.from();
+        let to = stanza.to();
         Self(hash(CONVERSATION, &[bare(&from), bare(&to)]))
     }
 
@@ -77,7 +78,8 @@ impl Request {
         asked: Option<Cow<'_, str>>,
     ) -> Self {
         let id = stanza.id().unwrap_or_default();
-        let (asker, asked) = (asker.unwrap_or_default(), asked.unwrap_or_default());
+        let asker = asker.unwrap_or_default();
+        let asked = asked.unwrap_or_default();
         Self(hash(REQUEST, &[&asker, &asked, &id]))
     }
 }

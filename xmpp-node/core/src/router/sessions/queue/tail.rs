@@ -7,7 +7,8 @@ use super::{Item, Load, Queue, link};
 impl Queue {
     /// Removes and returns the items from this index on, oldest first.
     pub(crate) fn split_off(&mut self, index: usize) -> Vec<Item> {
-        let (items, mut tail) = (Arc::make_mut(&mut self.items), Vec::new());
+        let items = Arc::make_mut(&mut self.items);
+        let mut tail = Vec::new();
         while items.len() > index
             && let Some(item) = items.pop_back()
         {

@@ -72,7 +72,8 @@ impl IncomingStream {
         if request.attribute("type").is_some() {
             return Ok(());
         }
-        let (to, from) = (request.attribute("to"), request.attribute("from"));
+        let to = request.attribute("to");
+        let from = request.attribute("from");
         let domains = [&to, &from].map(|it| it.as_deref().and_then(domain));
         let [Some(local), Some(remote)] = domains else {
             let text = "dialback needs a domain in both 'from' and 'to'";

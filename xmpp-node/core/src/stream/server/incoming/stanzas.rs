@@ -96,7 +96,8 @@ impl IncomingStream {
             let text = "a stanza needs a valid domain in both 'from' and 'to'".to_owned();
             return fault(StreamCondition::ImproperAddressing, text);
         };
-        let (remote, local) = (from.domain(), to.domain());
+        let remote = from.domain();
+        let local = to.domain();
         let mut pairs = self.pairs.iter();
         match pairs.position(|it| it.remote == remote && it.local == local) {
             Some(pair) => Ok(pair),

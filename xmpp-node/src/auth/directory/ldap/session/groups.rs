@@ -118,7 +118,8 @@ impl Session<'_> {
         user: &SearchEntry,
         uid: &str,
     ) -> Result<UserGroups, DirectoryFault> {
-        let (settings, base) = (&self.ldap.settings, self.group_base());
+        let settings = &self.ldap.settings;
+        let base = self.group_base();
         let mut groups = UserGroups {
             may_log_in: true,
             shared: None,
@@ -289,7 +290,8 @@ impl Session<'_> {
         conditions: &[String],
         attributes: &[&str],
     ) -> Result<Vec<SearchEntry>, DirectoryFault> {
-        let (mut all, mut known) = (Vec::new(), HashSet::new());
+        let mut all = Vec::new();
+        let mut known = HashSet::new();
         for some in conditions.chunks(CONDITIONS) {
             let filter = format!("(&{filter}(|{}))", some.concat());
             let found = self.search_groups(base, &filter, attributes).await?;
@@ -339,7 +341,8 @@ fn domain_of(root: &SearchEntry, base: &str) -> Option<String> {
         .iter()
         .any(|it| it == ACTIVE_DIRECTORY)
         .then(|| {
-            let (contexts, parts) = (values(root, "namingContexts").iter(), normal_dn(base));
+            let contexts = values(root, "namingContexts").iter();
+            let parts = normal_dn(base);
             let around = contexts.filter(|it| parts.ends_with(&normal_dn(it)));
             around
                 .max_by_key(|it| it.len())

@@ -37,7 +37,8 @@ impl Session<'_> {
     pub(in crate::auth::directory::ldap) async fn try_out(
         self,
     ) -> Result<(String, Vec<DirectoryFault>), DirectoryFault> {
-        let (settings, url) = (&self.ldap.settings, self.url);
+        let settings = &self.ldap.settings;
+        let url = self.url;
         // A wrong base also fails the search for groups, but this search blames the right setting.
         self.users(&self.ldap.users.for_name("-"), MATCHES, drop)
             .await?;
@@ -135,7 +136,8 @@ impl Session<'_> {
     }
 
     fn require_users(&self, census: &Census<'_>) -> Result<(), DirectoryFault> {
-        let (url, entries) = (self.url, census.entries);
+        let url = self.url;
+        let entries = census.entries;
         if census.named == 0 {
             let what = format!(
                 "{url} has {entries} entries for {} under {}, but none with a valid user name",
