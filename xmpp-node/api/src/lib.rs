@@ -27,3 +27,5 @@ pub mod status;
 pub mod testing;
 pub mod time;
 pub mod version;
+#[cfg(feature = "internal")]
+pub mod wire_text;
