@@ -41,12 +41,12 @@ use futures::future::BoxFuture;
 use tokio::net::UnixListener;
 use tokio_util::sync::CancellationToken;
 use xmpp_node_api::admin::{AdminError, Request, Response};
+use xmpp_base::runtime::workers::OnWorkers;
+use xmpp_base::security::tls::Tls;
 
 pub(crate) use self::routes::fulfil;
 pub use self::routes::parse;
 pub use crate::node::WriteBackup;
-use crate::runtime::workers::OnWorkers;
-use crate::security::tls::Tls;
 
 /// Fulfils requests.
 pub trait Control: Send + Sync + 'static {

@@ -2,8 +2,8 @@
 //! replicated state.
 //!
 //! Incoming bytes go through the framer to the stream machine of `xmpp-core`, and its stanzas on to
-//! [`crate::replication::proposals`]. Outgoing stanzas come from the session's queue in
-//! [`crate::replication::applied_state`]. Reading and writing go on side by side: the task still
+//! [`xmpp_replication::proposals`]. Outgoing stanzas come from the session's queue in
+//! [`xmpp_replication::applied_state`]. Reading and writing go on side by side: the task still
 //! reads from a peer that does not read itself, so two components that never read from each other
 //! stop only themselves.
 //!
@@ -57,16 +57,16 @@ use xmpp_core::stream::client::ClientStream;
 use xmpp_core::stream::component::ComponentStream;
 use xmpp_core::stream::{Action, Input, Server, handled_too_high};
 use xmpp_node_api::status::{ClientRefusalCause, RefusalReason};
+use xmpp_base::observability::events::Event;
+use xmpp_base::observability::metrics::StreamEnd;
+use xmpp_base::observability::trace::{self, Step};
+use xmpp_replication::meter::{LARGE_STANZA, Permits};
+use xmpp_base::runtime::admission::{Source, Unauthenticated};
+use xmpp_base::runtime::workers::Requester;
+use xmpp_base::security::sealing;
+use xmpp_base::security::tls::{addresses, validity};
 
 use crate::auth::domains::Served;
-use crate::observability::events::Event;
-use crate::observability::metrics::StreamEnd;
-use crate::observability::trace::{self, Step};
-use crate::replication::meter::{LARGE_STANZA, Permits};
-use crate::runtime::admission::{Source, Unauthenticated};
-use crate::runtime::workers::Requester;
-use crate::security::sealing;
-use crate::security::tls::{addresses, validity};
 
 use authentication::{Pending, Question, anonymous};
 pub(crate) use bound::FREE_BYTES;

@@ -24,13 +24,13 @@ use xmpp_core::modules::federation;
 use xmpp_core::stream::server::{DialbackSecret, ascii_name};
 use xmpp_node_api::config;
 use xmpp_node_api::status::{ClientRefusal, FederationPort};
+use xmpp_base::observability::refusals::Refusals;
+use xmpp_base::runtime::lock;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::tls::Swapped;
 
 use self::trust::Trust;
 use crate::connection::StreamContext;
-use crate::observability::refusals::Refusals;
-use crate::runtime::lock;
-use crate::runtime::managed;
-use crate::security::tls::Swapped;
 
 /// The system's CAs are read again after this time, so that an update needs no restart.
 const ROOTS_LIFETIME: Duration = Duration::from_secs(3600);
@@ -176,9 +176,14 @@ impl Federation {
 
 pub(crate) async fn system_roots() -> RootCertStore {
     // A simulated clock would run on while a real thread works.
+    #[cfg(feature = "simulation")]
+    if crate::simulation::host().is_some() {
+        return RootCertStore::empty();
+    }
     if cfg!(test) {
         return RootCertStore::empty();
     }
+
     let read = tokio::task::spawn_blocking(|| {
         let mut store = RootCertStore::empty();
         store.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);

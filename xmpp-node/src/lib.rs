@@ -1,5 +1,4 @@
-//! The server: everything that awaits. Decisions about XMPP and about the replicated state are in
-//! `xmpp-core`.
+//! The server: streams, ports, the store and administration, on top of `xmpp-replication` and `xmpp-base`. Decisions about XMPP and about the replicated state are in `xmpp-core`.
 //!
 //! Each folder is a layer that uses only the layers below it. ARCHITECTURE.md describes them, and
 //! `tests/layers.rs` checks their order.
@@ -9,18 +8,18 @@ pub mod auth;
 pub mod connection;
 pub mod federation;
 pub mod node;
-pub mod observability;
 pub mod ports;
-pub mod replication;
-pub mod runtime;
-pub mod security;
 mod server;
-#[cfg(test)]
-mod simulation;
+#[cfg(feature = "simulation")]
+pub mod simulation;
 pub mod store;
 mod web;
 
 pub use server::run;
+
+// The public paths of releases 0.4 and 0.5. Code in this crate names the other crates.
+pub use xmpp_base::{observability, runtime, security};
+pub use xmpp_replication as replication;
 
 // The public paths of releases 0.1 to 0.3. Code in this crate uses the full paths.
 pub use auth::{domains, extdisco, jwt, passwords, throttle};

@@ -43,6 +43,19 @@ use xmpp_core::stream::{Anonymous, Server};
 use xmpp_node_api::status::{DIFFERS, NodeId, OUTDATED};
 use xmpp_node_api::version::VERSION;
 use xmpp_web::Site;
+use xmpp_base::observability::events::Event;
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_base::observability::refusals::Refusals;
+use xmpp_replication::applied_state::AppliedState;
+use xmpp_replication::consensus::{Consensus, Lasting, Parts};
+use xmpp_replication::detach_times::DetachTimes;
+use xmpp_replication::leader_contact::LeaderContact;
+use xmpp_replication::peer::Peers;
+use xmpp_replication::poison::Guard;
+use xmpp_replication::poison::exchange::Report;
+use xmpp_replication::proposals::Proposals;
+use xmpp_base::runtime::admission::Admission;
+use xmpp_base::security::identity::{self, HALTED, Identity};
 
 use crate::auth::domains::Domains;
 use crate::auth::throttle::Throttle;
@@ -52,19 +65,6 @@ use crate::federation::outgoing::{Links, SystemNetwork};
 use crate::node::settings::Settings;
 use crate::node::status::federation::PrivateIssuers;
 use crate::node::status::{Capacities, Since};
-use crate::observability::events::Event;
-use crate::observability::metrics::Metrics;
-use crate::observability::refusals::Refusals;
-use crate::replication::applied_state::AppliedState;
-use crate::replication::consensus::{Consensus, Lasting, Parts};
-use crate::replication::detach_times::DetachTimes;
-use crate::replication::leader_contact::LeaderContact;
-use crate::replication::peer::Peers;
-use crate::replication::poison::Guard;
-use crate::replication::poison::exchange::Report;
-use crate::replication::proposals::Proposals;
-use crate::runtime::admission::Admission;
-use crate::security::identity::{self, HALTED, Identity};
 pub use crate::server::run; // A released path.
 use crate::store::Store;
 use crate::store::embedded::Embedded;
@@ -81,10 +81,10 @@ pub type WriteBackup = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// A running node.
 pub struct Node {
-    pub(crate) settings: Arc<Settings>,
-    pub(crate) consensus: Arc<Consensus>,
-    pub(crate) streams: Arc<StreamContext>,
-    pub(crate) federation: Arc<Federation>,
+    pub settings: Arc<Settings>,
+    pub consensus: Arc<Consensus>,
+    pub streams: Arc<StreamContext>,
+    pub federation: Arc<Federation>,
     pub(crate) outgoing: Arc<Links>,
     pub(crate) peers: Peers,
     pub(crate) identity: Mutex<Option<Identity>>,
@@ -95,8 +95,8 @@ pub struct Node {
     /// The configuration file as it was at the start, parsed when it is first needed.
     file_keys: OnceLock<Option<overridden::FileKeys>>,
     pub(crate) capacities: Capacities,
-    pub(crate) metrics: Arc<Metrics>,
-    pub(crate) admission: Arc<Admission>,
+    pub metrics: Arc<Metrics>,
+    pub admission: Arc<Admission>,
     /// Remote servers have their own, so that they never take the place of a client or a bridge.
     pub(crate) server_admission: Arc<Admission>,
     joining: tokio::sync::Mutex<()>,
@@ -104,9 +104,9 @@ pub struct Node {
     backups: Arc<tokio::sync::Mutex<()>>,
     /// Whether it asks its seeds to take it in if it belongs to no cluster.
     seeded: bool,
-    pub(crate) stop: CancellationToken,
+    pub stop: CancellationToken,
     pub(crate) removed: watch::Sender<Option<Removed>>,
-    /// Whether its memory is outdated; see [`crate::replication::consensus::membership_check`].
+    /// Whether its memory is outdated; see [`xmpp_replication::consensus::membership_check`].
     outdated: AtomicBool,
     floating: floating::Checks,
     pub(crate) site: OnceLock<Site>,

@@ -15,9 +15,10 @@ mod websocket;
 use std::sync::Arc;
 use std::time::Duration;
 
+use xmpp_base::runtime::admission::Admission;
+use xmpp_base::security::tls::Swapped;
+
 use crate::connection::StreamContext;
-use crate::runtime::admission::Admission;
-use crate::security::tls::Swapped;
 
 /// The parts of the node that all ports share.
 #[derive(Debug, Clone)]

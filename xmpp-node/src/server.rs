@@ -11,28 +11,33 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use futures::future::BoxFuture;
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+use xmpp_replication::peer;
+use xmpp_replication::poison::supervision;
+use xmpp_base::runtime::{lock, managed, workers};
+use xmpp_base::security::tls;
 
 use self::starting::Starting;
 use crate::admin;
 use crate::admin::requests::forwarding::Answers;
 use crate::node::Node;
 use crate::node::membership::Removed;
-use crate::node::parts::{admission_bounds, peer_port, raise_file_limit};
+use crate::node::parts::{admission_bounds, bind, raise_file_limit};
 use crate::node::settings::Settings;
 use crate::ports::bosh::Bosh;
 use crate::ports::proxies::Proxies;
 use crate::ports::upload::Files;
 use crate::ports::{floating, listener};
-use crate::replication::poison::supervision;
-use crate::runtime::{lock, managed};
-use crate::security::tls;
 
 /// The minimum interval between checks for changed directory settings.
 const SYNC_PERIOD: Duration = Duration::from_secs(1);
+
+/// The open ports for components and clients.
+type Ports = Vec<(TcpListener, listener::Port, Proxies)>;
 
 /// Runs a node until `shutdown`.
 ///
@@ -43,10 +48,16 @@ const SYNC_PERIOD: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// A port, file or certificate cannot be used at the start, or storage or consensus failed later.
-pub async fn run(settings: Settings, shutdown: CancellationToken) -> anyhow::Result<()> {
+pub fn run(settings: Settings, shutdown: CancellationToken) -> BoxFuture<'static, anyhow::Result<()>> {
+    // Without the box, each crate that awaits this future would compile the whole server again.
+    Box::pin(run_until_shutdown(settings, shutdown))
+}
+
+async fn run_until_shutdown(settings: Settings, shutdown: CancellationToken) -> anyhow::Result<()> {
     raise_file_limit(settings.limits.connections);
     let settings = Arc::new(settings);
     if let Some(fault) = supervision::inherited() {
+        workers::enable();
         halted::run(&settings, fault, &shutdown).await?;
         if shutdown.is_cancelled() {
             return Ok(());
@@ -71,8 +82,7 @@ async fn live(
 ) -> anyhow::Result<Option<Removed>> {
     let node = Node::open(settings, seeded).await?;
     drop(starting);
-    #[cfg(test)]
-    crate::simulation::opened(&node);
+
     let tasks = TaskTracker::new();
     node.start(&tasks).await?;
     let mut removed = node.removed.subscribe();
@@ -110,9 +120,7 @@ async fn live(
 
 impl Node {
     async fn start(self: &Arc<Self>, tasks: &TaskTracker) -> anyhow::Result<()> {
-        // A simulated node has no port but the one for other nodes.
-        let ports = (!cfg!(test)).then(|| self.ports()).transpose()?;
-        let peer = peer_port(self.settings.listen.peer)?;
+        let (peer, ports) = self.open_ports()?;
         let limits = &self.settings.limits;
         let bosh = Bosh::new(
             Arc::clone(&self.streams),
@@ -142,10 +150,26 @@ impl Node {
         Ok(())
     }
 
+    /// Opens the port for other nodes, and unless the node is simulated, those for its users.
+    fn open_ports(self: &Arc<Self>) -> anyhow::Result<(peer::Listener, Option<Ports>)> {
+        let address = self.settings.listen.peer;
+
+        #[cfg(feature = "simulation")]
+ if let Some(host) = crate::simulation::host() {
+            host.opened(self);
+            return Ok((peer::Listener::Simulated(host.bind(address)), None));
+        }
+
+        // Strangers can reach real ports, and their handshakes must not delay consensus.
+        workers::enable();
+        let ports = self.ports()?;
+        Ok((bind(address, "peer.listen")?.into(), Some(ports)))
+    }
+
     /// Serves everybody but other nodes.
     async fn serve(
         self: &Arc<Self>,
-        ports: Vec<(TcpListener, listener::Port, Proxies)>,
+        ports: Ports,
         bosh: Arc<Bosh>,
         tasks: &TaskTracker,
     ) -> anyhow::Result<()> {

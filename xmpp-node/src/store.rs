@@ -52,18 +52,18 @@ use tokio::time::{Instant, timeout};
 use xmpp_core::modules::store::{budget, journal};
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_store::{Database, Error};
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_replication::applied_state::AppliedState;
+use xmpp_replication::consensus::Consensus;
+use xmpp_replication::leader_contact::LeaderContact;
+use xmpp_replication::peer::Peers;
+use xmpp_replication::proposals::Proposals;
+use xmpp_base::security::sealing::SealingKey;
 
 use self::embedded::Embedded;
 use self::external::Plan;
 use self::reading::{ATTEMPT, CATCH_UP, QUERY_TIMEOUT};
 pub(crate) use self::remote::KIND;
-use crate::observability::metrics::Metrics;
-use crate::replication::applied_state::AppliedState;
-use crate::replication::consensus::Consensus;
-use crate::replication::leader_contact::LeaderContact;
-use crate::replication::peer::Peers;
-use crate::replication::proposals::Proposals;
-use crate::security::sealing::SealingKey;
 
 /// A store is slow while one call of its writer has taken so long, or the writer has been behind
 /// for so long.
@@ -354,9 +354,9 @@ impl Shared {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
-    #[cfg(test)]
-    if crate::simulation::is_running() {
-        tokio::time::sleep(crate::simulation::store::delay()).await;
+    #[cfg(feature = "simulation")]
+ if let Some(host) = crate::simulation::host() {
+        tokio::time::sleep(host.store_delay()).await;
         return work();
     }
     let ended = tokio::task::spawn_blocking(work).await;

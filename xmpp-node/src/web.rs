@@ -25,12 +25,12 @@ use axum::{Extension, Router};
 use tokio::sync::watch;
 use xmpp_node_api::time::Timestamp;
 use xmpp_web::{About, Site, Visitor, live};
+use xmpp_replication::consensus::Vacancy;
+use xmpp_base::runtime::ticks;
 
 use self::overview::Figures;
 use self::traffic::Traffic;
 use crate::node::Node;
-use crate::replication::consensus::Vacancy;
-use crate::runtime::ticks;
 
 /// Name, version and menu of the site.
 pub(crate) fn about(name: &str) -> About {

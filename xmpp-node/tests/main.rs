@@ -1,5 +1,4 @@
 //! The integration tests of this crate, in one executable so that it is linked once.
 
 mod layers;
-mod peer;
 mod process;

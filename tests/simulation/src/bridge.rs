@@ -1,4 +1,4 @@
-//! A bridge with XEP-0198, and the part of a node that serves it, as [`crate::connection`] does.
+//! A bridge with XEP-0198, and the part of a node that serves it, as [`xmpp_node::connection`] does.
 //!
 //! The connection between them is not simulated: what a node writes is read at once. When it
 //! breaks, the bridge goes to any other node, and its former node may notice that much later.
@@ -10,12 +10,12 @@ use xmpp_core::framer::{self, Frame, Framer};
 use xmpp_core::ns;
 use xmpp_core::router::{Command, SessionId, StanzaPacker};
 use xmpp_core::stanza::Stanza;
+use xmpp_node::connection::Welcome;
+use xmpp_node::node::Node;
+use xmpp_replication::applied_state::Signal;
 
 use super::host::{DOMAIN, Host};
 use super::oracle::Oracle;
-use crate::connection::Welcome;
-use crate::node::Node;
-use crate::replication::applied_state::Signal;
 
 /// Stanzas that a bridge sends before the first of them is confirmed.
 const WINDOW: usize = 30;

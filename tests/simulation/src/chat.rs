@@ -14,6 +14,7 @@ use xmpp_core::modules::store::{Collection, Query, journal};
 use xmpp_core::ns;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::StoreState;
+use xmpp_node::admin::Control as _;
 
 use super::client::add_user;
 use super::host::{DOMAIN, Host, Setup};
@@ -21,7 +22,6 @@ use super::seeds;
 use super::store::StoreFaults;
 use super::visitor::Visitor;
 use super::world::World;
-use crate::admin::Control as _;
 
 /// Each writes to the next one.
 const USERS: [&str; 3] = ["ann", "bob", "cat"];

@@ -13,11 +13,11 @@ use xmpp_core::framer::{Element, Frame, Framer, Limits};
 use xmpp_core::ns;
 use xmpp_core::scram::Channel;
 use xmpp_node_api::admin::{Request, Secret};
+use xmpp_node::admin::Control as _;
+use xmpp_node::connection::{self, Identification};
 
 use super::host::Host;
 use super::world::World;
-use crate::admin::Control as _;
-use crate::connection::{self, Identification};
 
 const PASSWORD: &str = "correct horse";
 

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use xmpp_core::router::Command;
+use xmpp_node::node::Node;
 
 use super::host::Setup;
 use super::world::World;
 use super::{log, number};
-use crate::node::Node;
 
 /// The founder.
 const LEADER: usize = 0;

@@ -2,7 +2,7 @@
 //!
 //! Raft promises nothing if members forget what they have confirmed. The cluster notices an old
 //! copy of a directory as long as a member is reached that knows better
-//! ([`crate::replication::consensus::membership_check`]). So such a copy is used one at a time, and
+//! ([`xmpp_replication::consensus::membership_check`]). So such a copy is used one at a time, and
 //! only after all members have run and talked for [`CALM`]. All other faults come in any
 //! combination.
 
@@ -16,11 +16,11 @@ use bytes::Bytes;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Member, Request};
 use xmpp_node_api::status::NodeId;
+use xmpp_node::admin::Control as _;
 
 use super::host::{Host, copy};
 use super::ways::{Firewall, Way};
 use super::world::World;
-use crate::admin::Control as _;
 
 /// Milliseconds without a fault after which all members know of each other what they need to know.
 const CALM: u64 = 2500;

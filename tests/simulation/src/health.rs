@@ -9,10 +9,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
+use xmpp_node::node::Node;
+
 use super::host::Host;
 use super::network::Network;
 use super::ways::Way;
-use crate::node::Node;
 
 /// See the module documentation.
 #[derive(Default)]

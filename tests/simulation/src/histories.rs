@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use xmpp_core::router::Command;
 use xmpp_node_api::admin::Request;
+use xmpp_node::admin::Control as _;
 
 use super::bridge::domain;
 use super::client::add_user;
@@ -16,7 +17,6 @@ use super::host::{Host, Setup, copy};
 use super::liveness::Liveness;
 use super::seeds;
 use super::world::World;
-use crate::admin::Control as _;
 
 /// The number of seeds that always run.
 const SEEDS: u64 = 2;

@@ -14,14 +14,15 @@ use tokio_util::sync::CancellationToken;
 use xmpp_core::router::Level;
 use xmpp_node_api::config::{Clients, Limits, Timing};
 use xmpp_node_api::status::IncomingSnapshot;
+use xmpp_node::node::Node;
+use xmpp_node::node::settings::{Listen, Settings};
+use xmpp_base::security::tls::Tls;
 
+use super::hooks::Hooks;
 use super::network::Network;
 use super::store::StoreFaults;
 use super::ways::Distances;
 use super::{HERE, Here};
-use crate::node::Node;
-use crate::node::settings::{Listen, Settings};
-use crate::security::tls::Tls;
 
 pub(super) const DOMAIN: &str = "example.test";
 const PORT: u16 = 7222;
@@ -175,6 +176,7 @@ impl Host {
 
     /// Starts the node's process.
     pub(super) fn start(&mut self, setup: &Setup, seeds: &[SocketAddr]) {
+        xmpp_node::simulation::install(&Hooks);
         self.network.lighten(self.address, self.region);
         self.name_node();
         let settings = self.settings(setup, seeds);
@@ -187,7 +189,7 @@ impl Host {
         let ended = Arc::new(Mutex::new(None));
         let (result, shutdown) = (Arc::clone(&ended), stop.clone());
         runtime.spawn(async move {
-            let how = crate::run(settings, shutdown).await;
+            let how = xmpp_node::run(settings, shutdown).await;
             *result.lock().expect("no panic") = Some(how);
         });
         let here = Here {

@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `network`, `ways` | the sockets between nodes; distance, lost packets and firewalls |
 //! | `host` | a machine: its directory, its node, its clock |
+//! | `hooks` | what a node calls in place of the operating system |
 //! | `bridge` | the traffic: bridges that send each other stanzas through any node |
 //! | `client`, `visitor` | clients, which nodes serve by their real code |
 //! | `oracle` | safety: the invariants of ARCHITECTURE.md, checked all the time |
@@ -66,6 +67,8 @@
 //! the seed of the scenarios. `XMPP_SIM_LOG=info` prints what the nodes log, with the simulated
 //! time; it takes any filter of `RUST_LOG`.
 
+#![cfg(test)]
+
 mod bridge;
 mod chat;
 mod client;
@@ -74,16 +77,17 @@ mod elections;
 mod faults;
 mod health;
 mod histories;
+mod hooks;
 mod host;
 mod liveness;
-pub(crate) mod network;
+mod network;
 mod oracle;
 mod phone;
 mod remote;
 mod scenarios;
 mod silent;
 mod slow;
-pub(crate) mod store;
+mod store;
 mod visitor;
 mod ways;
 mod world;
@@ -91,14 +95,13 @@ mod world;
 use std::cell::RefCell;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
 use xmpp_core::router::Level;
+use xmpp_node::node::Node;
 
-use crate::node::Node;
 use network::Network;
 use ways::Distances;
 
@@ -133,30 +136,6 @@ fn here<T>(look: impl FnOnce(&mut Here) -> T) -> T {
     HERE.with_borrow_mut(|here| look(here.as_mut().expect("only simulated nodes come here")))
 }
 
-/// Whether this thread runs a simulated node.
-pub(crate) fn is_running() -> bool {
-    HERE.with_borrow(Option::is_some)
-}
-
-/// A node has started; it runs as long as its host.
-pub(crate) fn opened(node: &Arc<Node>) {
-    here(|here| here.node = Some(Arc::clone(node)));
-}
-
-/// The highest level that the build of the running node supports.
-pub(crate) fn newest_level() -> Option<Level> {
-    HERE.with_borrow(|here| here.as_ref().map(|here| here.newest))
-}
-
-/// How long the disk of the running node takes for the next sync.
-pub(crate) fn disk_delay() -> Duration {
-    here(|here| {
-        let slow = here.random.u8(..) == 0 && here.has_slow_syncs;
-        let usual = here.random.u64(if slow { 20..=200 } else { 1..=3 });
-        Duration::from_millis(here.disk_stalls.saturating_sub(here.now) + usual)
-    })
-}
-
 /// Prints the seed of a failure.
 struct Announce(u64);
 
@@ -166,7 +145,7 @@ impl Drop for Announce {
             let (seed, thread) = (self.0, std::thread::current());
             let test = thread.name().unwrap_or("simulation");
             eprintln!(
-                "seed {seed} failed: XMPP_SIM_SEED={seed} XMPP_SIM_SEEDS=1 cargo test --workspace --lib {test}"
+                "seed {seed} failed: XMPP_SIM_SEED={seed} XMPP_SIM_SEEDS=1 cargo test --lib {test}"
             );
         }
     }

@@ -20,13 +20,13 @@ use std::sync::{Arc, Weak};
 
 use anyhow::{Result, ensure};
 use xmpp_core::router::Command;
+use xmpp_node::node::Node;
 
 use super::health::{Health, Verdict};
 use super::host::Host;
 use super::network::Network;
 use super::visitor::Visitor;
 use super::ways::REGIONS;
-use crate::node::Node;
 
 /// Milliseconds between two looks.
 const LOOK: u64 = 10;

@@ -1,4 +1,4 @@
-//! The simulated network: the sockets of [`crate::replication::peer`], and what becomes of their
+//! The simulated network: the sockets of [`xmpp_replication::peer`], and what becomes of their
 //! bytes.
 //!
 //! Bytes take one to a few milliseconds and the time for their distance, in order; [`super::ways`]
@@ -13,6 +13,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
 use bytes::{Buf, Bytes, BytesMut};
+use futures::future::BoxFuture;
+use xmpp_replication::simulation::{Port, Socket};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::{mpsc, oneshot};
 
@@ -395,9 +397,11 @@ impl TcpStream {
         }
         answered.await.map_err(io::Error::other)?
     }
+}
 
+impl Socket for TcpStream {
     /// Nothing waits in this network for more to send.
-    pub(crate) fn set_nodelay(&self, _: bool) -> io::Result<()> {
+    fn set_nodelay(&self, _: bool) -> io::Result<()> {
         Ok(())
     }
 }
@@ -491,7 +495,7 @@ impl Drop for TcpStream {
 
 /// A simulated port.
 #[derive(Debug)]
-pub struct TcpListener {
+pub(crate) struct TcpListener {
     network: Arc<Network>,
     address: SocketAddr,
     waiting: tokio::sync::Mutex<mpsc::UnboundedReceiver<(TcpStream, SocketAddr)>>,
@@ -509,11 +513,15 @@ impl TcpListener {
             waiting: tokio::sync::Mutex::new(waiting),
         }
     }
+}
 
-    /// The next connection.
-    pub(crate) async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
-        let next = self.waiting.lock().await.recv().await;
-        next.ok_or_else(|| io::ErrorKind::NotConnected.into())
+impl Port for TcpListener {
+    fn accept(&self) -> BoxFuture<'_, io::Result<(Box<dyn Socket>, SocketAddr)>> {
+        Box::pin(async {
+            let next = self.waiting.lock().await.recv().await;
+            let (stream, from) = next.ok_or(io::ErrorKind::NotConnected)?;
+            Ok((Box::new(stream) as _, from))
+        })
     }
 }
 
@@ -523,10 +531,4 @@ impl Drop for TcpListener {
         // Sockets that wait there need the lock themselves.
         drop(closed);
     }
-}
-
-/// The addresses of `host:port`: there are no names in this network.
-pub(crate) async fn lookup_host(address: &str) -> io::Result<std::vec::IntoIter<SocketAddr>> {
-    let address = address.parse().map_err(io::Error::other)?;
-    Ok(vec![address].into_iter())
 }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use xmpp_core::router::Item;
+use xmpp_node::node::Node;
 
 use super::host::Host;
-use crate::node::Node;
 
 /// A stanza's place in the log.
 type Place = (u64, u32);

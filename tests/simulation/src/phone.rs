@@ -31,7 +31,7 @@ use super::client::{Client, add_user, plain};
 use super::host::Setup;
 use super::world::World;
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/simulation/phone");
+const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/phone");
 /// Milliseconds in which everything that was sent must arrive.
 const TIMEOUT_MS: u64 = 30_000;
 /// The host whose node is killed while the phones sleep.

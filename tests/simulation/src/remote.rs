@@ -18,6 +18,12 @@ use xmpp_core::modules::federation::{self, Change, Mode};
 use xmpp_core::ns;
 use xmpp_core::srv::Target;
 use xmpp_node_api::admin::Request;
+use xmpp_node::admin::Control as _;
+use xmpp_node::connection::Welcome;
+use xmpp_node::federation::incoming;
+use xmpp_node::federation::outgoing::{Links, Network, Socket};
+use xmpp_node::node::Node;
+use xmpp_base::runtime::lock;
 
 use super::client::{add_user, put_user};
 use super::host::{DOMAIN, Host, Setup};
@@ -25,12 +31,6 @@ use super::network::{TcpListener, TcpStream};
 use super::seeds;
 use super::visitor::Visitor;
 use super::world::World;
-use crate::admin::Control as _;
-use crate::connection::Welcome;
-use crate::federation::incoming;
-use crate::federation::outgoing::{Links, Network, Socket};
-use crate::node::Node;
-use crate::runtime::lock;
 
 const REMOTE: &str = "remote.test";
 const PORT: u16 = 5269;

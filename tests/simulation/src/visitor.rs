@@ -5,10 +5,10 @@ use std::net::Ipv4Addr;
 use std::sync::{Arc, Weak};
 
 use xmpp_core::ns;
+use xmpp_node::node::Node;
 
 use super::client::{Client, plain};
 use super::host::Host;
-use crate::node::Node;
 
 /// See the module documentation.
 pub(super) struct Visitor {

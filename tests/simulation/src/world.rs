@@ -10,6 +10,10 @@ use tempfile::TempDir;
 use tokio::runtime::Handle;
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::admin::Request;
+use xmpp_node::admin::Control as _;
+use xmpp_node::node::Node;
+use xmpp_base::security::tls::Tls;
+use xmpp_base::security::tls::test_pki::TestPki;
 
 use super::bridge::{Bridge, Surroundings, domain};
 use super::chat::Chat;
@@ -21,10 +25,6 @@ use super::network::Network;
 use super::oracle::Oracle;
 use super::remote::Remote;
 use super::ways::REGIONS;
-use crate::admin::Control as _;
-use crate::node::Node;
-use crate::security::tls::Tls;
-use crate::security::tls::test_pki::TestPki;
 
 /// Milliseconds with faults.
 const ROUGH: u64 = 10_000;

@@ -3,14 +3,14 @@
 
 pub mod admission;
 pub mod cgroup;
-pub(crate) mod config_file;
-pub(crate) mod managed;
-pub(crate) mod pod_address;
+pub mod config_file;
+pub mod managed;
+pub mod pod_address;
 mod source;
 pub mod stream_threads;
-pub(crate) mod ticks;
-pub(crate) mod token_bucket;
-pub(crate) mod workers;
+pub mod ticks;
+pub mod token_bucket;
+pub mod workers;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -19,6 +19,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 pub const FAN_OUT: usize = 4096;
 
 /// Locks `mutex`, even if a thread panicked while holding it.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -21,13 +21,13 @@ use xmpp_core::router::{
     ApplyEvent, ConfigureError, NodeRun, Observer, Router, SessionId, Unreadable, stamp_of,
 };
 use xmpp_node_api::config::Limits;
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_base::observability::refusals::Refusals;
+use xmpp_base::observability::trace::{self, Step};
+use xmpp_base::runtime::lock;
 
-use crate::observability::metrics::Metrics;
-use crate::observability::refusals::Refusals;
-use crate::observability::trace::{self, Step};
-use crate::replication::meter::Meter;
-use crate::replication::poison::Guard;
-use crate::runtime::lock;
+use crate::meter::Meter;
+use crate::poison::Guard;
 use commit_interest::CommitInterest;
 use metering::Metering;
 pub use signal::Signal;
@@ -87,17 +87,19 @@ impl AppliedState {
     }
 
     /// Takes the windows of streams into account, which other members are assumed to have too.
-    pub(crate) fn with_windows(mut self, limits: &Limits) -> Self {
+    pub fn with_windows(mut self, limits: &Limits) -> Self {
         self.commit_interest.has_small_windows =
             limits.session_window_stanzas < Limits::default().session_window_stanzas;
         self
     }
 
-    pub(crate) fn with_guard(self, guard: Arc<Guard>) -> Self {
+    /// Sets the guard that notices a step which panics or hangs.
+    pub fn with_guard(self, guard: Arc<Guard>) -> Self {
         Self { guard, ..self }
     }
 
-    pub(crate) fn guard(&self) -> &Guard {
+    /// The guard that notices a step which panics or hangs.
+    pub fn guard(&self) -> &Guard {
         &self.guard
     }
 
@@ -124,7 +126,7 @@ impl AppliedState {
     }
 
     /// The metrics of the node.
-    pub(crate) fn metrics(&self) -> &Metrics {
+    pub fn metrics(&self) -> &Metrics {
         &self.metrics
     }
 
@@ -146,27 +148,27 @@ impl AppliedState {
 
     /// The number of the journal's last record, and changes of it; `None` while the cluster has no
     /// store.
-    pub(crate) fn journal_end(&self) -> watch::Receiver<Option<u64>> {
+    pub fn journal_end(&self) -> watch::Receiver<Option<u64>> {
         self.journal_end.subscribe()
     }
 
     /// The number of the last lookup, and changes of it.
-    pub(crate) fn lookups_begun(&self) -> watch::Receiver<u64> {
+    pub fn lookups_begun(&self) -> watch::Receiver<u64> {
         self.lookups_begun.subscribe()
     }
 
     /// Where the store's rows are, and changes of that.
-    pub(crate) fn store_backend(&self) -> watch::Receiver<Vec<u8>> {
+    pub fn store_backend(&self) -> watch::Receiver<Vec<u8>> {
         self.store_backend.subscribe()
     }
 
     /// Fires when the federation policy may have changed.
-    pub(crate) fn federation_changes(&self) -> watch::Receiver<()> {
+    pub fn federation_changes(&self) -> watch::Receiver<()> {
         self.federation_changes.subscribe()
     }
 
     /// Fires when a route may need a link.
-    pub(crate) fn route_changes(&self) -> watch::Receiver<()> {
+    pub fn route_changes(&self) -> watch::Receiver<()> {
         self.route_changes.subscribe()
     }
 
@@ -198,7 +200,7 @@ impl AppliedState {
 
     /// The timestamp of the last entry that was applied, in milliseconds since 1970; 0 before the
     /// first. Unlike this node's clock, it can be compared with the times in the state.
-    pub(crate) fn stamp(&self) -> u64 {
+    pub fn stamp(&self) -> u64 {
         self.stamp.load(Ordering::Relaxed)
     }
 
@@ -411,7 +413,7 @@ impl AppliedState {
 }
 
 /// The bare JID of a user, given its name and the first domain.
-pub(crate) fn address(name: &str, first: &str) -> String {
+pub fn address(name: &str, first: &str) -> String {
     if name.contains('@') {
         name.to_owned()
     } else {

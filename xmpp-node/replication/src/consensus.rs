@@ -86,12 +86,12 @@ mod pacing;
 mod progress;
 mod raft;
 mod read_index;
-pub(crate) mod recovery;
+pub mod recovery;
 mod rpc;
 mod runs;
 mod scrubbing;
 mod service;
-#[cfg(test)]
+#[cfg(feature = "simulation")]
 mod simulated;
 mod snapshot_transfer;
 mod survivors;
@@ -108,20 +108,21 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use futures::future::BoxFuture;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use tracing::{info, warn};
 use xmpp_node_api::status::NodeRole;
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_base::security::sealing::{self, SealingKey};
+use xmpp_base::{info, warn};
 
-use crate::observability::metrics::Metrics;
-use crate::replication::applied_state::AppliedState;
-use crate::replication::leader_contact::LeaderContact;
-use crate::replication::peer::{Peers, Service};
-use crate::replication::proposals::Proposals;
-use crate::security::sealing::{self, SealingKey};
+use crate::applied_state::AppliedState;
+use crate::leader_contact::LeaderContact;
+use crate::peer::{Peers, Service};
+use crate::proposals::Proposals;
 use batching::Proposer;
 pub use error::ConsensusError;
 use lagging::Lagging;
@@ -130,7 +131,7 @@ use matched::Matched;
 use member_reports::MemberReports;
 use membership_check::Participation;
 use network::Network;
-pub(crate) use progress::Lasting;
+pub use progress::Lasting;
 use runs::Runs;
 use snapshot::SnapshotStore;
 pub use state_machine::StateMachine;
@@ -285,7 +286,11 @@ impl Consensus {
     ///
     /// # Errors
     /// If log or snapshot are damaged, or the settings make no sense.
-    pub async fn open(
+    pub fn open(local: Local, timing: Timing, dir: &Path, peers: Peers, parts: Parts) -> BoxFuture<'_, anyhow::Result<Arc<Self>>> {
+        Box::pin(Self::build(local, timing, dir, peers, parts))
+    }
+
+    async fn build(
         local: Local,
         timing: Timing,
         dir: &Path,
@@ -396,7 +401,7 @@ impl Consensus {
     /// Starts the Raft core and the tasks around it, which end when `stop` is cancelled.
     pub fn run(self: &Arc<Self>, tasks: &TaskTracker, stop: &CancellationToken) {
         self.raft.run();
-        let spawn = |task: std::pin::Pin<Box<dyn Future<Output = ()> + Send>>| {
+        let spawn = |task: BoxFuture<'static, ()>| {
             let stop = stop.clone();
             tasks.spawn(async move {
                 stop.run_until_cancelled(task).await;

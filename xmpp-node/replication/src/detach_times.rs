@@ -75,7 +75,7 @@ impl DetachTimes {
     }
 
     /// The times of Jitsi's clients on a node with these times.
-    pub(crate) fn for_jitsi(self) -> Self {
+    pub fn for_jitsi(self) -> Self {
         match self.extends {
             true => Self {
                 usual: JITSI_TIMEOUT,
@@ -88,7 +88,7 @@ impl DetachTimes {
     }
 
     /// The times of jicofo and the videobridges on a node with these times.
-    pub(crate) fn for_jitsi_programs(self) -> Self {
+    pub fn for_jitsi_programs(self) -> Self {
         match self.extends {
             true => Self {
                 usual: JITSI_PROGRAM_TIMEOUT,
@@ -101,7 +101,7 @@ impl DetachTimes {
     }
 
     /// The time of a client that asks for `asked`, if its stream ends on a healthy node.
-    pub(crate) fn granted(&self, asked: Option<u32>) -> u32 {
+    pub fn granted(&self, asked: Option<u32>) -> u32 {
         let asked = asked.map_or(self.usual, |asked| {
             Duration::from_secs(asked.into()).min(self.most)
         });
@@ -114,7 +114,7 @@ impl DetachTimes {
 
     /// The time of a session while it has a stream on this node. `had` is the time that it was
     /// granted, or that another node left it with; 0 if it began at a level without such times.
-    pub(crate) fn attached(&self, had: u32) -> u32 {
+    pub fn attached(&self, had: u32) -> u32 {
         let had = self.detached(had);
         match self.extends && (had == 0 || had == self.granted(None)) {
             true => self.after_failure,
@@ -124,7 +124,7 @@ impl DetachTimes {
 
     /// Like [`Self::attached`], for a session that may have got the short default before chat was
     /// enabled.
-    pub(crate) fn resumed(&self, had: u32) -> u32 {
+    pub fn resumed(&self, had: u32) -> u32 {
         match self.extends && u64::from(had) == Timing::default().detach_timeout.as_secs() {
             true => self.after_failure,
             false => self.attached(had),
@@ -133,7 +133,7 @@ impl DetachTimes {
 
     /// The time with which this node leaves a session. A phone that `can_sleep` does so whatever
     /// time it has asked for.
-    pub(crate) fn left(&self, attached: u32, can_sleep: bool) -> u32 {
+    pub fn left(&self, attached: u32, can_sleep: bool) -> u32 {
         let is_long = self.extends && self.usual == LONG_TIMEOUT;
         match is_long && (can_sleep || attached == AFTER_NODE_FAILURE) {
             true => AFTER_NODE_FAILURE,
@@ -143,7 +143,7 @@ impl DetachTimes {
 
     /// The time of a session whose stream ends while this node is healthy. A client can rely on it,
     /// so `<enabled/>` announces it.
-    pub(crate) fn detached(&self, attached: u32) -> u32 {
+    pub fn detached(&self, attached: u32) -> u32 {
         match attached == AFTER_NODE_FAILURE || attached == self.after_failure {
             true => self.granted(None),
             false => attached,

@@ -193,7 +193,8 @@ impl LeaderContact {
     }
 }
 
-pub(crate) fn micros(time: Duration) -> u64 {
+/// A duration in microseconds.
+pub fn micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 

@@ -36,25 +36,25 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use xmpp_core::modules::{federation, jitsi};
 use xmpp_core::router::{Router, Session, SessionId};
+use xmpp_base::runtime::lock;
 
-pub(crate) use account::Account;
+pub use account::Account;
 use account::Class;
-use bulk::Bulk;
-pub(crate) use bulk::LARGE_STANZA;
-pub(crate) use claim::{Claim, Permits};
-pub(crate) use cost::Cost;
+pub use bulk::Bulk;
+pub use bulk::LARGE_STANZA;
+pub use claim::{Claim, Permits};
+pub use cost::{Cost, Estimate};
 use demand::Demand;
 use distance::Distance;
 use lane::Lane;
-
-use crate::runtime::lock;
 
 /// See the module documentation.
 #[derive(Debug)]
 pub struct Meter {
     shared: Arc<Shared>,
     accounts: Mutex<Accounts>,
-    pub(crate) bulk: Bulk,
+    /// Spaces out the large stanzas of all senders.
+    pub bulk: Bulk,
 }
 
 /// What all accounts of a node use.
@@ -125,12 +125,12 @@ impl Meter {
 
     /// The account for a new stream of this bare JID, bridge or [remote
     /// party](federation::party_name). The sender's role may have changed since its last stream.
-    pub(crate) fn open(&self, router: &Router, sender: &str) -> Arc<Account> {
+    pub fn open(&self, router: &Router, sender: &str) -> Arc<Account> {
         self.open_as(sender, class_of(router, sender))
     }
 
     /// The account of a session's sender, if the session exists.
-    pub(crate) fn account(&self, router: &Router, session: SessionId) -> Option<Arc<Account>> {
+    pub fn account(&self, router: &Router, session: SessionId) -> Option<Arc<Account>> {
         let sender = match session {
             SessionId::NONE => Cow::Borrowed(APPLICATIONS),
             _ => sender_of(router.session(session)?),
@@ -191,7 +191,7 @@ impl Meter {
 }
 
 /// The name of a session's account.
-pub(crate) fn sender_of(session: &Session) -> Cow<'_, str> {
+pub fn sender_of(session: &Session) -> Cow<'_, str> {
     match session.route() {
         Some(_) => federation::party_name(session.name.as_str()).into(),
         None => session.name.bare_str().into(),

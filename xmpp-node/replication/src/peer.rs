@@ -60,6 +60,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, broadcast, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
+use xmpp_base::runtime::lock;
 
 use dialer::{Dialer, keep_connected};
 use handshake::Wanted;
@@ -68,9 +69,7 @@ use link::LinkCore;
 use registry::Registry;
 use server::{RejectionLog, Server};
 
-use crate::runtime::lock;
-
-pub use crate::security::tls::ENROLMENT;
+pub use xmpp_base::security::tls::ENROLMENT;
 pub use connection::{CLOSE_TIMEOUT, PAUSE_READING_BYTES};
 pub use event::{Direction, DownReason, LinkEvent, LinkState, PeerStatus};
 pub use frame::{FrameError, MAX_BODY_BYTES, MAX_FRAME_BYTES, MAX_HELLO_BYTES, count_frames};
@@ -85,7 +84,8 @@ pub use round_trip::RoundTrip;
 pub use server::MAX_HANDSHAKES;
 pub use service::{MAX_REQUESTS, MAX_STREAMS, Service, StreamEnds};
 pub use settings::Settings;
-pub use socket::TcpListener;
+pub use socket::Listener;
+pub use tokio::net::TcpListener; // A released path.
 pub use stream::{FIRST_STREAM_KIND, STREAM_WINDOW, StreamReceiver, StreamSender};
 
 /// All peers of a node. Clones share them. When the last clone is dropped, every connection is
@@ -292,7 +292,7 @@ impl Peers {
     }
 
     /// Serves the peer port until [`Peers::shutdown`].
-    pub async fn serve(&self, listener: TcpListener, service: Arc<dyn Service>) {
+    pub async fn serve(&self, listener: impl Into<Listener>, service: Arc<dyn Service>) {
         let server = Server {
             dialer: self.inner.dialer.clone(),
             registry: self.inner.registry.clone(),
@@ -301,7 +301,7 @@ impl Peers {
             stop: self.inner.stop.clone(),
             refusals: Arc::new(RejectionLog::default()),
         };
-        server.run(listener).await;
+        server.run(listener.into()).await;
     }
 
     /// Closes every connection of both directions with a `bye` and waits for it, a little more than

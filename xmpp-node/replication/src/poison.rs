@@ -12,7 +12,7 @@
 //! administrator makes it, because a fault of one host can look the same, and skipping that step
 //! automatically would make the states diverge.
 
-pub(crate) mod exchange;
+pub mod exchange;
 mod guard;
 #[cfg(debug_assertions)]
 mod injection;
@@ -23,9 +23,10 @@ use std::{fmt, fs, io};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use xmpp_base::security::identity::{self, HALTED, SKIPPED};
 
-use crate::security::identity::{self, HALTED, SKIPPED};
-pub(crate) use guard::{Flush, Guard};
+pub(crate) use guard::Flush;
+pub use guard::Guard;
 
 /// A step of an entry. It is displayed as `<index>.<step>`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,7 +106,8 @@ impl Halt {
         read(dir, HALTED)
     }
 
-    pub(crate) fn write(&self, dir: &Path) -> io::Result<()> {
+    /// Writes the record into a node's directory.
+    pub fn write(&self, dir: &Path) -> io::Result<()> {
         write(dir, HALTED, &serde_json::to_string_pretty(self)?)
     }
 }

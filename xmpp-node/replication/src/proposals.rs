@@ -31,9 +31,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use tokio::sync::Notify;
 use xmpp_core::router::{ChunkHeader, Command, NodeRun};
+use xmpp_base::observability::trace::{self, Step};
 
-use crate::observability::trace::{self, Step};
-pub use crate::runtime::FAN_OUT;
+pub use xmpp_base::runtime::FAN_OUT;
 
 /// Bytes of a chunk, at most; a single command may be larger.
 pub const CHUNK_BYTES: usize = 64 * 1024;

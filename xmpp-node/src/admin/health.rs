@@ -16,9 +16,9 @@ use axum::routing::get;
 use axum::serve::Listener;
 use tokio_util::sync::CancellationToken;
 use xmpp_node_api::status::Readiness;
+use xmpp_base::observability::metrics::CONTENT_TYPE;
 
 use super::http::{self, Caller, Plain};
-use crate::observability::metrics::CONTENT_TYPE;
 
 /// The functions that answer. They are called for each request, and must not block.
 #[derive(Clone)]

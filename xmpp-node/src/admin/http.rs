@@ -25,8 +25,7 @@ use xmpp_web::Role;
 pub(super) use xmpp_web::server::Plain;
 use xmpp_web::server::{self, Welcome};
 pub use xmpp_web::server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
-
-use crate::security::tls::{PeerIdentity, Tls};
+use xmpp_base::security::tls::{PeerIdentity, Tls};
 
 /// Connections of one listener at the same time. The operator, the command line and Prometheus need
 /// only a few.

@@ -48,14 +48,14 @@ use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
     AdminError, Call, ErrorCode, Member as Named, Request, Response, Runs, Survivors, call,
 };
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_replication::consensus::types::Member;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing::SealingKey;
 
 use super::{Control, WriteBackup};
 use crate::node::Node;
 use crate::node::parts::router_limits;
-use crate::replication::consensus::ConsensusError;
-use crate::replication::consensus::types::Member;
-use crate::runtime::managed;
-use crate::security::sealing::SealingKey;
 use xmpp_node_client::nearest::instead;
 
 impl Control for Node {

@@ -35,12 +35,12 @@ use xmpp_core::stream::{self, Login};
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, DirectoryStatus};
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_base::runtime::lock;
+use xmpp_base::runtime::workers::Requester;
 
 use self::conflicts::Conflicts;
 use self::users::Departure;
 pub(crate) use self::users::{MaxUsers, Users};
-use crate::runtime::lock;
-use crate::runtime::workers::Requester;
 
 const CALLS: usize = 32;
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -117,7 +117,7 @@ impl std::fmt::Debug for Directory {
 impl Directory {
     /// Reads the filters and certificates in the settings.
     pub(crate) fn new(domain: &str, settings: &admin::Directory) -> Result<Self, Fault> {
-        crate::security::tls::install_provider();
+        xmpp_base::security::tls::install_provider();
         let kind = match settings {
             admin::Directory::Ldap(it) => ldap::Ldap::new(it).map(Kind::Ldap),
             admin::Directory::Oidc(it) => oidc::Oidc::new(it).map(Kind::Oidc),

@@ -24,14 +24,14 @@ use xmpp_node_api::admin::{Domain, DomainStatus};
 use xmpp_node_api::config::{Clients, Fault};
 use xmpp_node_api::time::Timestamp;
 use zeroize::Zeroizing;
+use xmpp_base::runtime::lock;
+use xmpp_base::security::sealing::{SealingError, SealingKey};
+use xmpp_base::security::tls::{Shown, Swapped};
 
 use crate::auth::directory::{Directory, MaxUsers};
 use crate::auth::extdisco::Relays;
 use crate::auth::jwt::Tokens;
-pub(crate) use crate::replication::applied_state::address;
-use crate::runtime::lock;
-use crate::security::sealing::{SealingError, SealingKey};
-use crate::security::tls::{Shown, Swapped};
+pub(crate) use xmpp_replication::applied_state::address;
 
 /// All domains.
 #[derive(Debug)]

@@ -49,7 +49,7 @@ impl HttpClient {
     }
 
     fn build(&self) -> reqwest::Result<Client> {
-        crate::security::tls::install_provider();
+        xmpp_base::security::tls::install_provider();
         let mut builder = Client::builder()
             .timeout(TIMEOUT)
             .https_only(self.has_tls)

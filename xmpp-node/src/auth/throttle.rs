@@ -2,7 +2,7 @@
 //! for each name, and for each pair of both. A name is that of a bridge, or the address of a user.
 //!
 //! This module knows no socket, clock or stream: addresses, names and times are arguments. A
-//! *source* is what counts as one address, see [`crate::runtime::admission::Source`].
+//! *source* is what counts as one address, see [`xmpp_base::runtime::admission::Source`].
 //!
 //! | Failures of | Effect above the limit | Setting |
 //! |---|---|---|
@@ -45,9 +45,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xmpp_core::backoff;
 use xmpp_web::expiring::{Expires, Table};
-
-use crate::runtime::admission::Source;
-use crate::runtime::token_bucket::TokenBucket;
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::runtime::token_bucket::TokenBucket;
 
 /// Entries of each table. If a table is full, a failure costs a pass over it: some microseconds,
 /// besides a TLS handshake.
@@ -197,12 +196,6 @@ struct Proved(Instant);
 impl Expires for Failures {
     fn expires(&self) -> impl Ord {
         self.forgotten
-    }
-}
-
-impl Expires for TokenBucket {
-    fn expires(&self) -> impl Ord {
-        self.full_at()
     }
 }
 

@@ -14,6 +14,10 @@ use xmpp_core::stanza::{Kind, Stanza};
 use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::stream::confirmation::{Confirmation, Mode};
+use xmpp_base::observability::trace::{self, Step};
+use xmpp_replication::applied_state::Signal;
+use xmpp_replication::meter::{Account, Permits};
+use xmpp_replication::proposals::Proposals;
 
 use super::completion::Completer;
 use super::context::rates;
@@ -26,10 +30,6 @@ use super::phones::ClientKind;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
-use crate::observability::trace::{self, Step};
-use crate::replication::applied_state::Signal;
-use crate::replication::meter::{Account, Permits};
-use crate::replication::proposals::Proposals;
 
 /// A stanza is longer in the log than on the stream. Growth beyond this counts for the rate limit.
 pub(crate) const FREE_BYTES: usize = 512;

@@ -11,6 +11,14 @@ use xmpp_core::router::{OnConflict, Router, Session};
 use xmpp_core::stream::Server;
 use xmpp_node_api::config::ClientTiming;
 use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_base::observability::refusals::Refusals;
+use xmpp_replication::applied_state::AppliedState;
+use xmpp_replication::detach_times::DetachTimes;
+use xmpp_replication::leader_contact::LeaderContact;
+use xmpp_replication::proposals::Proposals;
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::security::sealing::SealingKey;
 
 use super::phones::{self, ClientKind};
 use super::rate_limit::Rates;
@@ -18,14 +26,6 @@ use crate::auth::directory::{Directory, Users};
 use crate::auth::domains::Domains;
 use crate::auth::extdisco::Relays;
 use crate::auth::throttle::Throttle;
-use crate::observability::metrics::Metrics;
-use crate::observability::refusals::Refusals;
-use crate::replication::applied_state::AppliedState;
-use crate::replication::detach_times::DetachTimes;
-use crate::replication::leader_contact::LeaderContact;
-use crate::replication::proposals::Proposals;
-use crate::runtime::admission::Source;
-use crate::security::sealing::SealingKey;
 
 /// Bytes of one element before the peer has authenticated. No step of authentication needs more,
 /// and there may be many such peers.

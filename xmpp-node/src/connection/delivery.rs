@@ -22,10 +22,10 @@ use xmpp_core::router::{Item, Level, Router, Session};
 use xmpp_core::stanza::{Kind, RoutedStanza};
 use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::xml::element;
+use xmpp_replication::meter::LARGE_STANZA;
+use xmpp_base::security::sealing::SealingKey;
 
 use super::invitations::with_token;
-use crate::replication::meter::LARGE_STANZA;
-use crate::security::sealing::SealingKey;
 
 /// Bytes of stanzas in the buffer, after which no more are copied.
 pub(super) const FILL_BYTES: usize = 64 * 1024;

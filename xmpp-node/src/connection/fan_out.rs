@@ -19,10 +19,10 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use tokio::sync::{Mutex, Semaphore};
 use xmpp_core::stanza::Kind;
+use xmpp_replication::meter::{Claim, Permits};
+use xmpp_replication::proposals::FAN_OUT;
 
 use super::flood::Flood;
-use crate::replication::meter::{Claim, Permits};
-use crate::replication::proposals::FAN_OUT;
 
 /// A command with this fan-out or less needs no turn: the size of an entry bounds it well enough.
 const SMALL: usize = 32;

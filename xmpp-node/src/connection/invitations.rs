@@ -19,13 +19,13 @@ use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::client::registration::{Refusal, is_reserved};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::runtime::lock;
+use xmpp_base::runtime::workers::Requester;
+use xmpp_base::security::sealing::{self, SealingKey};
 
 use super::StreamContext;
 use crate::auth::passwords;
-use crate::runtime::admission::Source;
-use crate::runtime::lock;
-use crate::runtime::workers::Requester;
-use crate::security::sealing::{self, SealingKey};
 
 /// How long the node waits for the leader's read index, and for a decision.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(4);

@@ -6,8 +6,7 @@ use std::pin::pin;
 use bytes::BytesMut;
 use futures::poll;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
-
-use crate::observability::trace::{self, Step};
+use xmpp_base::observability::trace::{self, Step};
 
 /// The write buffer. Those who fill it see to its bounds. It has no memory once it is written.
 #[derive(Debug, Default)]

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use tokio::time::Instant;
 use xmpp_core::router::{Router, SessionId};
 use xmpp_core::stanza::Stanza;
+use xmpp_base::observability::metrics::Paced;
+use xmpp_replication::meter::{Account, Claim};
+use xmpp_base::runtime::lock;
 
 use super::StreamContext;
 use super::fan_out::{Turn, is_large};
 use super::flood::Flood;
-use crate::observability::metrics::Paced;
-use crate::replication::meter::{Account, Claim};
-use crate::runtime::lock;
 
 /// Gets in line for a stanza, and counts it in its stream's [`Flood`]. Returns the turn, if the
 /// stanza needs one, with the reason for which it may come later. Unless the stanza `is_metered`,

@@ -7,6 +7,8 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use tracing::info;
+use xmpp_base::runtime::workers::{Rank, Requester};
+use xmpp_base::security::sealing;
 
 use xmpp_core::error::StanzaCondition;
 use xmpp_core::modules::password::{self, Command};
@@ -16,8 +18,6 @@ use xmpp_core::stanza::Stanza;
 use super::StreamContext;
 use super::bound::Bound;
 use crate::auth::passwords;
-use crate::runtime::workers::{Rank, Requester};
-use crate::security::sealing;
 
 /// What stands for a password in the log.
 fn ticket() -> String {

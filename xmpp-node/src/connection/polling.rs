@@ -34,13 +34,13 @@ use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::router::Poll;
 use xmpp_core::router::SessionId;
 use xmpp_core::stream::bosh::{self, Arrival, Condition, Creation, Purpose, Request, Requests};
+use xmpp_replication::meter::LARGE_STANZA;
+use xmpp_base::runtime::admission::{ConnectionPermit, Source, Unauthenticated};
 
 use self::preparing::Prepared;
 use super::delivery::has_large_stanza;
 use super::session::ServedSession;
 use super::{ACCEPTANCE, Connection, StreamContext, Welcome, displaced};
-use crate::replication::meter::LARGE_STANZA;
-use crate::runtime::admission::{ConnectionPermit, Source, Unauthenticated};
 
 /// A request, and where its outcome goes.
 pub(crate) type Exchange = (Request, Reply);
@@ -293,7 +293,7 @@ impl PolledStream {
         let share = match &mut connection.session {
             ServedSession::Bound(bound) => bound.last_turn(&context, ends).await,
             ServedSession::Nothing | ServedSession::Asked(_) => {
-                crate::replication::meter::Permits::default()
+                xmpp_replication::meter::Permits::default()
             }
         };
         if let Some(request) = connection.detach().filter(|_| ends || !share.is_empty()) {

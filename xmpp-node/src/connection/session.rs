@@ -18,6 +18,10 @@ use xmpp_core::stream::Input;
 use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::stream::confirmation::{Confirmation, Mode, Verdict};
 use xmpp_core::text::escape;
+use xmpp_base::observability::metrics::Paced;
+use xmpp_replication::applied_state::Signal;
+use xmpp_replication::proposals::{CHUNK_BYTES, Proposals};
+use xmpp_base::security::sealing::{self, SealingError};
 
 use super::bound::Bound;
 use super::context::rates;
@@ -29,10 +33,6 @@ use super::phones::{ClientKind, warn_of_configured_timeout};
 use super::rate_limit::{RateLimit, Rates};
 use super::window::{Window, shown};
 use super::{StreamContext, Welcome};
-use crate::observability::metrics::Paced;
-use crate::replication::applied_state::Signal;
-use crate::replication::proposals::{CHUNK_BYTES, Proposals};
-use crate::security::sealing::{self, SealingError};
 
 /// How long a peer may take to answer when it was asked whether it is alive. It is asked after
 /// `timing.idle_timeout`, so by default a stream ends 40 s after its peer, which answered before,

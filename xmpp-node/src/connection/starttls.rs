@@ -6,11 +6,11 @@ use tokio::net::TcpStream;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Frame, Framer};
 use xmpp_core::stream::starttls::{StartTls, Step};
+use xmpp_base::runtime::admission::Source;
 
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::{StreamContext, Welcome, stream_id};
-use crate::runtime::admission::Source;
 
 /// Negotiates TLS, and returns the domain of the stream if the TLS handshake comes next. The caller
 /// limits the time.

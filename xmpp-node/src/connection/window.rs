@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 use xmpp_core::router::SessionId;
+use xmpp_replication::applied_state::AppliedState;
+use xmpp_replication::meter::Permits;
 
 use super::StreamLimits;
-use crate::replication::applied_state::AppliedState;
-use crate::replication::meter::Permits;
 
 /// The groups for which an empty window keeps memory.
 const KEPT_GROUPS: usize = 4;

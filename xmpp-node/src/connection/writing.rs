@@ -9,12 +9,12 @@ use xmpp_core::jid::Jid;
 use xmpp_core::router::{Command, Router, Session};
 use xmpp_core::stanza::Kind;
 use xmpp_core::stream::client_state::Next;
+use xmpp_base::runtime::ticks;
 
 use super::bound::Bound;
 use super::outgoing::Outgoing;
 use super::phones::ClientKind;
 use super::{StreamContext, delivery};
-use crate::runtime::ticks;
 
 /// A multiple of the period of heartbeats, for which the node is awake anyway.
 const IDLE_PERIOD: Duration = Duration::from_millis(200);

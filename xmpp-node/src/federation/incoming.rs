@@ -37,6 +37,8 @@ use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::Framer;
 use xmpp_core::stream::server::Dropped;
 use xmpp_core::stream::server::incoming::{Action, IncomingStream, Input, Settings};
+use xmpp_replication::meter::LARGE_STANZA;
+use xmpp_base::runtime::admission::Unauthenticated;
 
 pub(crate) use self::handshake::secure;
 use self::intake::Intake;
@@ -46,8 +48,6 @@ use self::senders::Eviction;
 pub(super) use self::senders::Senders;
 use super::Federation;
 use crate::connection::{self, LINGER, Outgoing, Welcome};
-use crate::replication::meter::LARGE_STANZA;
-use crate::runtime::admission::Unauthenticated;
 
 /// Prosody and ejabberd pass on stanzas of this size: twice their limit for clients, because
 /// servers add to stanzas.

@@ -52,13 +52,14 @@ use self::link::End;
 use self::negotiation::{Credentials, Pair};
 #[cfg(test)]
 pub(crate) use self::network::Socket;
+use xmpp_replication::applied_state::AppliedState;
+use xmpp_replication::leader_contact::LeaderContact;
+use xmpp_replication::proposals::Proposals;
+use xmpp_base::runtime::managed;
+
 pub(crate) use self::network::{Network, SystemNetwork};
 use super::{Federation, trust};
 use crate::connection::{Completer, Welcome};
-use crate::replication::applied_state::AppliedState;
-use crate::replication::leader_contact::LeaderContact;
-use crate::replication::proposals::Proposals;
-use crate::runtime::managed;
 
 /// The outgoing links of this node.
 #[derive(Debug)]

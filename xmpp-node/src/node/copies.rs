@@ -12,12 +12,12 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
+use xmpp_replication::consensus::recovery::stored_members;
+use xmpp_base::runtime::managed;
+use xmpp_base::runtime::pod_address::PodAddress;
+use xmpp_base::security::identity::write_atomically;
 
 use super::settings::Settings;
-use crate::replication::consensus::recovery::stored_members;
-use crate::runtime::managed;
-use crate::runtime::pod_address::PodAddress;
-use crate::security::identity::write_atomically;
 
 /// What the operator says about the origin of the volume.
 #[derive(Clone, Copy, Debug, Default)]
@@ -128,10 +128,10 @@ const OWNER: &str = "xmppcluster";
 #[cfg(test)]
 mod tests {
     use xmpp_core::router::Router;
+    use xmpp_replication::consensus::log::{LogOptions, SegmentLog};
+    use xmpp_replication::consensus::{Local, recovery};
 
     use super::*;
-    use crate::replication::consensus::log::{LogOptions, SegmentLog};
-    use crate::replication::consensus::{Local, recovery};
 
     const ORIGINAL: &str = "xmpp-0.xmpp-nodes.chat.svc.cluster.local:7222";
     const COPY: &str = "xmpp-0.xmpp-nodes.drill.svc.cluster.local:7222";

@@ -9,9 +9,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use xmpp_core::modules::events::{Archived, Batch, Entry, Reader, Subject, feeds};
 use xmpp_core::modules::store::{Answer, Failure, Query, Row, RowId, journal};
 use xmpp_node_api::admin::EventPage;
+use xmpp_base::runtime::lock;
 
 use super::Node;
-use crate::runtime::lock;
 
 /// The maximum number of requests of one application that wait on one node.
 pub(crate) const MAX_WAITING: usize = 16;

@@ -17,17 +17,17 @@ use std::time::Duration;
 use secrecy::ExposeSecret as _;
 use tokio::time::sleep;
 use tracing::warn;
+use xmpp_base::observability::events::Event;
+use xmpp_replication::consensus::membership_check::MembershipState;
+use xmpp_replication::consensus::{ConsensusError, rescue};
+use xmpp_base::runtime::ticks;
+use xmpp_base::security::identity::Identity;
+use xmpp_base::security::sealing::SealingKey;
 
 use super::Node;
 use super::parts::differing_limits;
 use super::recovery::Recovery;
 use crate::node::settings::Settings;
-use crate::observability::events::Event;
-use crate::replication::consensus::membership_check::MembershipState;
-use crate::replication::consensus::{ConsensusError, rescue};
-use crate::runtime::ticks;
-use crate::security::identity::Identity;
-use crate::security::sealing::SealingKey;
 
 /// How often a node without a cluster asks its seeds.
 const JOIN_PERIOD: Duration = Duration::from_millis(500);

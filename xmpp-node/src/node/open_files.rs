@@ -5,10 +5,11 @@
 //! what it needs, up to a quarter of the files or up to what `limits.connections` leaves, whichever
 //! is more. Incoming connections get at most half of that.
 
+use xmpp_base::runtime::admission::Bounds;
+
 use super::parts::connection_files;
 use super::settings::Settings;
 use crate::federation::incoming::Capacity;
-use crate::runtime::admission::Bounds;
 
 /// The minimum that outgoing links need, for the attempts to connect and their DNS lookups.
 const MIN_LINKS: usize = 1024;

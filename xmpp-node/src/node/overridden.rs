@@ -12,11 +12,11 @@ use xmpp_core::router::Limits;
 use xmpp_node_api::admin::{DomainStatus, Reloaded};
 use xmpp_node_api::config::Config;
 use xmpp_node_api::status::OverriddenKey;
+use xmpp_base::runtime::managed;
+use xmpp_base::runtime::ticks;
 
 use super::Node;
 use super::parts::differing_limits;
-use crate::runtime::managed;
-use crate::runtime::ticks;
 
 /// How often the file is compared with the cluster, for the log.
 const PERIOD: Duration = Duration::from_secs(10);

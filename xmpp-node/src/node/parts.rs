@@ -15,6 +15,13 @@ use tokio::net::{TcpListener, TcpSocket};
 use tracing::warn;
 use xmpp_core::{framer, router};
 use xmpp_node_api::config::{Limits, Listener, OnConflict, floating_listeners};
+use xmpp_replication::consensus::{Local, Timing};
+use xmpp_replication::peer::{self, Certified};
+use xmpp_base::runtime::admission::Bounds;
+use xmpp_base::runtime::managed;
+use xmpp_base::runtime::pod_address::PodAddress;
+use xmpp_base::security::identity::Identity;
+use xmpp_base::security::tls::{self, IdentityError, PeerIdentity, Role, Tls};
 
 use super::Node;
 use crate::auth::throttle::Policy;
@@ -23,13 +30,6 @@ use crate::node::settings::Settings;
 use crate::ports::floating;
 use crate::ports::listener::Port;
 use crate::ports::proxies::Proxies;
-use crate::replication::consensus::{Local, Timing};
-use crate::replication::peer::{self, Certified};
-use crate::runtime::admission::Bounds;
-use crate::runtime::managed;
-use crate::runtime::pod_address::PodAddress;
-use crate::security::identity::Identity;
-use crate::security::tls::{self, IdentityError, PeerIdentity, Role, Tls};
 
 /// How long the answer to `<r/>` waits for acceptance.
 const ANSWER: Duration = Duration::from_secs(1);
@@ -63,18 +63,6 @@ pub(crate) fn bind(address: SocketAddr, key: &str) -> anyhow::Result<TcpListener
 pub(crate) fn bind_floating(address: SocketAddr) -> anyhow::Result<TcpListener> {
     floating::listen(address, BACKLOG)
         .with_context(|| format!("xmpp.floating_addresses: cannot listen on {address}"))
-}
-
-/// The port for other nodes.
-#[cfg(not(test))]
-pub(crate) fn peer_port(address: SocketAddr) -> anyhow::Result<TcpListener> {
-    bind(address, "peer.listen")
-}
-
-/// The port for other nodes, in a simulated network.
-#[cfg(test)]
-pub(crate) fn peer_port(address: SocketAddr) -> anyhow::Result<peer::TcpListener> {
-    Ok(peer::TcpListener::bind(address))
 }
 
 impl Node {

@@ -17,12 +17,12 @@ use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Network, Timing};
 use xmpp_web::{Certificate, CertificateFiles};
 use zeroize::Zeroizing;
+use xmpp_base::runtime::config_file;
+use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 
 pub use self::size_keys::SizeKeys;
 use crate::auth::extdisco::Relays;
 use crate::auth::jwt::Tokens;
-use crate::runtime::config_file;
-use crate::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 
 /// The settings of a node. All paths are absolute, or relative to the working directory.
 #[derive(Debug)]

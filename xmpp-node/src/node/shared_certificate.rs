@@ -7,10 +7,10 @@ use jiff::Timestamp;
 use tokio::task::spawn_blocking;
 use tracing::{info, warn};
 use xmpp_core::modules::shared_certificate::{self, Command};
+use xmpp_base::runtime::ticks;
+use xmpp_base::security::tls::authorities::shared;
 
 use super::Node;
-use crate::runtime::ticks;
-use crate::security::tls::authorities::shared;
 
 impl Node {
     /// Renews it whenever it is due. Ends only on a node without the cluster's CA.

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout_at};
 use tracing::{error, info, warn};
+use xmpp_replication::consensus::ConsensusError;
 
 use super::Node;
 use crate::connection::Welcome;
-use crate::replication::consensus::ConsensusError;
 
 impl Node {
     /// Closes all streams, and opens no more.

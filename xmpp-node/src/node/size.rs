@@ -9,11 +9,11 @@ use xmpp_core::modules::{federation, sizing};
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::config::Limits;
 use xmpp_node_api::status::SizeStatus;
+use xmpp_base::runtime::ticks;
 
 use super::Node;
 use super::open_files::Shares;
 use super::parts::connection_files;
-use crate::runtime::ticks;
 
 /// How soon a new size, or federation, changes the maximum number of connections.
 const PERIOD: Duration = Duration::from_secs(1);

@@ -21,11 +21,11 @@ use xmpp_node_api::status::{
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
+use xmpp_replication::consensus::types::Member;
 
 pub(crate) use self::capacity::Capacities;
 use crate::node::Node;
 use crate::ports::web_client;
-use crate::replication::consensus::types::Member;
 
 /// The times of the last changes, by the node's own clock, so they are only for display.
 #[derive(Debug, Default)]

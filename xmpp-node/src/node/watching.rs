@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use xmpp_node_api::status::NodeId;
+use xmpp_base::observability::events::Event;
 
 use super::{Node, WELCOME_PERIOD};
-use crate::observability::events::Event;
 
 impl Node {
     /// Logs each change: changes of leadership at once, others at the next look.

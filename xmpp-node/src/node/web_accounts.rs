@@ -14,9 +14,9 @@ use secrecy::ExposeSecret as _;
 use tracing::warn;
 use xmpp_core::modules::web_accounts::{Record, records};
 use xmpp_web::passwords::{self, Account, Change, write_private};
+use xmpp_base::runtime::ticks;
 
 use crate::node::Node;
-use crate::runtime::ticks;
 
 impl Node {
     /// The cluster's current version of the accounts, and its changes after version `after`. An

@@ -16,9 +16,9 @@ use xmpp_core::modules::events::{Feed, feeds};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{WebhookFailure, WebhookStatus};
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::runtime::ticks;
 
 use super::Node;
-use crate::runtime::ticks;
 
 /// The minimum interval between checks for changed settings.
 const PERIOD: Duration = Duration::from_millis(500);

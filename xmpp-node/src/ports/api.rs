@@ -7,8 +7,7 @@ use axum::body::Body;
 use futures::future::BoxFuture;
 use hyper::{Request, Response};
 use tokio::sync::Notify;
-
-use crate::runtime::admission::Source;
+use xmpp_base::runtime::admission::Source;
 
 /// What the path of each such request begins with.
 pub(super) const PATH: &str = "/api/";

@@ -30,14 +30,14 @@ use tokio_util::task::TaskTracker;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::router::{Level, SessionId};
 use xmpp_core::stream::bosh::{self, Condition, Creation, MAX_WAIT, Request, Sid};
+use xmpp_replication::applied_state::Signal;
+use xmpp_replication::peer::Peers;
+use xmpp_base::runtime::admission::{Admission, Bounds, Refused, Source};
+use xmpp_base::runtime::lock;
+use xmpp_base::security::sealing;
 
 use crate::connection::polling::{Exchange, Login, Outcome, PolledStream, Receipt};
 use crate::connection::{StreamContext, Welcome};
-use crate::replication::applied_state::Signal;
-use crate::replication::peer::Peers;
-use crate::runtime::admission::{Admission, Bounds, Refused, Source};
-use crate::runtime::lock;
-use crate::security::sealing;
 use forwarding::Forwarding;
 pub(crate) use forwarding::KIND;
 

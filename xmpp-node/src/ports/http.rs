@@ -37,6 +37,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use xmpp_core::stream::bosh::INACTIVITY;
+use xmpp_base::runtime::admission::{ConnectionPermit, Unauthenticated};
+use xmpp_base::runtime::stream_threads;
 
 use self::routes::UpgradeRequest;
 use crate::connection::Welcome;
@@ -44,8 +46,6 @@ use crate::ports::Shared;
 use crate::ports::bosh;
 use crate::ports::proxies::Proxies;
 use crate::ports::websocket::{CLOSE_TIMEOUT, serve_stream};
-use crate::runtime::admission::{ConnectionPermit, Unauthenticated};
-use crate::runtime::stream_threads;
 
 /// The path of the stream; also that of ejabberd and Prosody.
 const WEBSOCKET_PATH: &str = "/xmpp-websocket";

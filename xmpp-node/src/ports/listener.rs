@@ -1,5 +1,5 @@
 //! The ports of components, clients and remote servers: accepts connections within the bounds of
-//! [`crate::runtime::admission`], does the TLS handshake, and starts a task of
+//! [`xmpp_base::runtime::admission`], does the TLS handshake, and starts a task of
 //! [`crate::connection`] for each stream.
 //!
 //! The handshake itself runs on the threads of `workers`. A peer must authenticate within
@@ -28,11 +28,11 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_web::log::Repeats;
+use xmpp_base::runtime::admission::{ConnectionPermit, Refused, Source};
 
 use crate::federation::Federation;
 pub use crate::ports::Shared;
 use crate::ports::proxies::{self, Proxies};
-use crate::runtime::admission::{ConnectionPermit, Refused, Source};
 use handshake::{Accepted, secure};
 
 /// How long a component may be silent before TCP asks whether its host is there.

@@ -30,14 +30,14 @@ use tokio::sync::{Mutex, Notify};
 use tokio::time::timeout;
 use xmpp_core::modules::store::{self, Failure, Page, Query};
 use xmpp_core::modules::upload::{FileId, Head, Keys, uploads};
+use xmpp_replication::consensus::Consensus;
+use xmpp_base::runtime::admission::Source;
 
 use self::bucket::Opened;
 use self::receive::Pace;
 use self::turns::Turns;
 use super::page::origin_of;
 use crate::connection::{StreamContext, Welcome};
-use crate::replication::consensus::Consensus;
-use crate::runtime::admission::Source;
 
 /// How the paths of all files begin.
 pub(crate) const PATH: &str = "/upload/";

@@ -34,9 +34,9 @@ use xmpp_core::framer::{Frame, Framer};
 use xmpp_core::ns;
 use xmpp_core::scram::Channel;
 use xmpp_core::stream::websocket::{from_stream, to_stream};
+use xmpp_base::runtime::admission::{ConnectionPermit, Unauthenticated};
 
 use crate::connection::{self, Identification, StreamContext};
-use crate::runtime::admission::{ConnectionPermit, Unauthenticated};
 use gauge::{Gauge, SizeLimit, TooLong};
 use messages::Messages;
 use pipe::Pipe;

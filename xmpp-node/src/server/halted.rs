@@ -1,4 +1,4 @@
-//! A node that is halted by a [poison entry](crate::replication::poison). It opens neither its
+//! A node that is halted by a [poison entry](xmpp_replication::poison). It opens neither its
 //! state nor its ports for streams. It is live but not ready, answers each admin request with the
 //! fault, and waits until the step is skipped.
 
@@ -14,18 +14,18 @@ use tokio_util::task::TaskTracker;
 use tracing::{error, warn};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 use xmpp_node_api::status::Readiness;
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_replication::consensus::recovery::stored_members;
+use xmpp_replication::peer::{Hello, Peers, Service, StreamEnds};
+use xmpp_replication::poison::exchange::{KIND, Report, verdict};
+use xmpp_replication::poison::{Fault, Halt, Verdict};
+use xmpp_base::security::identity::Identity;
+use xmpp_base::security::tls;
 
 use crate::admin::health::Health;
 use crate::admin::{self, Control, WriteBackup};
-use crate::node::parts::{peer_port, peers};
+use crate::node::parts::{bind, peers};
 use crate::node::settings::Settings;
-use crate::observability::metrics::Metrics;
-use crate::replication::consensus::recovery::stored_members;
-use crate::replication::peer::{Hello, Peers, Service, StreamEnds};
-use crate::replication::poison::exchange::{KIND, Report, verdict};
-use crate::replication::poison::{Fault, Halt, Verdict};
-use crate::security::identity::Identity;
-use crate::security::tls;
 
 const PERIOD: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -75,7 +75,7 @@ impl Halted {
     ) -> anyhow::Result<()> {
         let listen = &self.settings.listen;
         let tls = &self.settings.tls;
-        let port = peer_port(listen.peer)?;
+        let port = bind(listen.peer, "peer.listen")?;
         let peers = peers.clone();
         let service = Arc::clone(self);
         tasks.spawn(async move { peers.serve(port, service).await });

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use tokio_util::task::TaskTracker;
 use tracing::{error, info};
 use xmpp_web::{Passwords, Site};
+use xmpp_base::runtime::workers::OnWorkers;
 
 use crate::admin;
 use crate::node::Node;
-use crate::runtime::workers::OnWorkers;
 use crate::web;
 
 impl Node {

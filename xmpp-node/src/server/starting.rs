@@ -10,11 +10,11 @@ use std::time::Duration;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use xmpp_node_api::status::Readiness;
+use xmpp_base::observability::metrics::Metrics;
 
 use crate::admin;
 use crate::admin::health::Health;
 use crate::node::settings::Settings;
-use crate::observability::metrics::Metrics;
 
 /// Serves the metrics port until it is dropped.
 pub(super) struct Starting {
@@ -23,9 +23,9 @@ pub(super) struct Starting {
 }
 
 impl Starting {
-    /// `None` if the node has no metrics port. A simulated node has none.
+    /// `None` if the node has no metrics port.
     pub(super) fn begin(settings: &Settings) -> Option<Self> {
-        let address = settings.listen.metrics.filter(|_| !cfg!(test))?;
+        let address = settings.listen.metrics?;
         let metrics = Metrics::new(&settings.limits, &settings.clients);
         Some(Self::serve(address, DELAY, metrics.encode()))
     }

@@ -1,7 +1,7 @@
 //! The directory of the embedded store: `store` in the node's directory. All calls block.
 //!
 //! With `store.dir`, that name is a link to `store-<id of the node>` in the other directory. So
-//! whatever deletes the node's data or sets it aside ([`crate::security::identity`]) finds the
+//! whatever deletes the node's data or sets it aside ([`xmpp_base::security::identity`]) finds the
 //! store without the configuration, and a new member never meets the store of a former one.
 
 use std::fs::{self, DirBuilder, File};
@@ -14,9 +14,9 @@ use tracing::{info, warn};
 use xmpp_node_api::config;
 use xmpp_node_api::status::NodeId;
 use xmpp_store::{Database, Error, Sqlite};
+use xmpp_base::security::identity::{STORE, STORE_PREFIX, sync_parent};
 
 use super::gap::Gap;
-use crate::security::identity::{STORE, STORE_PREFIX, sync_parent};
 
 /// Holds a damaged store until its successor is complete.
 const ASIDE: &str = "damaged";
@@ -49,9 +49,9 @@ impl Embedded {
     /// Opens the store of a cluster, and creates it if there is none.
     pub(crate) fn open(&self, cluster: &str) -> Result<Arc<dyn Database>, Error> {
         self.prepare()?;
-        #[cfg(test)]
-        if crate::simulation::is_running() {
-            return crate::simulation::store::open(&self.dir);
+        #[cfg(feature = "simulation")]
+ if let Some(host) = crate::simulation::host() {
+            return host.open_store(&self.dir);
         }
         Ok(Arc::new(Sqlite::open(&self.dir, cluster)?))
     }
@@ -256,8 +256,9 @@ fn absent_is_fine(result: io::Result<()>) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use xmpp_base::security::identity::Identity;
+
     use super::*;
-    use crate::security::identity::Identity;
 
     fn store(node: &Path, volume: Option<&Path>, id: u64) -> Embedded {
         let elsewhere = volume.map(|it| it.join(format!("{STORE_PREFIX}{id}")));

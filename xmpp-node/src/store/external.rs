@@ -16,11 +16,11 @@ use xmpp_core::router::Budget;
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_store::{Database, Epoch, Error, Shared};
 use zeroize::Zeroizing;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing::{SealingError, SealingKey};
 
 use super::backend::{Backend, Place, Server};
 use super::{CATCH_UP, SLOW, Store, blocking};
-use crate::runtime::managed;
-use crate::security::sealing::{SealingError, SealingKey};
 
 /// How long the journal keeps what a server has committed, while it has space. So a standby that
 /// takes over gets the last commits again.

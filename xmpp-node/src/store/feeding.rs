@@ -14,13 +14,13 @@ use tracing::info;
 use xmpp_core::modules::store::{Change, Command, journal};
 use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Error, Found};
+use xmpp_base::runtime::ticks;
 
 use super::external::{External, Plan, WAITS};
 use super::gap::Gap;
 use super::writer::indexing::Indexing;
 use super::writer::{PERIOD, RETRY};
 use super::{QUERY_TIMEOUT, Store};
-use crate::runtime::ticks;
 
 /// How often a node asks the present database for its cursor and size.
 const LOOK: Duration = Duration::from_secs(5);

@@ -28,11 +28,11 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 use xmpp_core::modules::store::{Answer, Command, Failure, Query, journal, outline};
 use xmpp_core::router::{self, Router, Session, SessionId, Traffic};
+use xmpp_replication::meter::{Account, Cost, sender_of};
+use xmpp_base::runtime::token_bucket::TokenBucket;
+use xmpp_base::runtime::{lock, ticks};
 
 use super::{QUERY_TIMEOUT, Store, pages};
-use crate::replication::meter::{Account, Cost, sender_of};
-use crate::runtime::token_bucket::TokenBucket;
-use crate::runtime::{lock, ticks};
 
 const WINDOW: u32 = 256 << 10;
 const BYTES_PER_SECOND: f64 = 8e6;

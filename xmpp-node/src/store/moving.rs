@@ -14,12 +14,12 @@ use tracing::{debug, info, warn};
 use xmpp_core::modules::store::{Command, journal};
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_store::Batch;
+use xmpp_base::runtime::ticks;
 
 use super::backend::Place;
 use super::external::Plan;
 use super::writer::{PERIOD, RETRY};
 use super::{ATTEMPT, Store, blocking, feeding};
-use crate::runtime::ticks;
 
 /// How long a majority must have had complete stores before they take over. What members have told
 /// before is out of date by then.

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use xmpp_core::modules::retraction::Search;
 use xmpp_core::modules::store::{Failure, Page, journal};
+use xmpp_base::runtime::ticks;
 
 use super::Store;
-use crate::runtime::ticks;
 
 /// The interval for retries, and for retractions that are not archived themselves.
 const PERIOD: Duration = Duration::from_secs(1);

@@ -4,9 +4,9 @@
 use std::time::{Duration, SystemTime};
 
 use xmpp_core::modules::shares::{Disk, disk_report, needs_disk_reports};
+use xmpp_base::runtime::ticks;
 
 use super::{Store, blocking};
-use crate::runtime::ticks;
 
 const PERIOD: Duration = Duration::from_secs(10);
 

@@ -18,10 +18,10 @@ use tracing::{info, warn};
 use xmpp_core::modules::store::{Change, journal};
 use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Database, Error};
+use xmpp_base::runtime::ticks;
 
 use self::indexing::Indexing;
 use super::{Store, blocking};
-use crate::runtime::ticks;
 
 /// How long records gather at least.
 pub(super) const PERIOD: Duration = Duration::from_millis(250);

@@ -139,7 +139,7 @@ impl Admin {
             section.card.form aria-labelledby="heading" {
                 h1 id="heading" { (dialog.heading) }
                 @if !dialog.object.is_empty() { p.object { (parts::text(dialog.object)) } }
-                (managed::warning(&crate::runtime::managed::resource(), form.path()))
+                (managed::warning(&xmpp_base::runtime::managed::resource(), form.path()))
                 (form.other_fault())
                 form method="post" action=(form.path()) {
                     (csrf(&self.visitor))

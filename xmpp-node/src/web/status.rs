@@ -16,11 +16,11 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_web::log::{Filter, ring};
 use xmpp_web::logs::table;
 use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};
+use xmpp_base::runtime::managed;
 
 use super::overview::{self, Figures};
 use super::picture;
 use super::traffic::Traffic;
-use crate::runtime::managed;
 
 use xmpp_node_client::text::{age, milliseconds, store_text};
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use xmpp_node_api::admin::Request;
+use xmpp_node::admin::Control as _;
 
 use super::steady::cluster;
-use crate::admin::Control as _;
-use crate::simulation::world::World;
+use crate::world::World;
 
 fn entries(world: &World, host: usize) -> u64 {
     let node = world.hosts[host].node().expect("it runs");

@@ -1,4 +1,4 @@
-//! How long sessions wait after their node has failed. See [`crate::replication::detach_times`].
+//! How long sessions wait after their node has failed. See [`xmpp_replication::detach_times`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,11 +6,11 @@ use std::time::Duration;
 use xmpp_core::ns;
 use xmpp_core::router::{Command, Level, Limits};
 use xmpp_node_api::config::{Clients, Timing};
+use xmpp_node::connection::Welcome;
 
 use super::{Client, DIES, LIVES, OTHER, TIMEOUT_MS, at_desk, plain};
-use crate::connection::Welcome;
-use crate::simulation::host::{DOMAIN, Setup};
-use crate::simulation::world::World;
+use crate::host::{DOMAIN, Setup};
+use crate::world::World;
 
 const RESUMABLE: &str = "resume='true'";
 

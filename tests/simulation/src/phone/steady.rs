@@ -2,8 +2,8 @@
 //! that wait for it.
 
 use super::{Client, TIMEOUT_MS, add_user, script};
-use crate::simulation::host::Setup;
-use crate::simulation::world::World;
+use crate::host::Setup;
+use crate::world::World;
 
 const MESSAGES: usize = 200;
 

@@ -11,10 +11,10 @@
 use std::fmt;
 use std::time::Duration;
 
-use tracing::{info, warn};
 use xmpp_node_api::status::{Divergence, NodeId, RefusalReason};
 
 use crate::observability::metrics::StreamEnd;
+use crate::{error, info, warn};
 
 /// An event of the cluster, as this node sees it, or of a bridge at this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -156,7 +156,7 @@ impl Event {
             Self::Votes { name } => info!(member = name, "{self}"),
             Self::Moved { name, address } => info!(member = name, address, "{self}"),
             Self::Outdated { .. } => warn!("{self}"),
-            Self::Differs(_) => tracing::error!("{self}"),
+            Self::Differs(_) => error!("{self}"),
             Self::Unreachable { name, address } => warn!(member = name, address, "{self}"),
             Self::Reachable { name, after } => {
                 info!(member = name, away_ms = millis(*after), "{self}");
@@ -416,7 +416,7 @@ mod tests {
 
     #[test]
     fn every_event_has_its_text_and_the_page_of_logs_has_it_too() {
-        let page = include_str!("../../../docs/reference/logs.md");
+        let page = include_str!("../../../../docs/reference/logs.md");
         for (event, text) in texts() {
             assert_eq!(event.to_string(), text);
             assert!(

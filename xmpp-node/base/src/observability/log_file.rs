@@ -13,6 +13,8 @@ use std::time::Duration;
 use rustix::stdio::{dup2_stderr, dup2_stdout};
 use tokio::signal::unix::{SignalKind, signal};
 
+use crate::{warn};
+
 /// The size from which a new file is begun. The last one is kept as `<name>.log.1`.
 pub const MOST_BYTES: u64 = 16 << 20;
 /// Time between two looks at the size.
@@ -49,7 +51,7 @@ pub async fn keep(path: PathBuf) -> io::Result<()> {
         if (renamed || large)
             && let Err(error) = reopen(&path)
         {
-            tracing::warn!(file = %path.display(), %error, "cannot reopen the log file");
+            warn!(file = %path.display(), %error, "cannot reopen the log file");
         }
     }
 }

@@ -136,7 +136,13 @@ mod tests {
 
     fn is_module(path: &str) -> bool {
         let file = path.replace("xmpp_node", "src").replace("::", "/") + ".rs";
-        Path::new(env!("CARGO_MANIFEST_DIR")).join(file).exists()
+        let candidates = [
+            format!("../{file}"),
+            file.replace("src/replication", "../replication/src"),
+            file,
+        ];
+        let base = Path::new(env!("CARGO_MANIFEST_DIR"));
+        candidates.iter().any(|file| base.join(file).exists())
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //! [`Metrics::observe`], so the two cannot differ. The others are counted where they occur.
 
 mod acme;
-mod api;
+pub mod api;
 mod backups;
 mod capacity;
 mod domains;
@@ -14,11 +14,11 @@ mod health;
 mod jitsi;
 mod labels;
 mod register;
-mod store;
+pub mod store;
 mod syncs;
-mod upload;
-mod web;
-mod webhooks;
+pub mod upload;
+pub mod web;
+pub mod webhooks;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -116,17 +116,21 @@ pub struct Metrics {
     jitsi: JitsiMetrics,
     federation: FederationMetrics,
     acme: acme::AcmeMetrics,
-    pub(crate) webhooks: webhooks::WebhookMetrics,
+    /// Deliveries to webhooks.
+    pub webhooks: webhooks::WebhookMetrics,
     domains: DomainMetrics,
-    pub(crate) api: api::ApiMetrics,
-    pub(crate) upload: upload::UploadMetrics,
-    pub(crate) store: store::StoreMetrics,
+    /// Requests of applications.
+    pub api: api::ApiMetrics,
+    /// Uploads and downloads.
+    pub upload: upload::UploadMetrics,
+    /// The store.
+    pub store: store::StoreMetrics,
     sessions: SessionMetrics,
     reload_failures: Counter,
     certificate_expiry: Family<Certificate, Gauge>,
     certificate_lifetime: Family<Certificate, Gauge>,
     /// The pages for people.
-    pub(crate) web: WebMetrics,
+    pub web: WebMetrics,
 }
 
 /// Label `name`: a limit of the configuration.
@@ -497,10 +501,7 @@ const ROLES: [(NodeRole, &str); 5] = [
 
 #[cfg(test)]
 mod tests {
-    use xmpp_node_api::status::ConnectionStatus;
-
     use super::*;
-    use crate::admin::test_control::status;
 
     #[test]
     fn bounds_and_unaccounted_are_there_before_anything_happened() {
@@ -524,50 +525,5 @@ mod tests {
             assert!(text.lines().any(|found| found == line), "{line} in\n{text}");
         }
         assert!(text.ends_with("# EOF\n"));
-    }
-
-    #[test]
-    fn the_status_is_mirrored_and_a_removed_member_leaves_no_series() {
-        let metrics = Metrics::new(&Limits::default(), &Clients::default());
-        let mut status = status();
-        status.ledger.accepted = 7;
-        status.peers[0].round_trip_us = Some(40_000);
-        status.peers[1].health = Some(status.health());
-        status.peers[1].health.as_mut().expect("just set").ready.ok = false;
-        status.ledger.unaccounted = -1;
-        let bridge = &mut status.bridges[0];
-        bridge.shared = true;
-        let attached = ConnectionStatus {
-            attached: bridge.attached.clone(),
-            queue: bridge.queue,
-            unconfirmed: false,
-        };
-        let lost = ConnectionStatus {
-            attached: None,
-            ..attached
-        };
-        bridge.connections = vec![attached, lost];
-        metrics.observe(&status);
-        let text = metrics.encode();
-        for line in [
-            "xmpp_accepted_total 7",
-            "xmpp_unaccounted -1",
-            "xmpp_raft_role{role=\"follower\"} 1",
-            "xmpp_raft_role{role=\"leader\"} 0",
-            "xmpp_raft_voters 3",
-            "xmpp_peer_reachable{peer=\"xmpp1\"} 1",
-            "xmpp_peer_healthy{peer=\"xmpp1\"} 1",
-            "xmpp_peer_healthy{peer=\"xmpp2\"} 0",
-            "xmpp_peer_round_trip_seconds{peer=\"xmpp1\"} 0.04",
-            "xmpp_bridges{state=\"attached\"} 1",
-            "xmpp_bridge_connections{bridge=\"cb1\"} 1",
-        ] {
-            assert!(text.lines().any(|found| found == line), "{line} in\n{text}");
-        }
-        status.peers.clear();
-        status.bridges[0].shared = false;
-        metrics.observe(&status);
-        let text = metrics.encode();
-        assert!(!text.contains("peer=\"xmpp1\"") && !text.contains("bridge=\"cb1\""));
     }
 }

@@ -28,6 +28,7 @@ use crate::observability::events::Event;
 use crate::runtime::admission::Source;
 use crate::runtime::token_bucket::TokenBucket;
 use clients::ClientRefusals;
+use crate::{info};
 
 /// Records of bridges: as many as a cluster can have of them.
 pub const BRIDGES: usize = 4096;
@@ -94,7 +95,7 @@ impl Refusals {
             .clients
             .note(cause, from, detail, Timestamp::now());
         if let Some(untold) = told {
-            tracing::info!(cause = cause.as_str(), %from, untold, "a connection is refused: {detail}");
+            info!(cause = cause.as_str(), %from, untold, "a connection is refused: {detail}");
         }
     }
 

@@ -10,6 +10,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use memchr::memmem;
 use tracing::{Level, enabled, trace};
 
+use crate::log_target;
+
 /// What stands before the number of a stanza that shall be followed.
 pub const MARK: &str = "xmpp-trace-";
 
@@ -35,12 +37,12 @@ pub enum Step {
 }
 
 /// Whether stanzas are followed.
-pub(crate) fn is_on() -> bool {
-    enabled!(Level::TRACE)
+pub fn is_on() -> bool {
+    enabled!(target: log_target!(), Level::TRACE)
 }
 
 /// The stanzas in these bytes have passed a step.
-pub(crate) fn passed<B: AsRef<[u8]>>(step: Step, pieces: impl IntoIterator<Item = B>) {
+pub fn passed<B: AsRef<[u8]>>(step: Step, pieces: impl IntoIterator<Item = B>) {
     if !is_on() {
         return;
     }
@@ -48,7 +50,7 @@ pub(crate) fn passed<B: AsRef<[u8]>>(step: Step, pieces: impl IntoIterator<Item 
     let unix_us = now.unwrap_or_default().as_micros();
     for piece in pieces {
         for stanza in numbers(piece.as_ref()) {
-            trace!(stanza, ?step, unix_us);
+            trace!(target: log_target!(), stanza, ?step, unix_us);
         }
     }
 }

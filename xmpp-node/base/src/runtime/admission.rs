@@ -85,7 +85,7 @@ impl Admission {
     }
 
     /// The same for remote servers, whose handshakes come after those of clients.
-    pub(crate) fn for_servers(bounds: Bounds) -> Arc<Self> {
+    pub fn for_servers(bounds: Bounds) -> Arc<Self> {
         Self::with_rank(bounds, Rank::Server)
     }
 
@@ -108,7 +108,7 @@ impl Admission {
     }
 
     /// The number of connections.
-    pub(crate) fn connections(&self) -> usize {
+    pub fn connections(&self) -> usize {
         self.table().connections
     }
 
@@ -325,7 +325,7 @@ impl Unauthenticated {
 
     /// Waits until the serving thread may answer what a client has sent. [`STEPS`] clients pass at
     /// a time, and then all other tasks that are ready run.
-    pub(crate) async fn step(&self) {
+    pub async fn step(&self) {
         if self.is_client {
             let _step = self.admission.steps.acquire().await;
             yield_now().await;
@@ -333,11 +333,12 @@ impl Unauthenticated {
     }
 
     /// What a stream keeps of its peer after this permit is given back.
-    pub(crate) fn peer(&self) -> (Source, Requester) {
+    pub fn peer(&self) -> (Source, Requester) {
         (self.source, self.requester.clone())
     }
 
-    pub(crate) fn requester(&self) -> &Requester {
+    /// This connection's access to the worker threads.
+    pub fn requester(&self) -> &Requester {
         &self.requester
     }
 }

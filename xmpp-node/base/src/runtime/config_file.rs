@@ -9,18 +9,21 @@ use xmpp_node_api::config::{Config, Fault, File};
 
 const NEWER: &str = "; if the file is from a newer release, run that release";
 
-pub(crate) fn read_text(path: &Path) -> Result<String, Fault> {
+/// Reads and decodes the file.
+pub fn read_text(path: &Path) -> Result<String, Fault> {
     let fault = |reason: String| Fault::new("(file)", reason);
     let bytes = watched::read(path, watched::MAX_BYTES).map_err(fault)?;
     let text = xmpp_files::text::decode(&bytes).map_err(|e| fault(e.to_string()))?;
     Ok(text.to_string())
 }
 
-pub(crate) fn parse(text: &str) -> Result<Config, Fault> {
+/// Parses the text of the file into a [`Config`].
+pub fn parse(text: &str) -> Result<Config, Fault> {
     parse_file(text).map(|file| file.config)
 }
 
-pub(crate) fn parse_file(text: &str) -> Result<File, Fault> {
+/// Parses the text of the file. An error names the key and its line.
+pub fn parse_file(text: &str) -> Result<File, Fault> {
     let is_pasted = |line: &str| xmpp_files::pem::has_key(line.split('#').next().unwrap_or(line));
     if let Some(before) = text.lines().position(is_pasted) {
         let reason =
@@ -42,14 +45,14 @@ pub(crate) fn parse_file(text: &str) -> Result<File, Fault> {
 }
 
 /// Whether the file has this key, which [`Config`] cannot tell from its default.
-pub(crate) fn sets(text: &str, section: &str, key: &str) -> bool {
+pub fn sets(text: &str, section: &str, key: &str) -> bool {
     let table: toml::Table = toml::from_str(text).unwrap_or_default();
     table.get(section).and_then(|keys| keys.get(key)).is_some()
 }
 
 /// The keys whose values differ between two files, or the faults of the new one. An unknown key is
 /// only a warning: an upgrade writes the file for the newer release while the older one runs.
-pub(crate) fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<Fault>> {
+pub fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<Fault>> {
     let table = |text: &str| {
         toml::from_str::<toml::Table>(text)
             .map(toml::Value::Table)

@@ -6,22 +6,22 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use xmpp_doctor::{Fix, Platform};
 
 /// The resource that manages this node, such as `XmppCluster chat/xmpp`; empty without an operator.
-pub(crate) fn resource() -> String {
+pub fn resource() -> String {
     std::env::var(Platform::VARIABLE).unwrap_or_default()
 }
 
 /// The advice for the platform of this process; see [`Fix::either`].
-pub(crate) fn either(on_hosts: impl Into<String>, on_kubernetes: impl Into<String>) -> String {
+pub fn either(on_hosts: impl Into<String>, on_kubernetes: impl Into<String>) -> String {
     Fix::either(on_hosts, on_kubernetes).on(&Platform::current())
 }
 
 /// Keeps this process away from the database, the bucket and the remote servers in its state.
-pub(crate) fn isolate() {
+pub fn isolate() {
     IS_ISOLATED.store(true, Ordering::Release);
 }
 
 /// Fails with an explanation if this process must not use external services.
-pub(crate) fn check_not_isolated() -> Result<(), String> {
+pub fn check_not_isolated() -> Result<(), String> {
     match IS_ISOLATED.load(Ordering::Acquire) {
         true => Err(ISOLATED.to_owned()),
         false => Ok(()),
@@ -34,5 +34,5 @@ const ISOLATED: &str = "this cluster is an isolated copy, which connects to no d
      or remote server: see the condition Isolated of the XmppCluster";
 
 /// How a pod gets rid of a damaged data directory.
-pub(crate) const REPLACE_MEMBER: &str = "if a majority of the other members is running, keep a copy of the volume for `xmpp rescue`, \
+pub const REPLACE_MEMBER: &str = "if a majority of the other members is running, keep a copy of the volume for `xmpp rescue`, \
      then delete this pod and its PersistentVolumeClaim; the operator replaces the member";

@@ -2,18 +2,20 @@
 
 /// The parts of such an address, or of its host name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct PodAddress<'a> {
-    pub(crate) pod: &'a str,
+pub struct PodAddress<'a> {
+    /// The name of the pod.
+    pub pod: &'a str,
     /// The name of the `XmppCluster`.
-    pub(crate) cluster: &'a str,
-    pub(crate) namespace: &'a str,
+    pub cluster: &'a str,
+    /// The namespace of the pod.
+    pub namespace: &'a str,
     /// All that follows the pod's name, which is the same for all members.
-    pub(crate) suffix: &'a str,
+    pub suffix: &'a str,
 }
 
 impl<'a> PodAddress<'a> {
     /// `None` if the address has another form.
-    pub(crate) fn parse(address: &'a str) -> Option<Self> {
+    pub fn parse(address: &'a str) -> Option<Self> {
         let (pod, suffix) = address.split_once('.')?;
         let mut labels = suffix.split('.');
         let cluster = labels.next()?.strip_suffix("-nodes")?;
@@ -28,7 +30,7 @@ impl<'a> PodAddress<'a> {
     }
 
     /// Its `XmppCluster`, as `<namespace>/<name>`.
-    pub(crate) fn resource(&self) -> String {
+    pub fn resource(&self) -> String {
         format!("{}/{}", self.namespace, self.cluster)
     }
 }

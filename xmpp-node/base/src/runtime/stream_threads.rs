@@ -18,9 +18,9 @@ use futures::future::BoxFuture;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
-use tracing::debug;
 
 use crate::runtime::ticks;
+use crate::{debug};
 
 /// The threads belong to the process: a node may begin anew within it.
 static POOL: OnceLock<Pool> = OnceLock::new();
@@ -69,7 +69,7 @@ fn by_cores(cores: usize) -> usize {
 }
 
 /// Starts the task of a stream.
-pub(crate) fn spawn(tasks: &TaskTracker, stream: impl Future<Output = ()> + Send + 'static) {
+pub fn spawn(tasks: &TaskTracker, stream: impl Future<Output = ()> + Send + 'static) {
     match POOL.get() {
         Some(pool) => pool.place(Box::pin(tasks.track_future(stream))),
         None => drop(tasks.spawn(stream)),

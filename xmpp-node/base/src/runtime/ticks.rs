@@ -19,19 +19,19 @@ static ORIGIN: LazyLock<Instant> = LazyLock::new(|| {
 
 /// Ticks at once, and then at each multiple of `period`, which is not zero. Ticks that were missed
 /// are left out.
-pub(crate) fn every(period: Duration) -> Interval {
+pub fn every(period: Duration) -> Interval {
     let mut ticks = interval_at(last_before(Instant::now(), period), period);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     ticks
 }
 
 /// Waits until the next multiple of `period`, for work whose period changes.
-pub(crate) fn next(period: Duration) -> Sleep {
+pub fn next(period: Duration) -> Sleep {
     sleep_until(last_before(Instant::now() + period, period))
 }
 
 /// The last multiple of `period` that is not after `time`.
-pub(crate) fn last_before(time: Instant, period: Duration) -> Instant {
+pub fn last_before(time: Instant, period: Duration) -> Instant {
     let since = time.saturating_duration_since(*ORIGIN).as_nanos();
     let over = since.checked_rem(period.as_nanos()).unwrap_or(0);
     time - Duration::from_nanos_u128(over)

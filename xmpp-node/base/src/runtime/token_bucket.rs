@@ -9,11 +9,13 @@
 use std::ops::{Add, Sub};
 use std::time::Duration;
 
+use xmpp_web::expiring::Expires;
+
 use tokio::time::Instant;
 
 /// A token bucket, by a clock whose points in time have the type `T`.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct TokenBucket<T = Instant> {
+pub struct TokenBucket<T = Instant> {
     full_at: T,
 }
 
@@ -22,38 +24,44 @@ where
     T: Copy + Ord + Add<Duration, Output = T> + Sub<Output = Duration>,
 {
     /// A bucket that is full.
-    pub(crate) const fn full(now: T) -> Self {
+    pub const fn full(now: T) -> Self {
         Self { full_at: now }
     }
 
     /// The time from which the bucket is full.
-    pub(crate) const fn full_at(&self) -> T {
+    pub const fn full_at(&self) -> T {
         self.full_at
     }
 
     /// The time that the bucket needs to become full.
-    pub(crate) fn deficit(&self, now: T) -> Duration {
+    pub fn deficit(&self, now: T) -> Duration {
         self.full_at.max(now) - now
     }
 
     /// How long it takes until a bucket that holds `burst` has `cost` in it.
-    pub(crate) fn wait(&self, cost: Duration, burst: Duration, now: T) -> Duration {
+    pub fn wait(&self, cost: Duration, burst: Duration, now: T) -> Duration {
         (self.deficit(now) + cost).saturating_sub(burst)
     }
 
     /// Takes tokens, even if the bucket does not have them.
-    pub(crate) fn take(&mut self, cost: Duration, now: T) {
+    pub fn take(&mut self, cost: Duration, now: T) {
         self.full_at = self.full_at.max(now) + cost;
     }
 
     /// Puts tokens back. Those that do not fit are lost.
-    pub(crate) fn refund(&mut self, cost: Duration, now: T) {
+    pub fn refund(&mut self, cost: Duration, now: T) {
         self.full_at = now + self.deficit(now).saturating_sub(cost);
     }
 
     /// Forgives the part of the deficit that exceeds `longest`.
-    pub(crate) fn limit_deficit(&mut self, longest: Duration, now: T) {
+    pub fn limit_deficit(&mut self, longest: Duration, now: T) {
         self.full_at = self.full_at.min(now + longest);
+    }
+}
+
+impl Expires for TokenBucket {
+    fn expires(&self) -> impl Ord {
+        self.full_at()
     }
 }
 

@@ -22,32 +22,39 @@ mod stopwatch;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::{Arc, Condvar, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Instant;
 
 use tokio::sync::{Notify, oneshot};
-use tracing::warn;
 use xmpp_web::server::Welcome;
 
 use crate::runtime::source::Source;
 use budget::Budget;
-pub(crate) use queue::Rank;
+pub use queue::Rank;
 use queue::{Queue, Ticket};
-pub(crate) use stopwatch::Stopwatch;
+use crate::{warn};
+pub use stopwatch::{Paused, Stopwatch};
+
+/// Lets this process use worker threads, which start with the first job. Until then, callers do
+/// their work themselves, as they must on a paused clock: it would run on while a thread works.
+pub fn enable() {
+    IS_ENABLED.store(true, Ordering::Relaxed);
+}
 
 /// The connection for which the workers do something.
 #[derive(Debug, Clone)]
-pub(crate) struct Requester {
+pub struct Requester {
     rank: Rank,
     source: Option<Source>,
     /// Stands still while the connection waits for a worker.
-    pub(crate) stopwatch: Stopwatch,
+    pub stopwatch: Stopwatch,
 }
 
 impl Requester {
     /// A connection that begins now. Those of a rank without a `source` share the turns of one
     /// source.
-    pub(crate) fn new(rank: Rank, source: Option<Source>) -> Self {
+    pub fn new(rank: Rank, source: Option<Source>) -> Self {
         Self {
             rank,
             source,
@@ -57,14 +64,14 @@ impl Requester {
 
     /// Lets a worker do `work`. If this future is dropped before a worker has begun, the work is
     /// not done.
-    pub(crate) async fn run<T: Send + 'static>(
+    pub async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> T {
-        // A simulated clock would run on while a real thread works.
-        if cfg!(test) || *THREADS == 0 {
+        if !IS_ENABLED.load(Ordering::Relaxed) || *THREADS == 0 {
             return work();
         }
+
         let _paused = self.stopwatch.pause();
         let (sender, outcome) = oneshot::channel();
         let job = move || drop(sender.send(catch_unwind(AssertUnwindSafe(work))));
@@ -80,7 +87,7 @@ impl Requester {
 
     /// Lets workers poll `future`, each time as a job of its own: no worker waits for a peer. The
     /// future cannot make timers or sockets, since a worker has no runtime.
-    pub(crate) async fn drive<T: Send + 'static>(
+    pub async fn drive<T: Send + 'static>(
         &self,
         future: impl Future<Output = T> + Send + 'static,
     ) -> T {
@@ -102,7 +109,7 @@ impl Requester {
 }
 
 /// Lets the workers do the TLS handshakes of a port with HTTPS.
-pub(crate) struct OnWorkers<W>(pub(crate) Arc<W>);
+pub struct OnWorkers<W>(pub Arc<W>);
 
 impl<Io: Send + 'static, Address: Send + 'static, W: Welcome<Io, Address>> Welcome<Io, Address>
     for OnWorkers<W>
@@ -185,6 +192,7 @@ fn next_job() -> Job {
 /// The workers belong to the process, like the CPU time that they share: a node may begin anew
 /// within one process.
 static THREADS: LazyLock<usize> = LazyLock::new(start);
+static IS_ENABLED: AtomicBool = AtomicBool::new(false);
 static JOBS: LazyLock<Mutex<Queue<Job>>> = LazyLock::new(Mutex::default);
 static ADDED: Condvar = Condvar::new();
 

@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 pub use self::private::write_for_owner_alone;
 use crate::runtime::managed;
 use crate::security::sealing::{self, SealingKey};
+use crate::{warn};
 
 /// The identity on the volume. See the module documentation.
 #[derive(Debug)]
@@ -88,7 +89,7 @@ impl Identity {
         let lock = locked(dir)?;
         // A volume may belong to another user, and then its owner decides who can read it.
         if let Err(error) = private::take_from_others(dir) {
-            tracing::warn!(dir = %dir.display(), %error, "other users may be able to read the node's directory");
+            warn!(dir = %dir.display(), %error, "other users may be able to read the node's directory");
         }
         let mut known = read(dir)?;
         if let Some(stored) = &known
@@ -223,27 +224,27 @@ impl Identity {
     }
 }
 
-/// File with what the other members said of themselves; see [`crate::replication::consensus`].
-pub(crate) const MEMBERS: &str = "members.json";
-/// File with the node's own runs; see [`crate::replication::consensus`].
-pub(crate) const RUNS: &str = "runs.json";
+/// File with what the other members said of themselves; see `xmpp_replication::consensus`.
+pub const MEMBERS: &str = "members.json";
+/// File with the node's own runs; see `xmpp_replication::consensus`.
+pub const RUNS: &str = "runs.json";
 /// File with the terms of the entries that the node has applied; see
-/// [`crate::replication::consensus`].
-pub(crate) const TERMS: &str = "terms.json";
+/// `xmpp_replication::consensus`.
+pub const TERMS: &str = "terms.json";
 /// File that says why the node has stopped, if its state differs; see
-/// [`crate::replication::consensus`].
-pub(crate) const DIVERGENCE: &str = "divergence.json";
-/// File that says why the node is halted; see [`crate::replication::poison`].
-pub(crate) const HALTED: &str = "halted.json";
-/// File with the steps of the log that are skipped; see [`crate::replication::poison`].
+/// `xmpp_replication::consensus`.
+pub const DIVERGENCE: &str = "divergence.json";
+/// File that says why the node is halted; see `xmpp_replication::poison`.
+pub const HALTED: &str = "halted.json";
+/// File with the steps of the log that are skipped; see `xmpp_replication::poison`.
 pub const SKIPPED: &str = "skipped.json";
 
-/// Directory of the embedded store, or a link to it; see [`crate::store`].
+/// Directory of the embedded store, or a link to it; see `xmpp_node::store`.
 pub const STORE: &str = "store";
 /// The file with the recent growth of resources.
-pub(crate) const CAPACITY: &str = "capacity.json";
+pub const CAPACITY: &str = "capacity.json";
 /// The name of a directory to which such a link leads begins with this.
-pub(crate) const STORE_PREFIX: &str = "store-";
+pub const STORE_PREFIX: &str = "store-";
 
 /// How often a lock that another process has is tried again, and after what time.
 const LOOKS: u32 = 10;
@@ -277,7 +278,7 @@ fn locked(dir: &Path) -> Result<File, IdentityError> {
 
 /// Removes a file, or a directory with all that is in it, if it is there. The link to a store takes
 /// the store with it.
-pub(crate) fn remove(path: &Path) -> Result<(), IdentityError> {
+pub fn remove(path: &Path) -> Result<(), IdentityError> {
     if path.ends_with(STORE)
         && let Ok(target) = fs::read_link(path)
         && target
@@ -348,7 +349,7 @@ fn forget(dir: &Path) -> Result<(), IdentityError> {
 }
 
 /// Makes the creation of a file or directory durable.
-pub(crate) fn sync_parent(path: &Path) -> io::Result<()> {
+pub fn sync_parent(path: &Path) -> io::Result<()> {
     let parent = path.parent().unwrap_or(path);
     let parent = match parent.as_os_str().is_empty() {
         true => Path::new("."),
@@ -365,7 +366,8 @@ fn parse_id(text: &str) -> Option<u64> {
     (text.len() == 16).then(|| u64::from_str_radix(text, 16).ok())?
 }
 
-pub(crate) fn write_atomically(
+/// Replaces a file, so that a crash leaves either its old or its new content.
+pub fn write_atomically(
     dir: &Path,
     name: &str,
     content: &[u8],

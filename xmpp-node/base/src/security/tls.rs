@@ -125,22 +125,24 @@ impl Tls {
     }
 
     /// Names the directory of the cluster's [`authorities`], if the node has them.
-    pub(crate) fn with_ca_dir(self, ca_dir: Option<PathBuf>) -> Self {
+    pub fn with_ca_dir(self, ca_dir: Option<PathBuf>) -> Self {
         Self { ca_dir, ..self }
     }
 
-    pub(crate) fn ca_dir(&self) -> Option<&Path> {
+    /// The directory with the keys of the CAs, if this node has one.
+    pub fn ca_dir(&self) -> Option<&Path> {
         self.ca_dir.as_deref()
     }
 
-    pub(crate) fn invitations(&self) -> MutexGuard<'_, Register> {
+    /// The invitations that this node has issued to hosts.
+    pub fn invitations(&self) -> MutexGuard<'_, Register> {
         let invitations = self.invitations.lock();
         invitations.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The peer port's configuration for invited hosts, which have no certificate yet; `None`: this
     /// node invites nobody.
-    pub(crate) fn enrolment_server(&self) -> Option<Arc<ServerConfig>> {
+    pub fn enrolment_server(&self) -> Option<Arc<ServerConfig>> {
         self.ca_dir.as_ref()?;
         let anybody = WebPkiClientVerifier::no_client_auth();
         let mut config = internal_server(anybody, &self.peer.load().key);
@@ -357,7 +359,8 @@ fn internal_server(verifier: Arc<dyn ClientCertVerifier>, key: &Arc<CertifiedKey
     config
 }
 
-pub(crate) fn without_resumption(config: &mut ServerConfig) {
+/// Disables the resumption of TLS sessions.
+pub fn without_resumption(config: &mut ServerConfig) {
     config.send_tls13_tickets = 0;
     config.session_storage = Arc::new(NoServerSessionStorage {});
 }
@@ -399,7 +402,7 @@ fn browser_server(key: &Arc<Swapped>) -> ServerConfig {
     config
 }
 
-#[cfg(test)]
-pub(crate) mod test_pki;
+#[cfg(any(test, feature = "testing"))]
+pub mod test_pki;
 #[cfg(test)]
 mod tests;

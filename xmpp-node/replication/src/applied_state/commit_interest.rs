@@ -17,7 +17,7 @@ use tokio::sync::watch;
 use xmpp_core::router::{ApplyEvent, NodeRecord, Router, SessionId, sessions_of};
 
 use super::lock;
-use crate::replication::proposals::CHUNKS_AT_ONCE;
+use crate::proposals::CHUNKS_AT_ONCE;
 
 /// A node that does not know of more commits would soon hold its further commands back.
 const UNTOLD: u64 = CHUNKS_AT_ONCE as u64 - 2;

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use xmpp_core::modules::store;
 use xmpp_core::router::{Command, Observer, Router, SessionId, Step, Traffic};
 
-use crate::replication::meter::{Account, Cost, Meter};
+use crate::meter::{Account, Cost, Meter};
 
 const LONG: Duration = Duration::from_micros(200);
 const CHECK: Duration = Duration::from_millis(1);

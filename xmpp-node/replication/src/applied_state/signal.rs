@@ -44,7 +44,7 @@ impl Signal {
 
     /// Whether the stream was woken since the last call. Most of its steps are for its socket, and
     /// need no look at the router.
-    pub(crate) fn take_change(&self) -> bool {
+    pub fn take_change(&self) -> bool {
         self.change.swap(false, Ordering::AcqRel)
     }
 }

@@ -14,12 +14,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::ChangeMembers;
-use tracing::{info, warn};
+use xmpp_base::runtime::ticks;
+use xmpp_base::{info, warn};
 
 use super::state_machine::run_blocking;
 use super::types::Member;
 use super::{Consensus, ConsensusError};
-use crate::runtime::ticks;
 
 /// How often the leader compares addresses, and how often reports are saved.
 const PERIOD: Duration = Duration::from_secs(1);

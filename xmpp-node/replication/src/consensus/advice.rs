@@ -3,7 +3,7 @@
 
 use std::io;
 
-use crate::runtime::managed;
+use xmpp_base::runtime::managed;
 
 /// Advice for a file whose content is not what the node wrote.
 pub(super) fn damaged() -> String {

@@ -17,8 +17,7 @@ use std::ops::Add;
 use std::time::Duration;
 
 use tokio::time::Instant;
-
-use crate::runtime::token_bucket::TokenBucket;
+use xmpp_base::runtime::token_bucket::TokenBucket;
 
 /// The next chunk after this time ends a wait. Without one, a timer of the runtime does, a
 /// millisecond or two later.

@@ -29,15 +29,15 @@ use futures::stream::FuturesOrdered;
 use openraft::impls::ProgressResponder;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
-use tracing::warn;
 use xmpp_core::router::BatchBuilder;
+use xmpp_base::observability::trace::{self, Step};
+use xmpp_base::{warn};
 
 use super::StateMachine;
 use super::batch_linger::{Amount, Linger};
 use super::clock::Clocks;
 use super::times::PIPELINE_PERIOD;
 use super::types::{Batch, Raft};
-use crate::observability::trace::{self, Step};
 
 /// Bytes that an entry is filled up to. Several large stanzas must fit, or each would pay for the
 /// syncs.

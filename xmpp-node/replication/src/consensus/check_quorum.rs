@@ -16,9 +16,9 @@ use std::time::Duration;
 
 use openraft::raft::VoteRequest;
 use tokio::time::Instant;
-use tracing::warn;
 use xmpp_core::backoff;
 use xmpp_node_api::status::NodeRole;
+use xmpp_base::{warn};
 
 use super::progress::Lasting;
 use super::types::{LogId, Vote};
@@ -78,7 +78,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     loop {
         let leads = leadership.borrow_and_update().role == NodeRole::Leader;
         tokio::select! {
-            () = crate::runtime::ticks::next(PERIOD), if leads => {}
+            () = xmpp_base::runtime::ticks::next(PERIOD), if leads => {}
             // The sender lives as long as this does.
             _ = leadership.changed() => {
                 [unanswered, uncommitted, unreached] = Default::default();
@@ -164,7 +164,7 @@ impl Consensus {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replication::consensus::Timing;
+    use crate::consensus::Timing;
 
     #[test]
     fn a_leader_gives_up_only_after_a_time_that_grows_with_the_round_trip() {

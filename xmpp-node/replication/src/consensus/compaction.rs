@@ -11,10 +11,10 @@ use bytes::Bytes;
 use futures::future::join_all;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::time::{Instant, timeout};
+use xmpp_base::runtime::{lock, ticks};
 
 use super::lagging::SHARES;
 use super::{Consensus, rpc};
-use crate::runtime::{lock, ticks};
 use turn::{Need, Phase, Turn};
 
 const PERIOD: Duration = Duration::from_millis(100);

@@ -32,10 +32,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::Instant;
-use tracing::{info, warn};
 use xmpp_core::router::Router;
 use xmpp_node_api::status::Divergence;
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::observability::events::Event;
+use xmpp_base::{info, warn};
 
 pub(super) use self::samples::Samples;
 use self::verdict::{Answer, Point, Question, Relation, Verdict};
@@ -43,7 +44,6 @@ use super::divergence::Record;
 use super::membership_check::REPLY_TIMEOUT;
 use super::state_machine::run_blocking;
 use super::{Consensus, rescue, rpc};
-use crate::observability::events::Event;
 
 /// What this node knows from comparing. See the module documentation.
 #[derive(Debug)]

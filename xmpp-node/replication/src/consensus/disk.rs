@@ -12,12 +12,12 @@ use std::time::Duration;
 use futures::future::join;
 use tokio::time::sleep;
 use xmpp_node_api::status::{DiskFile, PendingWrite};
+use xmpp_base::runtime::lock;
+use xmpp_base::runtime::ticks;
 
 use super::Consensus;
 use super::state_machine::run_blocking;
 use super::underway::Underway;
-use crate::runtime::lock;
-use crate::runtime::ticks;
 
 /// The free space of the disk with the node's directory.
 #[derive(Debug)]

@@ -12,10 +12,10 @@ use std::path::Path;
 use openraft::raft::AppendEntriesRequest;
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::status::Divergence;
+use xmpp_base::security::identity::{self, DIVERGENCE, IdentityError};
 
 use super::Consensus;
 use super::types::{LogId, TypeConfig};
-use crate::security::identity::{self, DIVERGENCE, IdentityError};
 
 /// The content of `divergence.json`.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ use xmpp_node_api::status::LinkCause;
 
 use super::members;
 use super::types::Member;
-use crate::replication::peer::DialError;
+use crate::peer::DialError;
 
 /// Why a request about the cluster failed.
 #[derive(Debug, thiserror::Error)]

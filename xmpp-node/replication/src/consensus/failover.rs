@@ -19,12 +19,12 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
-use tracing::info;
 use xmpp_node_api::status::NodeId;
+use xmpp_base::{info};
 
 use super::member_reports::LogPosition;
 use super::{Consensus, rpc};
-use crate::replication::peer::{DownReason, LinkState};
+use crate::peer::{DownReason, LinkState};
 
 /// How long an asked follower waits for its own link to close. Its way to the leader may be longer
 /// by a round trip.

@@ -8,15 +8,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
-use tracing::debug;
 use xmpp_node_api::config::MOST_STANZA_BYTES;
 use xmpp_node_api::status::NodeRole;
+use xmpp_base::runtime::ticks;
+use xmpp_base::{debug};
 
 use super::times::PIPELINE_PERIOD;
 use super::{Consensus, rpc};
-use crate::replication::peer::{Direction, LinkState, MAX_BODY_BYTES};
-use crate::replication::proposals::CHUNK_BYTES;
-use crate::runtime::ticks;
+use crate::peer::{Direction, LinkState, MAX_BODY_BYTES};
+use crate::proposals::CHUNK_BYTES;
 
 /// Commands on their way are sent again if none was applied for so long, besides the way.
 const STALL: Duration = Duration::from_millis(250);

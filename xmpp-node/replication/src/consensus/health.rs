@@ -3,7 +3,7 @@
 //!
 //! A link that works says nothing about that, and an administrator often reaches only one member.
 //! So each member asks the others once a second, at a moment at which it is awake anyway
-//! ([`crate::runtime::ticks`]). Before a decision that relies on a member, it *examines* that
+//! ([`xmpp_base::runtime::ticks`]). Before a decision that relies on a member, it *examines* that
 //! member, which then syncs its log before it answers.
 //!
 //! The answer is the JSON of a [`Report`], so that it can get further fields. Builds up to 0.2.0
@@ -21,9 +21,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::status::{Health, Readiness};
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::runtime::ticks;
 
 use super::Consensus;
-use crate::runtime::ticks;
 
 /// What a member answers.
 #[derive(Serialize, Deserialize)]
@@ -54,7 +54,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
 impl Consensus {
     /// Asks all other members now.
-    pub(crate) async fn ask_all(&self) {
+    pub async fn ask_all(&self) {
         let members = self.members().into_iter().map(|(id, _)| id);
         let others: Vec<u64> = members.filter(|id| *id != self.local.id).collect();
         self.reports.lock().retain(|id, _| others.contains(id));
@@ -81,7 +81,7 @@ impl Consensus {
 
     /// Asks the members again that could not serve, so that a status blames none that has just
     /// recovered.
-    pub(crate) async fn ask_unhealthy(&self) {
+    pub async fn ask_unhealthy(&self) {
         let members = self.members().into_iter().map(|(id, _)| id);
         let unwell = members.filter(|id| self.is_unhealthy(*id));
         join_all(unwell.map(|id| self.ask_health(id, ASK))).await;
@@ -89,13 +89,13 @@ impl Consensus {
 
     /// The health of another member after it has synced its log; none if it is unreachable or does
     /// not tell.
-    pub(crate) async fn examine(&self, id: u64) -> Option<Health> {
+    pub async fn examine(&self, id: u64) -> Option<Health> {
         self.ask_health(id, EXAMINE).await
     }
 
     /// Syncs the log, unless the disk hangs. Meanwhile a node that has just joined or seen an
     /// election may become ready.
-    pub(crate) async fn examine_self(&self, own: impl Fn() -> Health) {
+    pub async fn examine_self(&self, own: impl Fn() -> Health) {
         let settled = async {
             let waits = |it: Health| !it.ready.ok && !it.draining && it.hanging().is_none();
             while waits(own()) {
@@ -106,7 +106,7 @@ impl Consensus {
     }
 
     /// Answers a request of the kind [`HEALTH`]. `own` gives the present health of this node.
-    pub(crate) async fn answer_health(&self, question: &[u8], own: impl Fn() -> Health) -> Bytes {
+    pub async fn answer_health(&self, question: &[u8], own: impl Fn() -> Health) -> Bytes {
         if question.starts_with(EXAMINE) {
             self.examine_self(&own).await;
         }
@@ -167,7 +167,7 @@ fn silent() -> Health {
 
 /// Kind of the request between nodes. The node as a whole answers it, since consensus alone does
 /// not know its readiness.
-pub(crate) const HEALTH: u8 = 33;
+pub const HEALTH: u8 = 33;
 /// Body of the request: answer at once.
 const ASK: &[u8] = &[0];
 /// Body of the request: sync the log first.

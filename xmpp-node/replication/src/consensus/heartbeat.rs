@@ -18,9 +18,9 @@ use std::time::Duration;
 use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::time::Instant;
+use xmpp_base::runtime::ticks;
 
 use super::{Consensus, Timing};
-use crate::runtime::ticks;
 
 /// So many heartbeats at rest must fit into a lease, and into the silence after which a contact is
 /// lost.
@@ -81,7 +81,7 @@ impl Consensus {
     }
 
     /// Waits until work with this period is due, which is less often at rest.
-    pub(crate) async fn next_tick(&self, period: Duration) {
+    pub async fn next_tick(&self, period: Duration) {
         let period = match self.rests.load(Ordering::Relaxed) {
             true => at_rest(&self.timing, period),
             false => period,

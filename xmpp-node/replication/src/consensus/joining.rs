@@ -16,6 +16,7 @@ use secrecy::ExposeSecret as _;
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
 use tokio::time::sleep;
+use xmpp_base::security::sealing::SealingKey;
 
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::KnownBridge;
@@ -25,8 +26,7 @@ use super::levels::Build;
 use super::members::CHANGE_TIMEOUT;
 use super::types::Member;
 use super::{Consensus, ConsensusError, rpc};
-use crate::replication::peer::{Link, LinkError};
-use crate::security::sealing::SealingKey;
+use crate::peer::{Link, LinkError};
 
 /// Between two requests of a node that joins.
 const JOIN_PERIOD: Duration = Duration::from_millis(200);
@@ -70,7 +70,7 @@ impl Invitation {
     ///
     /// # Errors
     /// If the bytes are no key.
-    pub fn sealing_key(&self) -> Result<SealingKey, crate::security::sealing::SealingError> {
+    pub fn sealing_key(&self) -> Result<SealingKey, xmpp_base::security::sealing::SealingError> {
         SealingKey::new(&self.sealing_key)
     }
 }

@@ -15,11 +15,11 @@ use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{ChangeMembers, Precondition};
-use tracing::{info, warn};
+use xmpp_base::runtime::ticks;
+use xmpp_base::{info, warn};
 
 use super::types::{Membership, Payload};
 use super::{Consensus, ConsensusError};
-use crate::runtime::ticks;
 
 /// How often the leader looks for a joint configuration.
 const PERIOD: Duration = Duration::from_millis(500);
@@ -40,7 +40,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
 impl Consensus {
     /// Whether two sets of voters must agree, the old one and the new one.
-    pub(crate) fn is_joint(&self) -> bool {
+    pub fn is_joint(&self) -> bool {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         let membership = metrics.membership_config.membership();
@@ -50,7 +50,7 @@ impl Consensus {
     /// The voters without those whose promotion the leader has not completed. Until the last
     /// configuration is committed, the cluster may still need every old voter, so nobody must
     /// be told that it survives the loss of one.
-    pub(crate) fn promoted_voters(&self) -> BTreeSet<u64> {
+    pub fn promoted_voters(&self) -> BTreeSet<u64> {
         let voters = self.voters();
         if !self.raft.is_leader() {
             return voters;

@@ -19,15 +19,15 @@ use bytes::Bytes;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
-use tracing::{info, warn};
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::status::{BuildStatus, LevelStatus};
 use xmpp_node_api::version::VERSION;
+use xmpp_base::runtime::ticks;
+use xmpp_base::{info, warn};
 
 use super::types::Member;
 use super::{Consensus, ConsensusError, rpc};
-use crate::replication::peer::Link;
-use crate::runtime::ticks;
+use crate::peer::Link;
 
 /// How often a node asks the other members which build they run, if that may have changed.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -98,9 +98,9 @@ impl fmt::Display for Build {
 
 /// The highest level that this build supports. A simulated node may be of an older build.
 fn newest() -> Level {
-    #[cfg(test)]
-    if let Some(level) = crate::simulation::newest_level() {
-        return level;
+    #[cfg(feature = "simulation")]
+    if let Some(machine) = crate::simulation::machine() {
+        return machine.newest_level();
     }
     Level::NEWEST
 }

@@ -76,7 +76,7 @@ mod reader;
 mod recovery;
 mod segment;
 mod shared;
-#[cfg(test)]
+#[cfg(feature = "simulation")]
 mod simulated;
 mod state;
 mod storage;
@@ -91,6 +91,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
+
+use xmpp_base::{error};
 
 pub use error::{Damage, LogError};
 pub use reader::LogReader;
@@ -137,7 +139,7 @@ impl Default for LogOptions {
             idle: Duration::from_millis(120),
             must_exist: false,
             fatal: Arc::new(|error| {
-                tracing::error!(%error, "cannot write the Raft log; exiting");
+                error!(%error, "cannot write the Raft log; exiting");
                 std::process::exit(1);
             }),
             synced: Arc::new(|_| ()),
@@ -244,9 +246,9 @@ impl fmt::Debug for SegmentLog {
 /// Starts the writer on a thread of its own. That of a simulated node is a task, as its disk has
 /// simulated time.
 fn start(writer: Writer) -> io::Result<Option<JoinHandle<()>>> {
-    #[cfg(test)]
-    if crate::simulation::is_running() {
-        tokio::spawn(simulated::run(writer));
+    #[cfg(feature = "simulation")]
+    if let Some(machine) = crate::simulation::machine() {
+        tokio::spawn(simulated::run(writer, machine));
         return Ok(None);
     }
     let thread = thread::Builder::new().name("log-writer".to_owned());

@@ -18,12 +18,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
-use tracing::warn;
 use xmpp_node_api::address::HostPort;
+use xmpp_base::security::identity::MEMBERS;
+use xmpp_base::{warn};
 
 use super::types::LogId;
 use super::underway::Underway;
-use crate::security::identity::MEMBERS;
 
 /// The position of an entry in the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

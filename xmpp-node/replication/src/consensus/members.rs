@@ -17,14 +17,14 @@ use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use tokio::time::{sleep, timeout};
-use tracing::info;
 use xmpp_core::router::{Command, Limits};
 use xmpp_node_api::status::{NodeId, NodeRole};
+use xmpp_base::runtime::managed;
+use xmpp_base::{info};
 
 use super::levels::Build;
 use super::types::{LogId, Member, TypeConfig};
 use super::{Consensus, ConsensusError, rpc};
-use crate::runtime::managed;
 
 /// How long one change may take.
 pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -47,7 +47,7 @@ pub(super) use self::witnesses::Witnesses;
 use super::member_reports::{LogPosition, MemberReport};
 use super::types::Member;
 use super::{Consensus, rpc};
-use crate::replication::peer::{Hello, Link};
+use crate::peer::{Hello, Link};
 
 /// How long another member may take to answer.
 pub(super) const REPLY_TIMEOUT: Duration = Duration::from_millis(500);

@@ -1,5 +1,5 @@
 //! openraft's network: sends its requests, and a pipelined stream of appends, over the links of
-//! [`crate::replication::peer`].
+//! [`crate::peer`].
 //!
 //! The other end is in [`super::service`].
 
@@ -27,8 +27,9 @@ use openraft::type_config::alias::SnapshotOf;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::task::AbortOnDropHandle;
-use tracing::info;
 use xmpp_node_api::status::NodeId;
+use xmpp_base::runtime::{lock, ticks};
+use xmpp_base::{info};
 
 use super::election::Election;
 use super::lagging::Lagging;
@@ -41,9 +42,8 @@ use super::snapshot::SnapshotData;
 use super::snapshot_transfer;
 use super::types::{Member, TypeConfig, Vote};
 use super::wire_types::{Appended, Wire};
-use crate::replication::applied_state::AppliedState;
-use crate::replication::peer::{Link, LinkError, Peers, StreamSender};
-use crate::runtime::{lock, ticks};
+use crate::applied_state::AppliedState;
+use crate::peer::{Link, LinkError, Peers, StreamSender};
 use hint::Hint;
 
 /// How often to look whether a member is too far behind.

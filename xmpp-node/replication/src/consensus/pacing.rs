@@ -29,7 +29,7 @@ use tokio::time::Instant;
 use super::encoding;
 use super::forward::MAX_CHUNK_BYTES;
 use super::types::{LogId, TypeConfig};
-use crate::replication::peer::MAX_BODY_BYTES;
+use crate::peer::MAX_BODY_BYTES;
 
 /// Nothing is held back for longer.
 const HOLD: Duration = Duration::from_millis(40);

@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 use xmpp_node_api::status::reason;
+use xmpp_base::runtime::lock;
 
 use super::{Consensus, Times};
-use crate::runtime::lock;
 
 /// One look counts for so long at most. A process that was paused has not seen what happened
 /// meanwhile.
@@ -20,14 +20,14 @@ const LONGEST_LOOK: Duration = Duration::from_millis(250);
 
 /// For how long a condition has held, at each look without a break.
 #[derive(Debug, Default)]
-pub(crate) struct Lasting {
+pub struct Lasting {
     /// The last look, and how long the condition had held then.
     seen: Option<(Instant, Duration)>,
 }
 
 impl Lasting {
     /// Takes a look into account. Looks must come more often than [`LONGEST_LOOK`].
-    pub(crate) fn observe(&mut self, holds: bool, now: Instant) -> Duration {
+    pub fn observe(&mut self, holds: bool, now: Instant) -> Duration {
         let since = |(at, held): (Instant, Duration)| held + (now - at).min(LONGEST_LOOK);
         self.seen = holds.then(|| (now, self.seen.map_or(Duration::ZERO, since)));
         self.held()
@@ -93,7 +93,7 @@ impl Watched {
 
 impl Consensus {
     /// Looks at the progress of this node, as it must do several times a second.
-    pub(crate) fn observe_progress(&self) {
+    pub fn observe_progress(&self) {
         let applied = *self.applied.index().borrow();
         let leader = self.leader().filter(|leader| *leader != self.local.id);
         let behind = self.log.last_log_id().is_some_and(|it| it.index > applied);
@@ -108,7 +108,7 @@ impl Consensus {
     }
 
     /// Why a command of this node would not be applied soon, if it would not.
-    pub(crate) fn obstacle_to_commands(&self) -> Option<&'static str> {
+    pub fn obstacle_to_commands(&self) -> Option<&'static str> {
         let times = self.times();
         let syncing = self.log.syncing_for().unwrap_or_default();
         // Only a leader with followers can do without its own disk.
@@ -132,7 +132,7 @@ impl Consensus {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replication::consensus::Timing;
+    use crate::consensus::Timing;
 
     /// The obstacle after looks that are 100 ms apart, for so many milliseconds.
     fn after(milliseconds: u64, look: impl Fn(u64) -> Look) -> Option<&'static str> {

@@ -3,9 +3,9 @@
 //!
 //! A read index is the index of an entry that was committed when the leader answered, after a
 //! quorum confirmed that it still leads. Two things need it: the gate of
-//! [`crate::replication::leader_contact`], and streams that must know what was accepted
+//! [`crate::leader_contact`], and streams that must know what was accepted
 //! a moment ago
-//! ([`LeaderContact::caught_up`](crate::replication::leader_contact::LeaderContact::caught_up)).
+//! ([`LeaderContact::caught_up`](crate::leader_contact::LeaderContact::caught_up)).
 //! There is one request at a time, however many wait for it.
 
 use std::sync::Arc;

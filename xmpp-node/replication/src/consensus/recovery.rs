@@ -17,9 +17,9 @@ use std::path::Path;
 use anyhow::ensure;
 use openraft::RaftLogReader as _;
 use openraft::type_config::alias::StoredMembershipOf;
-use tracing::info;
 use xmpp_core::router::Router;
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::{info};
 
 use super::Local;
 use super::divergence::Record;
@@ -29,7 +29,7 @@ use super::runs::Runs;
 use super::snapshot::SnapshotStore;
 use super::state_machine::run_blocking;
 use super::types::{LogId, Member, Membership, Payload, SnapshotMeta, TypeConfig};
-use crate::replication::poison::{Guard, supervision};
+use crate::poison::{Guard, supervision};
 
 /// The gap between the last known index of the former cluster and the first of the new one: more
 /// than a cluster writes in years. Numbers in JSON are exact for two million such gaps.
@@ -42,7 +42,7 @@ const READ: u64 = 1024;
 ///
 /// # Errors
 /// The snapshot cannot be written.
-pub(crate) async fn restore(
+pub async fn restore(
     dir: &Path,
     local: &Local,
     cluster: &str,
@@ -62,7 +62,7 @@ pub(crate) async fn restore(
 ///
 /// # Errors
 /// The directory is in use, damaged or incomplete, or the snapshot cannot be written.
-pub(crate) async fn recover<T>(
+pub async fn recover<T>(
     dir: &Path,
     local: &Local,
     led: bool,
@@ -141,7 +141,7 @@ pub(crate) async fn recover<T>(
 
 /// The ids of the voters and all known addresses of members, from the directory of a node that
 /// cannot apply its log.
-pub(crate) fn stored_members(dir: &Path) -> anyhow::Result<(BTreeSet<u64>, BTreeSet<String>)> {
+pub fn stored_members(dir: &Path) -> anyhow::Result<(BTreeSet<u64>, BTreeSet<String>)> {
     let snapshot = SnapshotStore::at(&dir.join("snapshots")).load()?;
     let mut members = snapshot
         .map(|(meta, _)| meta.last_membership.membership().clone())

@@ -19,7 +19,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::Serialize;
-use tracing::warn;
 use xmpp_core::modules::offline::Backlog;
 use xmpp_core::modules::store::{Change, Query, journal};
 use xmpp_core::router::{Item, Router};
@@ -27,13 +26,14 @@ use xmpp_core::stanza::Kind;
 use xmpp_node_api::status::NodeId;
 use xmpp_node_api::time::Timestamp;
 use xmpp_store::Sqlite;
+use xmpp_base::security::identity::{STORE, sync_parent};
+use xmpp_base::{warn};
 
 use super::divergence::Record;
 use super::log::{self, LogError};
 use super::snapshot::SnapshotStore;
 use super::types::Payload;
-use crate::replication::poison::{self, Fault, Guard, Halt};
-use crate::security::identity::{STORE, sync_parent};
+use crate::poison::{self, Fault, Guard, Halt};
 
 /// The stanzas that wait in a directory: all accepted ones, and messages that the server has passed
 /// on, such as those of rooms.
@@ -183,7 +183,7 @@ impl Rescued {
         }
         self.left_in_store = 0;
         for (name, user) in router.users().filter(|(_, it)| it.offline_messages() > 0) {
-            let address = crate::replication::applied_state::address(name, router.domain());
+            let address = crate::applied_state::address(name, router.domain());
             let query = user.offline_backlog().query();
             let stored = query.map(|it| stored_items(router, &dir.join(STORE), it));
             let stored = stored.unwrap_or_default();

@@ -13,9 +13,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
-use tracing::warn;
-
-use crate::security::identity::{IdentityError, RUNS, write_atomically};
+use xmpp_base::security::identity::{IdentityError, RUNS, write_atomically};
+use xmpp_base::{warn};
 
 /// The runs of this node. See the module documentation.
 #[derive(Debug)]

@@ -12,15 +12,15 @@ use futures::future::BoxFuture;
 use openraft::raft::{TransferLeaderRequest, VoteRequest};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
-use tracing::warn;
 use xmpp_core::router::check_chunk;
 use xmpp_node_api::status::NodeId;
+use xmpp_base::{warn};
 
 use super::membership_check::Participation;
 use super::types::TypeConfig;
 use super::wire_types::Appended;
 use super::{Consensus, rpc};
-use crate::replication::peer::{Hello, STREAM_WINDOW, Service, StreamEnds};
+use crate::peer::{Hello, STREAM_WINDOW, Service, StreamEnds};
 
 /// So many answers to appends may wait for another one; far fewer than the leader may be waiting
 /// for.

@@ -7,7 +7,7 @@ use super::Consensus;
 
 impl Consensus {
     /// The last committed entry that each other member has confirmed to this leader.
-    pub(crate) fn promises(&self) -> Vec<(u64, u64)> {
+    pub fn promises(&self) -> Vec<(u64, u64)> {
         let metrics = self.raft.data_metrics();
         let metrics = metrics.borrow_watched();
         let replication = metrics.replication.iter().flatten();
@@ -19,14 +19,14 @@ impl Consensus {
     }
 
     /// Whether a power cut would leave this entry, or a snapshot with its effects.
-    pub(crate) fn would_keep(&self, index: u64) -> bool {
+    pub fn would_keep(&self, index: u64) -> bool {
         let snapshot = self.receiver.store().kept();
         let snapshot = snapshot.and_then(|(meta, _)| meta.last_log_id);
         snapshot.is_some_and(|last| last.index >= index) || self.log.would_keep(index)
     }
 
     /// Whether this leader has appended a membership although no entry of its term is committed.
-    pub(crate) fn changes_members_too_early(&self) -> bool {
+    pub fn changes_members_too_early(&self) -> bool {
         let changed = *self
             .raft
             .server_metrics()
@@ -51,17 +51,17 @@ impl Consensus {
     }
 
     /// The leader's lease ends now.
-    pub(crate) fn end_lease(&self) {
+    pub fn end_lease(&self) {
         self.election.release(self.term());
     }
 
     /// The election timeout passes now.
-    pub(crate) async fn time_out(&self) {
+    pub async fn time_out(&self) {
         self.campaign().await.expect("the Raft core runs");
     }
 
     /// Commands arrive that a member sent before it died.
-    pub(crate) fn hear_late(&self, chunk: Vec<Bytes>) {
+    pub fn hear_late(&self, chunk: Vec<Bytes>) {
         if self.raft.is_leader() {
             self.proposer.push(chunk);
         }

@@ -17,12 +17,12 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use xmpp_base::security::identity::sync_parent;
 
 use super::encoding::encode_value;
 use super::types::SnapshotMeta;
 use super::underway::{Underway, Watched};
 use super::wire_types::Wire as _;
-use crate::security::identity::sync_parent;
 
 mod checked;
 mod error;

@@ -13,8 +13,9 @@ use openraft::raft::SnapshotResponse;
 use openraft::type_config::alias::SnapshotOf;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
-use tracing::warn;
 use xmpp_node_api::status::IncomingSnapshot;
+use xmpp_base::runtime::lock;
+use xmpp_base::{warn};
 
 use super::rpc::{self, Unreadable};
 use super::snapshot::{Incoming, SnapshotData, SnapshotStore};
@@ -22,8 +23,7 @@ use super::state_machine::run_blocking;
 use super::types::{Raft, SnapshotMeta, TypeConfig, Vote};
 use super::wire_types::{Wire as _, WireType};
 use super::{Consensus, StateMachine};
-use crate::replication::peer::{Link, LinkError};
-use crate::runtime::lock;
+use crate::peer::{Link, LinkError};
 
 /// Bytes of one piece.
 pub(super) const PIECE_BYTES: usize = 512 * 1024;

@@ -15,15 +15,15 @@ use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::type_config::alias::{SnapshotOf, StoredMembershipOf};
 use openraft::{OptionalSend, RaftSnapshotBuilder};
 use tokio::time::Instant;
-use tracing::info;
 use xmpp_core::router::{Router, SessionId};
+use xmpp_base::runtime::lock;
+use xmpp_base::{info};
 
 use super::comparison::Samples;
 use super::snapshot::{SnapshotData, SnapshotStore};
 use super::types::{LogId, Payload, SnapshotMeta, TypeConfig};
-use crate::replication::applied_state::AppliedState;
-use crate::replication::proposals::Proposals;
-use crate::runtime::lock;
+use crate::applied_state::AppliedState;
+use crate::proposals::Proposals;
 
 /// A backlog is applied for this long. Then heartbeats and streams get the thread and the router.
 const SLICE: Duration = Duration::from_millis(5);

@@ -39,7 +39,7 @@ impl Consensus {
 
     /// Whether this node is connected to other voters that form a majority with it. Outdated and
     /// diverged members do not count.
-    pub(crate) async fn reaches_majority(&self) -> bool {
+    pub async fn reaches_majority(&self) -> bool {
         // A member that does not answer in time counts with what it said before.
         let _ = timeout(TIMEOUT, self.ask_all()).await;
         let is_excluded = |it: Health| [OUTDATED, DIFFERS].contains(&&*it.ready.reason);

@@ -8,7 +8,7 @@
 //!
 //! A leader that is cut off takes everybody else for gone. So it proposes a decision only after a
 //! quorum has confirmed that it still leads, and hands none to a later leader
-//! ([`Proposals::bind_to_term`](crate::replication::proposals::Proposals::bind_to_term)).
+//! ([`Proposals::bind_to_term`](crate::proposals::Proposals::bind_to_term)).
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -16,17 +16,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
-use tracing::info;
 use xmpp_core::modules::sleep::is_asleep;
 use xmpp_core::router::{Command, NodeRun, SessionId};
 use xmpp_node_api::status::{NodeId, NodeRole};
+use xmpp_base::runtime::ticks;
+use xmpp_base::{info};
 
 use super::Consensus;
 use super::failure_detector::{CLOSED, FailureDetector};
 use super::read_index::read_index;
-use crate::replication::detach_times;
-use crate::replication::proposals::FAN_OUT;
-use crate::runtime::ticks;
+use crate::detach_times;
+use crate::proposals::FAN_OUT;
 
 /// How often the leader looks at its timers, half as often at rest. It also does so when a link or
 /// the leader changes.
@@ -271,7 +271,7 @@ impl Timers {
     }
 }
 
-/// Whether the command would halt the cluster again; see [`crate::replication::poison`].
+/// Whether the command would halt the cluster again; see [`crate::poison`].
 fn has_failed(consensus: &Consensus, command: &Command<'_>) -> bool {
     let applied = &consensus.applied;
     applied.guard().has_failed(&applied.router(), command)

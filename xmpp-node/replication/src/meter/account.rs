@@ -8,16 +8,16 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep_until};
 use xmpp_core::router::Router;
 use xmpp_core::stanza::{Kind, Stanza};
+use xmpp_base::runtime::token_bucket::TokenBucket;
 
 use super::claim::{Claim, Standing};
 use super::cost::{Cost, Estimate, WIDE_WINDOW, WINDOW, is_for_server};
 use super::rate::{Rate, next_round};
 use super::{Shared, lock};
-use crate::runtime::token_bucket::TokenBucket;
 
 /// See the module documentation.
 #[derive(Debug)]
-pub(crate) struct Account {
+pub struct Account {
     pub(super) class: Class,
     /// The account of a guest's address, or of all remote domains.
     origin: Option<Arc<Self>>,
@@ -109,7 +109,7 @@ impl Account {
     }
 
     /// What a stanza of this sender may cost; `None` if it never waits.
-    pub(crate) fn estimate(
+    pub fn estimate(
         &self,
         router: &Router,
         stanza: &Stanza,
@@ -123,7 +123,7 @@ impl Account {
 
     /// Windows grow with the `round_trip` between the members, or the distance would limit the
     /// throughput.
-    pub(crate) fn claim(self: &Arc<Self>, estimate: Estimate, round_trip: Duration) -> Claim {
+    pub fn claim(self: &Arc<Self>, estimate: Estimate, round_trip: Duration) -> Claim {
         let distance = self.shared.distance.observe(round_trip);
         Claim {
             account: Arc::clone(self),
@@ -154,7 +154,7 @@ impl Account {
     }
 
     /// Pays for a command that this node has proposed, or `other_node`.
-    pub(crate) fn charge(&self, cost: Cost, other_node: Option<u64>, now: Instant) {
+    pub fn charge(&self, cost: Cost, other_node: Option<u64>, now: Instant) {
         let Shared { lane, demand, .. } = &*self.shared;
         let balance = self.pay(cost, now);
 
@@ -176,7 +176,7 @@ impl Account {
     /// Waits until the sender may query the store. The first permit is kept until the answer is
     /// proposed. The second, which guests, remote domains and throttled senders get, is kept
     /// until it is applied. So few answers are under way when their cost becomes known.
-    pub(crate) async fn query_turn(&self) -> [Option<OwnedSemaphorePermit>; 2] {
+    pub async fn query_turn(&self) -> [Option<OwnedSemaphorePermit>; 2] {
         let query = match self.is_guest() {
             true => &self.shared.guest_query,
             false => self.queries(1),
@@ -215,7 +215,8 @@ impl Account {
         }
     }
 
-    pub(crate) fn is_program(&self) -> bool {
+    /// Whether the sender is a program, not a person.
+    pub fn is_program(&self) -> bool {
         self.class == Class::Program
     }
 

@@ -12,7 +12,7 @@ use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, timeout};
 
 /// A stanza of this size is large.
-pub(crate) const LARGE_STANZA: usize = 20 << 10;
+pub const LARGE_STANZA: usize = 20 << 10;
 /// Timers are too coarse for a shorter pause, so such pauses are added up.
 const MIN_PAUSE: Duration = Duration::from_millis(2);
 /// A longer pause would follow from a busy thread, rather than from one stanza.
@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The streams that are about to parse or write a large stanza.
 #[derive(Debug, Default)]
-pub(crate) struct Bulk(Mutex<Last>);
+pub struct Bulk(Mutex<Last>);
 
 #[derive(Debug, Default)]
 struct Last {
@@ -34,7 +34,7 @@ struct Last {
 
 impl Bulk {
     /// Waits for a turn, which lasts until the task waits again.
-    pub(crate) async fn turn(&self) {
+    pub async fn turn(&self) {
         let asked = Instant::now();
         let turn = async {
             let mut last = self.0.lock().await;

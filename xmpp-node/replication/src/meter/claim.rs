@@ -8,7 +8,7 @@ use super::Account;
 use super::cost::{Estimate, WINDOW};
 
 /// What a stanza needs before it is proposed.
-pub(crate) struct Claim {
+pub struct Claim {
     pub(super) account: Arc<Account>,
     pub(super) estimate: Estimate,
     pub(super) standing: Standing,
@@ -26,12 +26,13 @@ pub(super) enum Standing {
 }
 
 impl Claim {
-    pub(crate) fn is_throttled(&self) -> bool {
+    /// Whether the sender has exceeded its share.
+    pub fn is_throttled(&self) -> bool {
         self.standing == Standing::Throttled
     }
 
     /// The permits, if they are free.
-    pub(crate) fn try_acquire(&self) -> Option<Permits> {
+    pub fn try_acquire(&self) -> Option<Permits> {
         let take = |window| {
             Arc::<Semaphore>::clone(window)
                 .try_acquire_many_owned(self.part)
@@ -50,7 +51,7 @@ impl Claim {
 
     /// Waits for the permits, and for the turn in a `room`, whose streams wait in this `line`. The
     /// common window comes last, so that nobody holds it while waiting.
-    pub(crate) async fn acquire<F: Future<Output = Permits>>(
+    pub async fn acquire<F: Future<Output = Permits>>(
         self,
         line: usize,
         room: impl Fn() -> F,
@@ -88,14 +89,16 @@ impl Claim {
 /// Parts of windows, which are kept until their command is applied. There is one permit for each
 /// window.
 #[derive(Debug, Default)]
-pub(crate) struct Permits(Vec<OwnedSemaphorePermit>);
+pub struct Permits(Vec<OwnedSemaphorePermit>);
 
 impl Permits {
-    pub(crate) fn is_empty(&self) -> bool {
+    /// Whether no permit is held.
+    pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(crate) fn merge(&mut self, other: Self) {
+    /// Takes over the permits of `other`.
+    pub fn merge(&mut self, other: Self) {
         match self.is_empty() {
             true => *self = other,
             false => self.extend(other.0),

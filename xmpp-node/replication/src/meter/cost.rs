@@ -30,7 +30,7 @@ const TRANSPORT: u64 = 4;
 
 /// What a stanza may cost.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Estimate {
+pub struct Estimate {
     pub(super) micros: u32,
     /// The server acts on it, so its cost depends on stored data, of which the estimate knows
     /// nothing.
@@ -86,14 +86,14 @@ pub(super) fn is_for_server(router: &Router, stanza: &Stanza) -> bool {
 
 /// What a command has cost.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Cost {
+pub struct Cost {
     /// CPU time in `apply`.
-    pub(crate) time: Duration,
+    pub time: Duration,
     /// The stanzas in it.
-    pub(crate) stanzas: u32,
-    pub(crate) traffic: Traffic,
+    pub stanzas: u32,
+    pub traffic: Traffic,
     /// What it has added to the state of modules, which includes the journal.
-    pub(crate) stored_bytes: u64,
+    pub stored_bytes: u64,
 }
 
 impl Cost {

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep_until};
+use xmpp_base::runtime::token_bucket::TokenBucket;
 
 use super::cost::WINDOW;
 use super::lock;
 use super::rate::{Rate, next_round};
-use crate::runtime::token_bucket::TokenBucket;
 
 const RATE: Rate = Rate {
     one_in: 4,

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
-
-use crate::runtime::ticks;
-use crate::runtime::token_bucket::TokenBucket;
+use xmpp_base::runtime::ticks;
+use xmpp_base::runtime::token_bucket::TokenBucket;
 
 const ROUND: Duration = Duration::from_millis(20);
 

@@ -18,6 +18,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_rustls::TlsStream;
 use tokio_util::sync::CancellationToken;
+use xmpp_base::runtime::ticks;
+use xmpp_base::{warn};
 
 use super::Settings;
 use super::event::DownReason;
@@ -26,7 +28,6 @@ use super::heard::Heard;
 use super::hello::Hello;
 use super::outbox::{Outbox, Outgoing};
 use super::socket::TcpStream;
-use crate::runtime::ticks;
 
 /// Reading pauses while so much waits to be written, since the answers to further frames would add
 /// to it.
@@ -127,7 +128,7 @@ pub(super) async fn drive<S: Side>(opened: Opened, side: &mut S, shared: Shared<
     match line.run(side, &shared, &hello).await {
         End::Peer(reason) => reason,
         End::Fault(fault) => {
-            tracing::warn!(peer = %hello.name, %fault, "closing a peer connection");
+            warn!(peer = %hello.name, %fault, "closing a peer connection");
             DownReason::Closed
         }
         End::Purpose => {

@@ -5,9 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
+use tokio::net::lookup_host;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use xmpp_core::backoff;
+use xmpp_base::runtime::pod_address::PodAddress;
+use xmpp_base::{debug, info, warn};
 
 use super::Settings;
 use super::client::ClientSide;
@@ -20,8 +23,7 @@ use super::identity::PeerTls;
 use super::link::LinkCore;
 use super::pipe::Pipe;
 use super::registry::Registry;
-use super::socket::{TcpStream, lookup_host};
-use crate::runtime::pod_address::PodAddress;
+use super::socket::{self, TcpStream};
 
 /// Everything that dialling needs besides the address.
 #[derive(Clone)]
@@ -56,7 +58,7 @@ impl Dialer {
             .map_err(|error| unresolved(Some(error)))?;
         let mut failed = unresolved(None);
         for target in found.take(MAX_ADDRESSES) {
-            let tcp = match timeout(limit, TcpStream::connect(target)).await {
+            let tcp = match timeout(limit, socket::connect(target)).await {
                 Ok(Ok(tcp)) => Ok(tcp),
                 Ok(Err(source)) => Err(DialError::Connect {
                     address: target,
@@ -167,12 +169,12 @@ pub(super) async fn keep_connected(
             Ok(opened) => {
                 let hello = opened.hello.clone();
                 let run = hello.run;
-                tracing::info!(peer = %wanted.name, address = %target, run, "peer connection established");
+                info!(peer = %wanted.name, address = %target, run, "peer connection established");
                 let side = dialer.connect(&hello, &core);
                 let serial = registry.outgoing_up(&hello);
                 let since = Instant::now();
                 let reason = dialer.run(opened, side, &core, &stop).await;
-                tracing::info!(peer = %wanted.name, ?reason, "peer connection lost");
+                info!(peer = %wanted.name, ?reason, "peer connection lost");
                 registry.outgoing_down(wanted.id, serial, reason);
                 told = None;
                 if since.elapsed() >= STABLE_AFTER {
@@ -192,10 +194,10 @@ pub(super) async fn keep_connected(
             // Each cause is logged once, not at each attempt.
             let text = error.to_string();
             if told.as_ref() == Some(&text) {
-                tracing::debug!(peer = %wanted.name, address = %target, %error, "still cannot connect to the peer");
+                debug!(peer = %wanted.name, address = %target, %error, "still cannot connect to the peer");
             } else {
                 let cause = cause(&error);
-                tracing::warn!(peer = %wanted.name, address = %target, %error, cause, "cannot connect to the peer");
+                warn!(peer = %wanted.name, address = %target, %error, cause, "cannot connect to the peer");
                 registry.failed(wanted.id, error.failure());
                 if let Some(reason) = &refusal {
                     registry.refused(wanted.id, reason.clone());

@@ -12,12 +12,12 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
 use zeroize::Zeroizing;
+use xmpp_base::runtime::workers::{Rank, Requester};
+use xmpp_base::security::tls::ENROLMENT;
 
 use super::identity::PeerTls;
 use super::service::Service;
 use super::socket::TcpStream;
-use crate::runtime::workers::{Rank, Requester};
-use crate::security::tls::ENROLMENT;
 
 /// Does the TLS handshake, and returns the connection of a node. `None`: it was an invited host,
 /// which has its answer.

@@ -196,7 +196,7 @@ const MAX_SLICES: usize = 64;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replication::peer::frame::{Decoder, MAX_BODY_BYTES, Tag};
+    use crate::peer::frame::{Decoder, MAX_BODY_BYTES, Tag};
 
     #[tokio::test]
     async fn frames_of_small_and_large_parts_come_out_in_order_through_short_writes() {

@@ -11,11 +11,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use futures::future::BoxFuture;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use xmpp_core::backoff;
 use xmpp_web::log::Repeats;
+use xmpp_base::runtime::lock;
+use xmpp_base::{debug, warn};
 
 use super::connection::{Opened, Shared, drive};
 use super::dialer::Dialer;
@@ -25,8 +28,7 @@ use super::handshake::{self, DialError};
 use super::hello::Refusal;
 use super::registry::{Admission, Registry};
 use super::service::{Service, ServiceSide};
-use super::socket::{TcpListener, TcpStream};
-use crate::runtime::lock;
+use super::socket::{Listener, TcpStream};
 
 /// Handshakes at the same time. Further connections wait in the kernel's queue.
 pub const MAX_HANDSHAKES: usize = 32;
@@ -44,7 +46,11 @@ pub(super) struct Server {
 
 impl Server {
     /// Accepts until `stop`.
-    pub(super) async fn run(self, listener: TcpListener) {
+    pub(super) fn run(self, listener: Listener) -> BoxFuture<'static, ()> {
+        Box::pin(self.accept_all(listener))
+    }
+
+    async fn accept_all(self, listener: Listener) {
         let handshakes = Arc::new(Semaphore::new(MAX_HANDSHAKES));
         let mut doublings = 0;
         let mut failures = Repeats::default();
@@ -69,7 +75,7 @@ impl Server {
                     // Mostly a lack of file descriptors, which passes.
                     let pause = backoff::delay(MIN_ACCEPT_PAUSE, MAX_ACCEPT_PAUSE, doublings);
                     if let Some(unsaid) = failures.tell() {
-                        tracing::warn!(%error, ?pause, unsaid, "cannot accept a peer connection");
+                        warn!(%error, ?pause, unsaid, "cannot accept a peer connection");
                     }
                     tokio::select! {
                         () = sleep(pause) => {}
@@ -99,7 +105,7 @@ impl Server {
         };
         self.refusals.forget(from);
         let hello = opened.hello.clone();
-        tracing::debug!(peer = %hello.name, %from, "a peer connected");
+        debug!(peer = %hello.name, %from, "a peer connected");
         let mut side = ServiceSide::new(self.service.clone(), hello.clone());
         let shared = Shared {
             settings: &self.dialer.settings,
@@ -107,7 +113,7 @@ impl Server {
             stop: &stop,
         };
         let reason = drive(opened, &mut side, shared).await;
-        tracing::debug!(peer = %hello.name, %from, ?reason, "a peer's connection ended");
+        debug!(peer = %hello.name, %from, ?reason, "a peer's connection ended");
         held.release(reason);
     }
 
@@ -180,15 +186,15 @@ impl RejectionLog {
                 || cause.get_ref().and_then(|it| it.downcast_ref())
                     == Some(&rustls::Error::NoCertificatesPresented))
         {
-            return tracing::debug!(%from, %error, "a connection to the peer port ended without a certificate");
+            return debug!(%from, %error, "a connection to the peer port ended without a certificate");
         }
         let text = error.to_string();
         let mut last = lock(&self.0);
         if last.get(&from) == Some(&text) {
-            tracing::debug!(%from, %error, "another peer connection was rejected for the same reason");
+            debug!(%from, %error, "another peer connection was rejected for the same reason");
             return;
         }
-        tracing::warn!(%from, %error, "a peer connection was not accepted");
+        warn!(%from, %error, "a peer connection was not accepted");
         if last.len() >= MAX_REFUSALS {
             last.clear();
         }

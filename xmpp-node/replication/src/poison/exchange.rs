@@ -14,11 +14,11 @@ use serde::{Deserialize, Serialize};
 use super::{Fault, Verdict, skip, skipped};
 
 /// The kind of the request between nodes: JSON of a [`Report`], answered with another.
-pub(crate) const KIND: u8 = 56;
+pub const KIND: u8 = 56;
 
 /// What a member says of itself.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Report {
+pub struct Report {
     pub(crate) node: u64,
     pub(crate) name: String,
     /// The index of the last entry that it has applied.
@@ -28,7 +28,7 @@ pub(crate) struct Report {
 
 impl Report {
     /// The report of the member with this directory.
-    pub(crate) fn read(dir: &Path, node: u64, name: &str, applied: u64) -> io::Result<Self> {
+    pub fn read(dir: &Path, node: u64, name: &str, applied: u64) -> io::Result<Self> {
         Ok(Self {
             node,
             name: name.to_owned(),
@@ -37,16 +37,18 @@ impl Report {
         })
     }
 
-    pub(crate) fn encode(&self) -> Bytes {
+    /// The report as it is sent to other members.
+    pub fn encode(&self) -> Bytes {
         serde_json::to_vec(self).unwrap_or_default().into()
     }
 
-    pub(crate) fn skips(&self, fault: &Fault) -> bool {
+    /// Whether the member skips the step of this fault.
+    pub fn skips(&self, fault: &Fault) -> bool {
         self.skipped.iter().any(|it| it.id == fault.id)
     }
 
     /// Adds the steps that another member skips to this member's list, and returns the new ones.
-    pub(crate) fn adopt(&self, dir: &Path, other: &Self) -> io::Result<Vec<Fault>> {
+    pub fn adopt(&self, dir: &Path, other: &Self) -> io::Result<Vec<Fault>> {
         let new = other
             .skipped
             .iter()
@@ -56,7 +58,7 @@ impl Report {
 }
 
 /// Judges by the reports of all members that answer, including this one.
-pub(crate) fn verdict(fault: &Fault, voters: &BTreeSet<u64>, reports: &[Report]) -> Verdict {
+pub fn verdict(fault: &Fault, voters: &BTreeSet<u64>, reports: &[Report]) -> Verdict {
     let answering = voters
         .iter()
         .filter(|id| reports.iter().any(|it| it.node == **id));

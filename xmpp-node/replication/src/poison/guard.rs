@@ -11,18 +11,18 @@ use std::sync::{Arc, Mutex, Once, OnceLock, Weak, mpsc};
 use std::time::Duration;
 
 use bytes::Bytes;
-use tracing::warn;
 use xmpp_core::router::{
     ApplyEvent, Command, Observer, Router, Step, Traffic, Unreadable, stamp_of,
 };
 use xmpp_node_api::version::VERSION;
+use xmpp_base::runtime::lock;
+use xmpp_base::{warn};
 
 use super::{Fault, StepId, skipped, supervision};
-use crate::runtime::lock;
 
 /// See the module documentation.
 #[derive(Debug, Default)]
-pub(crate) struct Guard {
+pub struct Guard {
     skipped: Mutex<Vec<Fault>>,
     running: Mutex<Running>,
     /// The number of the running step; 0 between entries.
@@ -46,7 +46,7 @@ struct Running {
 
 impl Guard {
     /// The guard of the node in this directory.
-    pub(crate) fn open(dir: &Path) -> io::Result<Arc<Self>> {
+    pub fn open(dir: &Path) -> io::Result<Arc<Self>> {
         let guard = Self::new(skipped(dir)?);
         supervision::watch(&guard)?;
         Ok(guard)
@@ -75,7 +75,7 @@ impl Guard {
 
     /// As [`Router::apply_observed`]. After a [`Fault`], the router is incomplete and must not be
     /// used.
-    pub(crate) fn apply(
+    pub fn apply(
         &self,
         router: &mut Router,
         (index, batch): (u64, &Bytes),
@@ -118,7 +118,7 @@ impl Guard {
     }
 
     /// Skips a further step from now on.
-    pub(crate) fn skip(&self, fault: Fault) {
+    pub fn skip(&self, fault: Fault) {
         lock(&self.skipped).push(fault);
     }
 

@@ -11,7 +11,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use std::{env, io};
 
-use tracing::error;
+
+use xmpp_base::{error};
 
 use super::{Fault, Guard};
 
@@ -28,7 +29,7 @@ pub fn enable(timeout: Duration) {
 }
 
 /// The fault that has ended the previous process.
-pub(crate) fn inherited() -> Option<Fault> {
+pub fn inherited() -> Option<Fault> {
     serde_json::from_str(&env::var(VARIABLE).ok()?).ok()
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
-use xmpp_node::peer::{Direction, DownReason, Hello, LinkError, LinkState, Settings};
+use xmpp_replication::peer::{Direction, DownReason, Hello, LinkError, LinkState, Settings};
 
 use super::node::{ECHO, GATED, KEPT_ADDRESS, Node, PATIENCE, Plan, STREAM, next, next_down};
 use super::pki::Authority;

@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 use tokio::sync::{Semaphore, broadcast, mpsc};
 use tokio::time::timeout;
-use xmpp_node::peer::{
+use xmpp_replication::peer::{
     DownReason, Hello, Link, LinkEvent, LinkState, Peers, STREAM_WINDOW, Service, Settings,
     StreamEnds,
 };

@@ -6,7 +6,7 @@ use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair, SanType}
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
-use xmpp_node::peer::{Certified, PeerTls};
+use xmpp_replication::peer::{Certified, PeerTls};
 
 /// Signs node certificates.
 pub(crate) struct Authority {

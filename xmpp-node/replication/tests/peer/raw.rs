@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
-use xmpp_node::peer::PeerTls;
+use xmpp_replication::peer::PeerTls;
 
 use super::node::PATIENCE;
 use super::pki::NodeTls;

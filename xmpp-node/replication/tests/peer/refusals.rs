@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::timeout;
-use xmpp_node::peer::{DialError, DownReason, LinkState, Refusal, Settings};
+use xmpp_replication::peer::{DialError, DownReason, LinkState, Refusal, Settings};
 
 use super::node::{PATIENCE, Plan, next, next_down};
 use super::pki::Authority;

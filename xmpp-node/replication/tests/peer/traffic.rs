@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::timeout;
-use xmpp_node::peer::{LinkError, MAX_BODY_BYTES, MAX_REQUESTS, STREAM_WINDOW};
+use xmpp_replication::peer::{LinkError, MAX_BODY_BYTES, MAX_REQUESTS, STREAM_WINDOW};
 
 use super::node::{
     ECHO, GATED, GATED_STREAM, Node, PANIC, PATIENCE, Plan, SHORT_STREAM, SIZED, STREAM,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
-use xmpp_node::peer::{
+use xmpp_replication::peer::{
     DialError, DownReason, FRAME_COST_BYTES, FrameError, LinkError, MAX_FRAME_BYTES,
     MAX_HELLO_BYTES, Settings, WRITE_BYTES,
 };

@@ -13,12 +13,12 @@ use tokio::time::Instant;
 use xmpp_core::modules::applications::{self, APPLICATIONS, Application, TokenHash};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, DEFAULT_REQUESTS_PER_SECOND, ErrorCode};
+use xmpp_base::runtime::token_bucket::TokenBucket;
+use xmpp_base::runtime::{lock, managed};
 
 use super::Api;
 use crate::auth::throttle::{Policy, Throttle};
 use crate::ports::api::Client;
-use crate::runtime::token_bucket::TokenBucket;
-use crate::runtime::{lock, managed};
 
 /// A request with a valid token. It counts as open until this is dropped.
 pub(super) struct Admitted {

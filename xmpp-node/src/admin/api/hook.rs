@@ -6,11 +6,11 @@ use axum::response::{IntoResponse as _, Response as HttpResponse};
 use xmpp_core::modules::applications::Application;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode, NewMessage, Request};
+use xmpp_base::runtime::managed;
 
 use super::wire::{read_body, respond, wrong_method};
 use super::{Api, admission, slack};
 use crate::ports::api::Client;
-use crate::runtime::managed;
 
 impl Api {
     pub(super) async fn hook(

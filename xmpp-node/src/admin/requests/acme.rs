@@ -4,12 +4,12 @@ use xmpp_core::modules::acme::{self, Command, Settings};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{Acme, AdminError, ErrorCode};
 use xmpp_node_api::dns_name;
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
 
 use super::bridges::not_initialized;
 use crate::node::Node;
 use crate::node::acme::new_account_key;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
 
 impl Node {
     pub(super) async fn set_acme(&self, wanted: Acme) -> Result<(), AdminError> {

@@ -10,12 +10,12 @@ use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{self, AdminError, ApplicationState, ErrorCode, Secret};
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
 
 use super::rooms::normalised;
 use crate::auth::domains::address;
 use crate::node::{Node, webhooks};
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
 
 impl Node {
     pub(super) fn list_applications(&self) -> Vec<ApplicationState> {

@@ -9,11 +9,11 @@ use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, Bridge, BridgeLimits, BridgeSecret, ErrorCode, Secret};
 use xmpp_node_api::config::domain_fault;
 use xmpp_node_client::secret::new_secret;
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
 
 use super::failure;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
 use xmpp_node_client::nearest::instead;
 
 impl Node {

@@ -5,9 +5,9 @@ use xmpp_core::modules::store::disabled_chat::{self, Selection};
 use xmpp_core::modules::{archive, erasure, password, pep, push, sleep, store, web_client};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, Chat, ErrorCode};
+use xmpp_base::security::sealing;
 
 use crate::node::Node;
-use crate::security::sealing;
 
 impl Node {
     pub(super) fn chat(&self) -> Chat {

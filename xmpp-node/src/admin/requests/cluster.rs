@@ -4,9 +4,9 @@ use xmpp_core::modules::contact_addresses::{self, Addresses, PURPOSES};
 use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, Budget, ClusterLimits, Contacts, ErrorCode, LimitChange};
 use xmpp_node_api::config::Limits;
+use xmpp_replication::consensus::ConsensusError;
 
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
 
 impl Node {
     pub(super) fn cluster_limits(&self) -> Result<ClusterLimits, AdminError> {

@@ -7,11 +7,11 @@ use futures::future::join_all;
 use xmpp_core::router::{Command, ConfigureError, GUESTS, Level};
 use xmpp_node_api::admin::{AdminError, Consumer, TopConsumers, Unit};
 use xmpp_node_api::time::Timestamp;
+use xmpp_replication::consensus::ConsensusError;
 
 use super::deletion::not_found;
 use super::rooms::normalised;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
 
 const DEFAULT_LIMIT: u32 = 5;
 /// The name of all anonymous users in the API. Unlike [`GUESTS`], it needs no quotes in a shell.

@@ -5,10 +5,10 @@ use xmpp_core::modules::store::{Command, journal};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_store::{Epoch, Error, Owner};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::security::sealing::{self, SealingError};
 
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::security::sealing::{self, SealingError};
 use crate::store::backend::{Backend, Foreign, Server};
 use crate::store::external::Login;
 

@@ -11,11 +11,11 @@ use xmpp_core::modules::abuse::{self, Command, Object};
 use xmpp_core::modules::store::{self, Failure, Page, Query, Row};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_replication::consensus::ConsensusError;
 
 use super::export::no_store;
 use super::rooms::{any_address, normalised};
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
 
 impl Node {
     pub(super) async fn delete_offline_messages(

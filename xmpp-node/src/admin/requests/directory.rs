@@ -1,10 +1,10 @@
 //! The request `try_directory`. Any member fulfils it, for itself.
 
 use xmpp_node_api::admin::{AdminError, DirectoryReport, ErrorCode, TryDirectory};
+use xmpp_base::runtime::managed;
 
 use crate::auth::directory::Directory;
 use crate::node::Node;
-use crate::runtime::managed;
 
 impl Node {
     pub(super) async fn try_directory(

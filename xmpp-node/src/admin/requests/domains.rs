@@ -8,13 +8,13 @@ use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS};
 use xmpp_node_api::admin::{AdminError, Directory, Domain, DomainPart, ErrorCode};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
 
 use super::bridges::not_initialized;
 use crate::auth::domains::Served;
 use crate::auth::jwt::needs_p521;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
 
 /// The users of a domain that are removed at the same time.
 const REMOVALS: usize = 16;

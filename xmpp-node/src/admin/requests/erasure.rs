@@ -7,12 +7,12 @@ use xmpp_core::modules::erasure::{self, Command, Target};
 use xmpp_core::modules::store::Content;
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, PendingErasure};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
 
 use crate::auth::domains::address;
 use crate::node::Node;
 use crate::node::status::services::{pending, shown};
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
 
 /// The number of commands that are under way at the same time.
 const CONCURRENCY: usize = 16;

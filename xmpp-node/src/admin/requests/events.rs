@@ -9,10 +9,10 @@ use xmpp_core::modules::store::{Failure, RowId};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, EventPage, MAX_EVENTS};
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::runtime::managed;
 
 use crate::node::Node;
 use crate::node::events::MAX_WAITING;
-use crate::runtime::managed;
 
 /// More than the clocks of members differ, in milliseconds.
 const MAX_SKEW: u64 = 24 * 3_600_000;

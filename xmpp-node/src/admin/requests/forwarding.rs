@@ -18,12 +18,12 @@ use futures::future::BoxFuture;
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Runs};
+use xmpp_replication::consensus::health::HEALTH;
+use xmpp_replication::peer::{Hello, Service, StreamEnds};
 
 use super::invitation::REVOKE;
 use crate::node::Node;
 use crate::ports::bosh::{self, Bosh};
-use crate::replication::consensus::health::HEALTH;
-use crate::replication::peer::{Hello, Service, StreamEnds};
 
 /// Kind of the request between nodes: JSON of a [`Request`], answered with JSON of its result.
 /// Consensus uses other kinds.
@@ -136,7 +136,7 @@ impl Service for Answers {
         if kind == bosh::KIND {
             return Box::pin(std::future::ready(self.bosh.receive(&body)));
         }
-        if kind == crate::replication::poison::exchange::KIND {
+        if kind == xmpp_replication::poison::exchange::KIND {
             return Box::pin(std::future::ready(
                 self.node.exchange_skips(&body).unwrap_or_default(),
             ));

@@ -22,12 +22,12 @@ use xmpp_node_api::admin::transfer::{Import, Imported, LeftOut, Record};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::time::Timestamp;
 use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::security::sealing::{self, SealingKey};
 
 use super::bridges::not_initialized;
 use crate::auth::passwords;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::security::sealing::{self, SealingKey};
 
 /// How long a request waits for space in the journal, and how often it looks.
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);

@@ -1,5 +1,5 @@
 //! The request `invite`, and the answer to a host that shows an invitation; see
-//! [`crate::security::tls::invitation`].
+//! [`xmpp_base::security::tls::invitation`].
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -14,12 +14,12 @@ use xmpp_node_api::config::name_fault;
 use xmpp_node_api::status::PeerStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::secret::new_secret;
+use xmpp_base::security::tls::authorities::Authorities;
+use xmpp_base::security::tls::invitation::enrolment::{Enrolled, Request};
+use xmpp_base::security::tls::invitation::{Invitation, InvitationError};
 
 use super::bridges::not_initialized;
 use crate::node::Node;
-use crate::security::tls::authorities::Authorities;
-use crate::security::tls::invitation::enrolment::{Enrolled, Request};
-use crate::security::tls::invitation::{Invitation, InvitationError};
 
 /// Kind of the request between nodes that revokes invitations. It has no body, and is answered with
 /// their number.

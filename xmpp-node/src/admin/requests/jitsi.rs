@@ -15,12 +15,12 @@ use xmpp_core::modules::jitsi::rules::{self, Rules};
 use xmpp_core::modules::jitsi::{self, Site};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, Domain, DomainPart, ErrorCode, Jitsi, JitsiLogin};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
 
 use self::parts::{domains, services, site};
 use super::domains::taken;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
 
 /// All videobridges share one account, and so do all recorders.
 const RESOURCES: u32 = 1000;

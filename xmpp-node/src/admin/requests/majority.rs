@@ -2,7 +2,7 @@
 //! leader.
 //!
 //! Each rests on fresh evidence. The members that it relies on sync their logs and say whether they
-//! are ready ([`crate::replication::consensus::health`]), and a pure function judges the status
+//! are ready ([`xmpp_replication::consensus::health`]), and a pure function judges the status
 //! with their answers.
 
 use std::collections::BTreeSet;

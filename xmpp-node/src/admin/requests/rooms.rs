@@ -13,13 +13,13 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::security::sealing;
 
 use super::bridges::not_initialized;
 use super::failure;
 use super::paging::{Entries, Filter, sees};
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::security::sealing;
 
 impl Node {
     /// Says where the rooms are from now on: at `conference.<domain>` if no domain is given.

@@ -13,12 +13,12 @@ use xmpp_core::modules::store::Data;
 use xmpp_core::router::{Author, ConfigureError, Level};
 use xmpp_core::stanza::Stanza;
 use xmpp_node_api::admin::{AdminError, ErrorCode, NewMessage, Secret, SentMessage};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::security::sealing;
 
 use self::errors::invalid;
 use crate::connection::{Welcome, pace_author};
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::security::sealing;
 
 impl Node {
     /// Sends a message. Without an application, the caller is an administrator. The domains in an

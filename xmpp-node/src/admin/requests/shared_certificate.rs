@@ -4,11 +4,11 @@ use tokio::task::spawn_blocking;
 use xmpp_core::modules::shared_certificate::Command;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_base::runtime::managed;
+use xmpp_base::security::tls::authorities::shared;
 
 use super::bridges::not_initialized;
 use crate::node::Node;
-use crate::runtime::managed;
-use crate::security::tls::authorities::shared;
 
 impl Node {
     /// Shares the node's present certificate, so that the apps which have accepted it need no new

@@ -3,10 +3,10 @@
 use xmpp_core::modules::sizing::{ExpectedUsers, Size};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ClusterLimits, ErrorCode};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::cgroup;
 
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::cgroup;
 
 impl Node {
     pub(super) async fn set_size(&self, users: Option<u32>) -> Result<ClusterLimits, AdminError> {

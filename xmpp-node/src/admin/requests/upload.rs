@@ -8,14 +8,14 @@ use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Upload, UploadBucket};
 use zeroize::Zeroizing;
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::security::sealing;
 
 use super::bridges::not_initialized;
 use crate::node::Node;
 use crate::ports::upload::bucket::style::{self, Style};
 use crate::ports::upload::bucket::{Bucket, SEALED_FOR, unseal_with_style};
 use crate::ports::upload::limits::limits_of;
-use crate::replication::consensus::ConsensusError;
-use crate::security::sealing;
 
 /// The time for all requests that try a bucket.
 const PROBE: Duration = Duration::from_secs(20);

@@ -20,15 +20,15 @@ use xmpp_core::modules::accounts;
 use xmpp_core::router::{self, Command, ConfigureError};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Secret};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing::{self, SealingError};
 
 use super::bridges::not_initialized;
 use super::failure;
 use crate::auth::domains::address;
 use crate::auth::passwords;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
-use crate::security::sealing::{self, SealingError};
 
 impl Node {
     pub(super) async fn put_user(

@@ -5,11 +5,11 @@ use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, WebAccount, WebRole};
 use xmpp_web::Role;
 use xmpp_web::passwords::{self, Account, PasswordError};
+use xmpp_replication::consensus::ConsensusError;
 
 use super::bridges::not_initialized;
 use crate::node::Node;
 use crate::node::web_accounts::LABEL;
-use crate::replication::consensus::ConsensusError;
 
 impl Node {
     pub(super) fn list_web_accounts(&self) -> Vec<WebAccount> {

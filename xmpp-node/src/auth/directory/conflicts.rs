@@ -16,10 +16,10 @@ use tracing::warn;
 use xmpp_core::modules::accounts::{self, local_accounts};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{DirectoryConflict, DirectoryConflictKind};
+use xmpp_base::runtime::lock;
 
 use super::Person;
 use super::identity::{Match, id_of};
-use crate::runtime::lock;
 
 const MAX_CONFLICTS: usize = 100;
 /// The time between two log lines about further conflicts.

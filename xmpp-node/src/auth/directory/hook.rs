@@ -8,10 +8,10 @@ use xmpp_core::jid::Jid;
 use xmpp_core::scram::Password;
 use xmpp_node_api::admin::{self, DirectoryFault};
 use xmpp_node_api::config::Fault;
+use xmpp_base::security::sealing;
 
 use super::{Answer, Person, authorities, fault, membership};
 use crate::auth::http_client::{HttpClient, body, causes};
-use crate::security::sealing;
 
 pub(super) struct Hook {
     settings: admin::Hook,

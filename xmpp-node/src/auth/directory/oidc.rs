@@ -19,12 +19,12 @@ use xmpp_core::stream::Login;
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport};
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_base::runtime::workers::Requester;
 
 use self::claims::{Claims, GOOGLE, Mismatch};
 use self::issuer::Issuer;
 use super::{Directory, Kind, Person, Users, fault};
 use crate::auth::jwt::{TokenError, Tokens};
-use crate::runtime::workers::Requester;
 
 /// How often the keys are fetched.
 const REFRESH: Duration = Duration::from_secs(60);

@@ -9,12 +9,12 @@ use tracing::warn;
 use xmpp_node_api::admin::DirectoryFault;
 use xmpp_node_api::status::NodeRole;
 use xmpp_node_api::time::Timestamp;
+use xmpp_replication::consensus::Consensus;
 
 use super::comparison::{Doubt, compare};
 use super::ldap::Ldap;
 use super::users::Users;
 use super::{Directory, Kind, lock};
-use crate::replication::consensus::Consensus;
 
 /// The longest time until a call that has failed is repeated.
 const RETRY: Duration = Duration::from_secs(30);

@@ -14,13 +14,13 @@ use xmpp_core::modules::shared_roster::{self, Membership};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_core::stream::Login;
 use xmpp_node_api::admin::DirectoryConflictKind;
+use xmpp_replication::applied_state::AppliedState;
+use xmpp_replication::leader_contact::LeaderContact;
+use xmpp_replication::proposals::Proposals;
 
 use super::Person;
 use super::conflicts::Applicant;
 use super::identity::{former_name, id_of};
-use crate::replication::applied_state::AppliedState;
-use crate::replication::leader_contact::LeaderContact;
-use crate::replication::proposals::Proposals;
 
 /// How long the cluster may take for a command.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);

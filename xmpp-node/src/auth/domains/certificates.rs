@@ -10,11 +10,11 @@ use xmpp_core::modules::{acme, shared_certificate};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Certificate, Secret};
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::runtime::lock;
+use xmpp_base::security::sealing::SealingKey;
+use xmpp_base::security::tls::Shown;
 
 use super::Domains;
-use crate::runtime::lock;
-use crate::security::sealing::SealingKey;
-use crate::security::tls::Shown;
 
 /// The certificates from ACME that were opened, by name, each with the sealed key from which it
 /// came.

@@ -9,11 +9,11 @@ use jiff::Timestamp;
 use xmpp_core::modules::shared_certificate;
 use xmpp_core::router::Router;
 use xmpp_node_client::issue::Facts;
+use xmpp_base::runtime::lock;
+use xmpp_base::security::tls::Shown;
+use xmpp_base::security::tls::authorities::shared;
 
 use super::Domains;
-use crate::runtime::lock;
-use crate::security::tls::Shown;
-use crate::security::tls::authorities::shared;
 
 /// The decision for one shared chain and one certificate of the node.
 #[derive(Debug)]

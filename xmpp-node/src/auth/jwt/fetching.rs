@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use xmpp_core::router::TokenClaims;
+use xmpp_base::runtime::workers::Requester;
 
 use super::remote::Cached;
 use super::signed::Signed;
 use super::{Source, TokenError, Tokens};
-use crate::runtime::workers::Requester;
 
 impl Tokens {
     /// Runs [`Self::check`] on a worker, with current keys if they come from a URL.

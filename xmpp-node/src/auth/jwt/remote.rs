@@ -21,10 +21,10 @@ use reqwest::header::CACHE_CONTROL;
 use reqwest::{Response, StatusCode};
 use ring::digest::{SHA256, digest};
 use tokio::time::Instant;
+use xmpp_base::runtime::lock;
 
 use super::keys::{self, Keys};
 use crate::auth::http_client::{HttpClient, body, causes};
-use crate::runtime::lock;
 
 /// In seconds.
 const LIFETIME: RangeInclusive<u64> = 60..=6 * 3600;

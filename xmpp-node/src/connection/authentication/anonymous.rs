@@ -2,11 +2,11 @@
 
 use ring::hmac;
 use tokio::time::Instant;
+use xmpp_base::runtime::admission::Source;
 
 use super::{Done, Pending, QUEUED};
 use crate::auth::jwt::TokenError;
 use crate::connection::{Connection, StreamContext};
-use crate::runtime::admission::Source;
 
 impl Connection {
     /// Checks the client's token. A worker checks the signature, and the client's time to

@@ -17,10 +17,10 @@ use xmpp_core::scram::Credentials;
 use xmpp_core::stream::{FoundUser, Input};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::observability::metrics::Outcome;
+use xmpp_base::runtime::admission::Source;
 
 use crate::connection::StreamContext;
-use crate::observability::metrics::Outcome;
-use crate::runtime::admission::Source;
 
 /// What is known of a user that may not exist.
 pub(super) struct Found {

@@ -18,13 +18,13 @@ use xmpp_core::stream::Input;
 use xmpp_core::stream::device::{Answer, KnownToken, NewToken, Request, Step, TokenChange};
 use xmpp_core::user_agent::{DeviceId, UserAgent};
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::security::sealing::{self, SealingError};
 
 use super::credentials::{allowed, derived};
 use super::{Done, Pending, Question};
 use crate::auth::domains::address;
 use crate::connection::session::ServedSession;
 use crate::connection::{Connection, StreamContext};
-use crate::security::sealing::{self, SealingError};
 
 /// A login that is proposed and not decided yet.
 #[derive(Debug)]

@@ -14,12 +14,12 @@ use tokio::time::Instant;
 use xmpp_core::handshake;
 use xmpp_core::router::SealedSecret;
 use xmpp_node_api::status::RefusalReason;
+use xmpp_base::observability::metrics::Outcome;
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::security::sealing::SealingKey;
+use xmpp_base::security::tls::is_valid_for;
 
 use crate::connection::StreamContext;
-use crate::observability::metrics::Outcome;
-use crate::runtime::admission::Source;
-use crate::security::sealing::SealingKey;
-use crate::security::tls::is_valid_for;
 
 /// Secrets that a bridge may have at once.
 const SECRETS: usize = 2;

@@ -15,9 +15,9 @@ use std::time::Duration;
 use secrecy::ExposeSecret as _;
 use tokio::task::spawn_blocking;
 use xmpp_core::handshake;
+use xmpp_base::runtime::admission::Source;
 
 use crate::connection::StreamContext;
-use crate::runtime::admission::Source;
 
 /// Time from the start of one search to the next. An attacker who fails all the time, from any
 /// number of addresses, makes a node with 4096 bridges work for about a tenth of this time.

@@ -9,13 +9,13 @@ use xmpp_core::scram::Channel;
 use xmpp_core::stream::Server;
 use xmpp_core::stream::client::ClientStream;
 use xmpp_core::xml::stream_header;
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::runtime::workers::{Rank, Requester};
+use xmpp_base::security::sealing;
 
 use crate::connection::machine::Machine;
 use crate::connection::session::ServedSession;
 use crate::connection::{Connection, StreamContext};
-use crate::runtime::admission::Source;
-use crate::runtime::workers::{Rank, Requester};
-use crate::security::sealing;
 
 impl Connection {
     /// A stream whose session will have this id. `None` if the system gave no random numbers.

@@ -16,11 +16,11 @@ use xmpp_core::framer::Framer;
 use xmpp_core::modules::federation::policy;
 use xmpp_core::stream::server::incoming::{Action, Input};
 use xmpp_core::stream::server::{ALPN, domain};
+use xmpp_base::runtime::admission::Unauthenticated;
+use xmpp_base::security::tls::{provider, without_resumption};
 
 use super::peer::Peer;
 use crate::federation::{Federation, trust};
-use crate::runtime::admission::Unauthenticated;
-use crate::security::tls::{provider, without_resumption};
 
 /// Negotiates TLS. `Ok(None)`: the stream has ended before it. The caller limits the time.
 ///

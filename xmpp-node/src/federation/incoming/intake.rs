@@ -17,13 +17,13 @@ use xmpp_core::modules::{federation, invitations};
 use xmpp_core::router::{SessionId, StanzaPacker};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::server::incoming::Pair;
+use xmpp_replication::meter::Account;
+use xmpp_replication::proposals::CHUNK_BYTES;
 
 use super::USUAL_STANZA_BYTES;
 use super::senders::Slot;
 use crate::connection::{self, FREE_BYTES, Flood, RateLimit, Rates, Turn, Window};
 use crate::federation::Federation;
-use crate::replication::meter::Account;
-use crate::replication::proposals::CHUNK_BYTES;
 
 /// A room adds to a stanza and passes it on. If it then exceeded the limit of other servers, they
 /// would end our links.

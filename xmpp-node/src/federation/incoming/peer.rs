@@ -12,12 +12,12 @@ use xmpp_core::modules::federation;
 use xmpp_core::router::Inadmissible;
 use xmpp_core::stream::server::incoming::{Authority, Pair, Refusal};
 use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_base::runtime::admission::{Source, Unauthenticated};
+use xmpp_base::runtime::workers::Requester;
+use xmpp_base::security::tls::validity;
 
 use crate::federation::Federation;
 use crate::federation::trust::{CertificateFault, Side, Trust, Verified};
-use crate::runtime::admission::{Source, Unauthenticated};
-use crate::runtime::workers::Requester;
-use crate::security::tls::validity;
 
 /// How long a new stream waits for the newest state before it uses the one that this node has.
 const CATCH_UP: Duration = Duration::from_secs(1);

@@ -20,9 +20,9 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use xmpp_node_api::config;
+use xmpp_base::runtime::lock;
 
 use crate::connection::{RateLimit, Rates};
-use crate::runtime::lock;
 
 const TOTAL: u32 = 4;
 /// One in so many.

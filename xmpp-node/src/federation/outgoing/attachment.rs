@@ -5,10 +5,10 @@ use std::sync::Arc;
 use xmpp_core::router::{Command, LinkFault, RouteStep, Router, Session, SessionId, StanzaPacker};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::server::Dropped;
+use xmpp_replication::applied_state::Signal;
 
 use super::Links;
 use crate::connection::Welcome;
-use crate::replication::applied_state::Signal;
 
 /// A claim, which may not be decided yet. Dropping it gives the route up, so no route stays
 /// attached without a task.

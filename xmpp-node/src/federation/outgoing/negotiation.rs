@@ -18,13 +18,13 @@ use xmpp_core::router::LinkFault;
 use xmpp_core::stream::server::outgoing::{Fault, Negotiated, OutgoingStream, Step};
 use xmpp_core::stream::server::{ALPN, DialbackSecret, ascii_name, domain};
 use xmpp_node_api::admin::TrialStep;
+use xmpp_base::runtime::workers::{Rank, Requester};
+use xmpp_base::security::tls::provider;
 
 use super::discovery::{Candidate, literal};
 use super::failure::Failure;
 use super::network::{Network, Socket};
 use crate::federation::trust::{self, Side, Trust};
-use crate::runtime::workers::{Rank, Requester};
-use crate::security::tls::provider;
 
 /// What a link needs to verify the peer, and to authenticate a local domain.
 #[derive(Debug, Clone)]

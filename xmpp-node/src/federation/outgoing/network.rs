@@ -14,8 +14,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use xmpp_core::srv::Target;
 use xmpp_node_client::dns::{self, Resolver};
-
-use crate::runtime::lock;
+use xmpp_base::runtime::lock;
 
 /// A connection.
 pub(crate) trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}

@@ -12,8 +12,7 @@ use rustls::pki_types::{
 };
 use x509_parser::asn1_rs::FromDer as _;
 use x509_parser::signature_value::EcdsaSigValue;
-
-use crate::security::tls::provider;
+use xmpp_base::security::tls::provider;
 
 type Algorithm = &'static dyn SignatureVerificationAlgorithm;
 

@@ -17,10 +17,10 @@ use rustls::pki_types::PrivatePkcs8KeyDer;
 use secrecy::ExposeSecret as _;
 use xmpp_core::modules::acme::Settings;
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::security::sealing::SealingKey;
 
 use super::plan::DAY;
 use crate::auth::http_client::{HttpClient, body, causes};
-use crate::security::sealing::SealingKey;
 
 /// What is authenticated with the sealed account key.
 const LABEL: &str = "ACME account key";

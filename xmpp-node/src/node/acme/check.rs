@@ -32,7 +32,7 @@ pub(super) async fn reaches(host: &str, cluster: &str) -> Result<(), String> {
 }
 
 async fn fetch(url: &str, cluster: &str) -> Result<(), String> {
-    crate::security::tls::install_provider();
+    xmpp_base::security::tls::install_provider();
     let redirect = |attempt: Attempt<'_>| {
         let is_usual = matches!(attempt.url().port_or_known_default(), Some(80 | 443));
         match (is_usual, attempt.previous().len()) {

@@ -16,11 +16,11 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::debug;
 use xmpp_core::modules::acme::{self, Record, Settings, State};
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::security::sealing::SealingKey;
 
 use super::ca::Ca;
 use super::plan::{self, Situation, Step};
 use crate::node::Node;
-use crate::security::sealing::SealingKey;
 
 const JOBS: usize = 16;
 /// The interval between checks for due steps. The first one lets all members open their ports.

@@ -20,11 +20,11 @@ use tracing::{info, warn};
 use xmpp_core::modules::acme;
 use xmpp_node_api::config::floating_listeners;
 use xmpp_web::server::{self, Plain};
+use xmpp_base::runtime::lock;
 
 use super::check;
 use crate::node::Node;
 use crate::ports::floating;
-use crate::runtime::lock;
 
 const CONNECTIONS: usize = 64;
 /// The pause before an address is tried again.

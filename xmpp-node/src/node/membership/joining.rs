@@ -6,13 +6,13 @@ use std::sync::{Arc, PoisonError};
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
 use xmpp_node_api::admin::KnownBridge;
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_replication::consensus::membership_check::MembershipState;
+use xmpp_base::runtime::managed;
+use xmpp_base::runtime::ticks;
 
 use super::{JOIN_PERIOD, LOOKING_PERIOD, REFUSALS, STAYING_PERIOD};
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::replication::consensus::membership_check::MembershipState;
-use crate::runtime::managed;
-use crate::runtime::ticks;
 
 impl Node {
     /// Looks for members elsewhere as long as this node has no leader: all of them may have moved.
@@ -117,7 +117,7 @@ impl Node {
     /// secrets; returns once this node votes.
     ///
     /// # Errors
-    /// As [`crate::replication::consensus::Consensus::join`].
+    /// As [`xmpp_replication::consensus::Consensus::join`].
     pub async fn join(&self, address: &str, bridges: &[KnownBridge]) -> Result<(), ConsensusError> {
         let _one = self.joining.lock().await;
         let before = self.joins_through();

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use rustls::ServerConfig;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
+use xmpp_base::security::tls::Tls;
 
 use crate::connection::StreamContext;
-use crate::security::tls::Tls;
 
 #[derive(Debug)]
 struct ByName {

@@ -11,11 +11,11 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::backup::{Contents, DomainCa, Label};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::tls::authorities;
 
 use super::LEADER_TIMEOUT;
 use crate::node::{Node, WriteBackup};
-use crate::runtime::managed;
-use crate::security::tls::authorities;
 use crate::store::backup::Position;
 use crate::store::s3::presign::hex;
 

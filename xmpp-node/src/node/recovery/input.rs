@@ -6,8 +6,8 @@ use xmpp_core::modules::store::journal;
 use xmpp_core::router::{Level, Newer, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::backup::{Contents, MAX_DATABASE_LINE_BYTES, MAX_LINE_BYTES, RestoreDatabase};
+use xmpp_base::security::sealing::SealingKey;
 
-use crate::security::sealing::SealingKey;
 use crate::store::backup::Destination;
 
 /// Reads a part of a backup on a thread.

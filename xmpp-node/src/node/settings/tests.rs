@@ -1,9 +1,8 @@
 //! A good configuration loads; each bad one is refused with its key and reason.
 
-use crate::security::tls::Role;
-use crate::security::tls::test_pki::{Leaf, TestPki};
-
 use secrecy::ExposeSecret;
+use xmpp_base::security::tls::Role;
+use xmpp_base::security::tls::test_pki::{Leaf, TestPki};
 
 use super::*;
 

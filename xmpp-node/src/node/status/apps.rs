@@ -5,9 +5,9 @@ use xmpp_core::modules::push::{self, Obstacle};
 use xmpp_core::router::Level;
 use xmpp_node_api::status::{PrivateCertificate, PushObstacle, PushRefusal, PushStatus};
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::security::tls::fingerprint;
 
 use crate::node::Node;
-use crate::security::tls::fingerprint;
 
 impl Node {
     /// The chains that may be from a public CA, each with its domain. A CA that is limited to our

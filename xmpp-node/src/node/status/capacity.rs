@@ -20,11 +20,11 @@ use xmpp_node_api::status::{
     BackupResults, BackupVolume, Capacity, NODE_RESERVE_BYTES, Resource, StoreBackend, StoreStatus,
 };
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::runtime::{cgroup, ticks};
+use xmpp_base::security::identity::{CAPACITY, STORE, write_atomically};
 
 use self::history::History;
 use crate::node::Node;
-use crate::runtime::{cgroup, ticks};
-use crate::security::identity::{CAPACITY, STORE, write_atomically};
 
 /// What a node knows of its capacities beyond the replicated state.
 #[derive(Debug, Default)]

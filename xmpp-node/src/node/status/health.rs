@@ -2,9 +2,9 @@
 //! times, and round trips.
 
 use xmpp_node_api::status::{Health, Readiness, TimingStatus};
+use xmpp_replication::leader_contact::micros;
 
 use crate::node::Node;
-use crate::replication::leader_contact::micros;
 
 impl Node {
     /// Whether this node can serve.

@@ -16,11 +16,11 @@ use xmpp_core::modules::events::{Batch, Command, Format, Report, Webhook, feeds}
 use xmpp_core::modules::store::{Failure, RowId};
 use xmpp_node_api::admin::MAX_EVENTS;
 use xmpp_node_api::time::Timestamp;
+use xmpp_replication::consensus::ConsensusError;
 
 use super::receiver::{Post, Receiver};
 use super::{addresses, event_sync};
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
 
 const FIRST_RETRY: Duration = Duration::from_secs(1);
 const LONGEST_RETRY: Duration = Duration::from_secs(300);

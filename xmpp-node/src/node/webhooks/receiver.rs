@@ -13,11 +13,11 @@ use ring::hmac;
 use xmpp_core::modules::events::Webhook;
 use xmpp_node_api::admin::Secret;
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::security::sealing::{SealingError, SealingKey};
 
 use super::addresses::{self, Lookup, Resolver};
 use super::secrets;
 use crate::auth::http_client::{self, causes};
-use crate::security::sealing::{SealingError, SealingKey};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -93,7 +93,7 @@ impl Receiver {
 }
 
 fn client(url: &Url, ca: Option<&str>, lookup: Lookup) -> reqwest::Result<Client> {
-    crate::security::tls::install_provider();
+    xmpp_base::security::tls::install_provider();
     let builder = Client::builder()
         .user_agent(concat!("xmpp-node/", env!("CARGO_PKG_VERSION")))
         .timeout(TIMEOUT)
@@ -114,8 +114,9 @@ mod tests {
     use std::io;
     use std::sync::Mutex;
 
+    use xmpp_base::runtime::lock;
+
     use super::*;
-    use crate::runtime::lock;
 
     #[tokio::test]
     async fn each_attempt_asks_the_resolver_and_a_failure_hides_the_url() {

@@ -5,8 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use ring::hmac;
 use secrecy::ExposeSecret as _;
 use xmpp_node_api::admin::Secret;
-
-use crate::security::sealing::{self, SealingError, SealingKey};
+use xmpp_base::security::sealing::{self, SealingError, SealingKey};
 
 const PREFIX: &str = "whsec_";
 

@@ -19,10 +19,10 @@ use tokio::sync::{Semaphore, broadcast, oneshot};
 use tokio::time::timeout;
 use xmpp_core::router::{NodeRun, SessionId};
 use xmpp_core::stream::bosh::Request;
+use xmpp_replication::peer::{LinkEvent, Peers};
 
 use super::{Bosh, lock};
 use crate::connection::polling::Outcome;
-use crate::replication::peer::{LinkEvent, Peers};
 
 /// The requests that this node has forwarded.
 pub(super) struct Forwarding {

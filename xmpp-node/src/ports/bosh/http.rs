@@ -19,10 +19,10 @@ use hyper::{Response, StatusCode};
 use tokio::sync::Notify;
 use tokio::time::timeout;
 use xmpp_core::stream::bosh::{Condition, Head, INACTIVITY, Purpose};
+use xmpp_base::runtime::admission::Source;
 
 use super::{Bosh, Place};
 use crate::connection::polling::Outcome;
-use crate::runtime::admission::Source;
 
 /// The client of a request.
 pub(crate) struct Client<'a> {

@@ -28,13 +28,13 @@ use xmpp_core::modules::invitations::{PAGE_PATH, TokenHash, leading_token};
 use xmpp_core::scram::Password;
 use xmpp_core::stream::client::registration::Refusal;
 use xmpp_web::page::STYLE;
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::runtime::workers::{Rank, Requester};
 
 use self::form::{Fault, Form};
 use self::pages::Pages;
 use crate::connection::StreamContext;
 use crate::ports::page;
-use crate::runtime::admission::Source;
-use crate::runtime::workers::{Rank, Requester};
 
 /// Enough for a name and two passwords of the maximum length, percent-encoded.
 const FORM_BYTES: usize = 16 << 10;

@@ -12,12 +12,12 @@ use hyper::{Method, Request, Response, StatusCode};
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use xmpp_core::modules::invitations::PAGE_PATH;
 use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_base::runtime::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
 
 use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
 use super::{BOSH_PATH, HttpConnection, WEBSOCKET_PATH, invitation};
 use crate::connection::Welcome;
 use crate::ports::{api, bosh, page, upload, web_client};
-use crate::runtime::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
 
 /// A request for the stream.
 pub(super) struct UpgradeRequest {

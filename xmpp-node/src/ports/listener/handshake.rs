@@ -16,14 +16,14 @@ use tracing::debug;
 use xmpp_core::jid::Jid;
 use xmpp_core::scram::Channel;
 use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_base::runtime::admission::{ConnectionPermit, Source, Unauthenticated};
+use xmpp_base::runtime::stream_threads;
+use xmpp_base::security::tls::Shown;
 
 use super::{Listening, Port, Shared, protocols};
 use crate::auth::domains::Domains;
 use crate::connection::{self, Identification, StreamContext, Welcome};
 use crate::ports::http::{self, Browser};
-use crate::runtime::admission::{ConnectionPermit, Source, Unauthenticated};
-use crate::runtime::stream_threads;
-use crate::security::tls::Shown;
 
 /// A connection that was admitted.
 pub(super) struct Accepted {

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use tokio::net::TcpStream;
 use tracing::debug;
 use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_base::runtime::stream_threads;
 
 use super::Listening;
 use super::handshake::{Accepted, wait_for_place};
 use crate::federation::{Federation, incoming};
-use crate::runtime::stream_threads;
 
 /// Does the TLS handshake, and starts the task of the stream.
 pub(super) async fn secure(

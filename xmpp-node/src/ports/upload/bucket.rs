@@ -21,11 +21,11 @@ use tokio::time::timeout;
 use xmpp_core::modules::upload::{Head, SLOT_SECONDS, uploads};
 use xmpp_files::pem;
 use xmpp_node_api::admin::{Upload, UploadBucket};
+use xmpp_base::runtime::managed;
 
 use self::style::Style;
 use super::headers;
 use crate::connection::StreamContext;
-use crate::runtime::managed;
 use crate::store::s3::{self, AccessKey, Client, DEFAULT_REGION, Settings, Unsigned};
 
 /// What the sealed settings are bound to. No domain and no user has such a name.

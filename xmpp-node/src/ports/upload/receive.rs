@@ -21,9 +21,9 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use xmpp_core::modules::store::Data;
 use xmpp_core::modules::upload::{ATTEMPTS, Command, FileId, Head, takes_part, uploads};
 use xmpp_core::router::ConfigureError;
+use xmpp_replication::consensus::ConsensusError;
 
 use super::{Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, empty, headers};
-use crate::replication::consensus::ConsensusError;
 
 pub(super) const CONCURRENCY: usize = 256;
 /// This makes 4 MB/s.

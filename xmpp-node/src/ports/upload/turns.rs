@@ -8,9 +8,9 @@ use std::time::Duration;
 use hyper::StatusCode;
 use tokio::sync::watch;
 use tokio::time::timeout;
+use xmpp_base::runtime::admission::Source;
 
 use super::UploadError;
-use crate::runtime::admission::Source;
 
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 /// One address may have this part of all turns.

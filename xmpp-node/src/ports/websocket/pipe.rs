@@ -8,8 +8,7 @@ use std::task::{Context, Poll, Waker};
 
 use bytes::{Buf as _, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-
-use crate::runtime::lock;
+use xmpp_base::runtime::lock;
 
 /// One end of a pipe. When it is dropped, the other end can read the rest, but cannot write.
 pub(super) struct Pipe {

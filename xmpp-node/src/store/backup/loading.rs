@@ -13,9 +13,9 @@ use std::{fs, thread};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::backup::RestoreDatabase;
 use xmpp_store::{Batch, Database, Epoch, Error, Shared};
+use xmpp_base::security::sealing::{self, SealingError, SealingKey};
 
 use super::FRAME_BYTES;
-use crate::security::sealing::{self, SealingError, SealingKey};
 use crate::store::backend::{Backend, Place, Server};
 use crate::store::embedded::Embedded;
 use crate::store::external::Login;
@@ -124,7 +124,7 @@ impl Destination {
         } = self
         {
             fs::remove_file(unfinished)?;
-            crate::security::identity::sync_parent(unfinished)?;
+            xmpp_base::security::identity::sync_parent(unfinished)?;
             backend.present = Place::Server(server.clone());
         }
         Ok(backend.encode())

@@ -17,9 +17,9 @@ use serde::{Deserialize, Serialize};
 use xmpp_core::modules::store::{Record, journal};
 use xmpp_core::router::Router;
 use xmpp_node_api::backup::Increment;
+use xmpp_base::security::sealing::SealingKey;
 
 use self::erased::LastRow;
-use crate::security::sealing::SealingKey;
 use crate::store::Store;
 use crate::store::backend::Backend;
 

@@ -8,11 +8,11 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::status::FederationLink;
 use xmpp_web::page::{card, rows, when};
+use xmpp_base::runtime::managed;
 
 use super::form::{Form, Kind, invalid};
 use super::parts::{ACTION, done, number, report, table, text, url};
 use super::{Admin, Dialog, Page, Routes};
-use crate::runtime::managed;
 
 const SECTION: &str = "/federation";
 const REPORTS: &str = "/federation/reports";

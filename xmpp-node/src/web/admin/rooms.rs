@@ -7,13 +7,13 @@ use axum::routing::get;
 use maud::{Markup, html};
 use xmpp_node_api::admin::{Room, RoomDetails, call};
 use xmpp_web::page::{Mood, badge, card, when};
+use xmpp_base::runtime::managed;
 
 use super::form::Form;
 use super::parts::{
     ACTION, about, count, number, pager, report, search, search_form, table, text, url,
 };
 use super::{Admin, Page, Routes, Trouble};
-use crate::runtime::managed;
 
 const SECTION: &str = "/rooms";
 

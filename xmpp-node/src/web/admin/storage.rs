@@ -5,10 +5,10 @@ use bytesize::ByteSize;
 use maud::{Markup, html};
 use xmpp_node_api::admin::{Storage, call};
 use xmpp_web::page::{Mood, badge, card, rows, with_commands};
+use xmpp_base::runtime::managed;
 
 use super::parts::{number, table};
 use super::{Admin, Page, Routes, Trouble};
-use crate::runtime::managed;
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/storage", get(show))

@@ -8,8 +8,9 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, EncodeMetri
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 
+/// Counts the requests of applications.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ApiMetrics(Arc<OnceLock<Family<Request, Counter>>>);
+pub struct ApiMetrics(Arc<OnceLock<Family<Request, Counter>>>);
 
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct Request {
@@ -20,7 +21,7 @@ struct Request {
 
 impl ApiMetrics {
     /// Counts an answer. A request without a valid token has no application.
-    pub(crate) fn answered(&self, application: Option<&str>, request: &'static str, code: u16) {
+    pub fn answered(&self, application: Option<&str>, request: &'static str, code: u16) {
         let application = application.unwrap_or_default().to_owned();
         let requests = self.0.get_or_init(Family::default);
         requests

@@ -42,7 +42,7 @@ impl Metrics {
     }
 
     /// Sets a value of `xmpp_limit` that changes while the node runs.
-    pub(crate) fn show_limit(&self, name: &'static str, value: u64) {
+    pub fn show_limit(&self, name: &'static str, value: u64) {
         self.limit.get_or_create(&Named { name }).set(signed(value));
     }
 

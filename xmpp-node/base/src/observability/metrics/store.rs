@@ -16,7 +16,7 @@ use super::signed;
 
 /// See the module documentation.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct StoreMetrics(Arc<Mutex<Values>>);
+pub struct StoreMetrics(Arc<Mutex<Values>>);
 
 #[derive(Debug, Default)]
 struct Values {
@@ -72,12 +72,12 @@ impl StoreMetrics {
     }
 
     /// Sets the number of users and rooms whose data has yet to move to the store.
-    pub(crate) fn set_unmigrated(&self, owners: u64) {
+    pub fn set_unmigrated(&self, owners: u64) {
         self.lock().unmigrated = owners;
     }
 
     /// Counts a query of this node: `local`, `remote` or `unavailable`.
-    pub(crate) fn count_lookup(&self, outcome: &'static str) {
+    pub fn count_lookup(&self, outcome: &'static str) {
         *self.lock().lookups.entry(outcome).or_default() += 1;
     }
 

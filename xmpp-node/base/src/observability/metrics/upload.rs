@@ -15,7 +15,7 @@ use super::signed;
 
 /// See the module documentation.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct UploadMetrics {
+pub struct UploadMetrics {
     /// The values of [`GAUGES`].
     gauges: Arc<Mutex<Option<[u64; GAUGES.len()]>>>,
     requests: Family<Request, Counter>,
@@ -51,7 +51,7 @@ const GAUGES: [(&str, &str); 4] = [
 
 impl UploadMetrics {
     /// Sets the gauges.
-    pub(crate) fn observe(&self, router: &Router) {
+    pub fn observe(&self, router: &Router) {
         let state = uploads(router);
         let settings = state.settings();
         *self.gauges.lock().unwrap_or_else(PoisonError::into_inner) = state.keys().map(|_| {
@@ -67,19 +67,23 @@ impl UploadMetrics {
         });
     }
 
-    pub(crate) fn answered(&self, method: &'static str, code: u16) {
+    /// Counts a request by its method and status code.
+    pub fn answered(&self, method: &'static str, code: u16) {
         self.requests.get_or_create(&Request { method, code }).inc();
     }
 
-    pub(crate) fn received(&self, bytes: usize) {
+    /// Counts uploaded bytes.
+    pub fn received(&self, bytes: usize) {
         self.received.inc_by(bytes as u64);
     }
 
-    pub(crate) fn sent(&self, bytes: usize) {
+    /// Counts downloaded bytes.
+    pub fn sent(&self, bytes: usize) {
         self.sent.inc_by(bytes as u64);
     }
 
-    pub(crate) fn deletion_failed(&self) {
+    /// Counts a file that could not be deleted.
+    pub fn deletion_failed(&self) {
         self.failed_deletions.inc();
     }
 }

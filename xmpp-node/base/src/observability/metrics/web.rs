@@ -13,7 +13,7 @@ use super::signed;
 
 /// The metrics.
 #[derive(Debug)]
-pub(crate) struct WebMetrics {
+pub struct WebMetrics {
     sessions: Gauge,
     log_ins: Counter,
     refused: Family<Reason, Counter>,
@@ -40,7 +40,7 @@ impl Default for WebMetrics {
 
 impl WebMetrics {
     /// Sets all of them.
-    pub(crate) fn observe(&self, counts: Counts) {
+    pub fn observe(&self, counts: Counts) {
         let set = |counter: &Counter, value| counter.inner().store(value, Ordering::Relaxed);
         self.sessions.set(signed(counts.sessions));
         set(&self.log_ins, counts.log_ins);

@@ -17,7 +17,7 @@ use crate::runtime::lock;
 
 /// See the module documentation.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct WebhookMetrics(Arc<Mutex<BTreeMap<String, Values>>>);
+pub struct WebhookMetrics(Arc<Mutex<BTreeMap<String, Values>>>);
 
 #[derive(Debug, Default)]
 struct Values {
@@ -29,7 +29,7 @@ struct Values {
 
 impl WebhookMetrics {
     /// Counts a request.
-    pub(crate) fn count(&self, application: &str, is_ok: bool) {
+    pub fn count(&self, application: &str, is_ok: bool) {
         let mut all = lock(&self.0);
         let values = all.entry(application.to_owned()).or_default();
 

@@ -10,7 +10,7 @@ use crate::runtime::source::Source;
 
 /// The kind of port, from the most urgent to the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Rank {
+pub enum Rank {
     /// Other nodes.
     Node,
     /// Bridges, and administrators.

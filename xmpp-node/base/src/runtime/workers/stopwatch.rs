@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 /// See the module documentation. Clones show the same time.
 #[derive(Debug, Clone)]
-pub(crate) struct Stopwatch(Arc<Mutex<Reading>>);
+pub struct Stopwatch(Arc<Mutex<Reading>>);
 
 #[derive(Debug)]
 struct Reading {
@@ -17,7 +17,7 @@ struct Reading {
 }
 
 /// The stopwatch stands still until this is dropped.
-pub(crate) struct Paused<'a>(&'a Stopwatch);
+pub struct Paused<'a>(&'a Stopwatch);
 
 impl Stopwatch {
     pub(super) fn start() -> Self {
@@ -27,13 +27,15 @@ impl Stopwatch {
         })))
     }
 
-    pub(crate) fn used(&self) -> Duration {
+    /// The time since the start, without pauses.
+    pub fn used(&self) -> Duration {
         let reading = self.reading();
         let running = reading.running_since.map(|since| since.elapsed());
         reading.before + running.unwrap_or_default()
     }
 
-    pub(crate) fn pause(&self) -> Paused<'_> {
+    /// Stops the time until the result is dropped.
+    pub fn pause(&self) -> Paused<'_> {
         let before = self.used();
         *self.reading() = Reading {
             before,
@@ -43,12 +45,12 @@ impl Stopwatch {
     }
 
     /// When the peer will have used `limit`, unless the stopwatch is paused before.
-    pub(crate) fn deadline(&self, limit: Duration) -> Instant {
+    pub fn deadline(&self, limit: Duration) -> Instant {
         Instant::now() + limit.saturating_sub(self.used())
     }
 
     /// Waits until the peer has used `limit`. Cancel-safe.
-    pub(crate) async fn reaches(&self, limit: Duration) {
+    pub async fn reaches(&self, limit: Duration) {
         while let Some(left) = limit.checked_sub(self.used()) {
             sleep(left.max(PRECISION)).await;
         }

@@ -13,7 +13,7 @@
 //! `domain-ca` on their devices, so name constraints (RFC 5280, 4.2.1.10) confine it to the domain.
 
 pub mod backup;
-pub(crate) mod shared;
+pub mod shared;
 
 use std::fmt;
 use std::path::Path;

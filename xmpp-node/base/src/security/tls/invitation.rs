@@ -14,7 +14,7 @@ use ring::digest::{SHA256, digest};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::Secret;
 
-pub(crate) use self::register::{InvitationError, Register};
+pub use self::register::{InvitationError, Register};
 
 /// An invitation. `Debug` never prints its secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,7 +42,8 @@ pub enum Malformed {
 }
 
 impl Invitation {
-    pub(crate) fn new(address: HostPort, ca: &[u8], secret: Secret) -> Self {
+    /// An invitation to the member at `address`, which the host verifies by the certificate `ca`.
+    pub fn new(address: HostPort, ca: &[u8], secret: Secret) -> Self {
         Self {
             address,
             fingerprint: fingerprint(ca),

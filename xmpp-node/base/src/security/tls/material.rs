@@ -134,7 +134,7 @@ impl ComponentMaterial {
 impl super::Shown {
     /// The certificate of a domain, and when it expires. One that has expired is still shown: the
     /// clients know best what that means.
-    pub(crate) fn of_domain(
+    pub fn of_domain(
         domain: &str,
         files: &admin::Certificate,
     ) -> Result<(Self, Timestamp), Fault> {
@@ -154,7 +154,7 @@ impl super::Shown {
     }
 
     /// The length of the certificate's period of validity.
-    pub(crate) fn lifetime_seconds(&self) -> Option<u64> {
+    pub fn lifetime_seconds(&self) -> Option<u64> {
         lifetime_seconds(self.key().cert.first()?)
     }
 }

@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use xmpp_node_api::config::Fault;
 
 use super::{Tls, authorities};
+use crate::{info, warn};
 
 /// Keeps `tls` up to date until `stop`. It calls `report` after each check, to set metrics.
 ///
@@ -50,11 +51,11 @@ fn renew(tls: &Tls, known: Option<String>) -> Option<String> {
     let now = jiff::Timestamp::now();
     let renewed = authorities::renew(tls.ca_dir()?, domain, now);
     if matches!(renewed, Ok(true)) {
-        tracing::info!("the certificate for clients was renewed");
+        info!("the certificate for clients was renewed");
     }
     let fault = format!("{:#}", renewed.err()?);
     if known.as_ref() != Some(&fault) {
-        tracing::warn!(%fault, "the certificate for clients cannot be renewed");
+        warn!(%fault, "the certificate for clients cannot be renewed");
     }
     Some(fault)
 }
@@ -62,7 +63,7 @@ fn renew(tls: &Tls, known: Option<String>) -> Option<String> {
 /// Logs what is dubious in the files that have just come into force.
 pub(super) fn warn(tls: &Tls) {
     for warning in tls.warnings() {
-        tracing::warn!(%warning, "a block in a PEM file may be skipped");
+        warn!(%warning, "a block in a PEM file may be skipped");
     }
 }
 
@@ -71,14 +72,14 @@ fn note(outcome: Result<bool, Vec<Fault>>, known: Option<Vec<Fault>>) -> Option<
     match outcome {
         Ok(changed) => {
             if changed {
-                tracing::info!("certificates reloaded");
+                info!("certificates reloaded");
             }
             None
         }
         Err(faults) => {
             if known.as_ref() != Some(&faults) {
                 for fault in &faults {
-                    tracing::warn!(%fault, "certificates not reloaded, the old ones stay in force");
+                    warn!(%fault, "certificates not reloaded, the old ones stay in force");
                 }
             }
             Some(faults)

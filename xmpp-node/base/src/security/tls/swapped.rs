@@ -52,7 +52,7 @@ impl Shown {
     }
 
     /// Its root CA, if that can vouch only for our own domains, so that installing it is safe.
-    pub(crate) fn limited_ca(
+    pub fn limited_ca(
         &self,
         is_ours: impl Fn(&str) -> bool,
     ) -> Option<&CertificateDer<'static>> {
@@ -61,7 +61,7 @@ impl Shown {
     }
 
     /// Whether another certificate has the same issuer and the same names.
-    pub(crate) fn is_like(&self, other: &CertificateDer<'_>) -> bool {
+    pub fn is_like(&self, other: &CertificateDer<'_>) -> bool {
         let own = self
             .key
             .cert
@@ -71,17 +71,17 @@ impl Shown {
     }
 
     /// The certificate, whatever it is valid for.
-    pub(crate) fn key(&self) -> Arc<CertifiedKey> {
+    pub fn key(&self) -> Arc<CertifiedKey> {
         Arc::clone(&self.key)
     }
 
     /// The certificate, if it is valid for a DNS name.
-    pub(crate) fn valid_for(&self, name: &str) -> Option<Arc<CertifiedKey>> {
+    pub fn valid_for(&self, name: &str) -> Option<Arc<CertifiedKey>> {
         is_valid_for(self.key.cert.first()?, name).then(|| Arc::clone(&self.key))
     }
 
     /// The configuration of a port, with this certificate in place of the node's.
-    pub(crate) fn instead(&self, port: &ServerConfig) -> Arc<ServerConfig> {
+    pub fn instead(&self, port: &ServerConfig) -> Arc<ServerConfig> {
         let mut config = port.clone();
         config.cert_resolver = Arc::new(SingleCertAndKey::from(Arc::clone(&self.key)));
         Arc::new(config)

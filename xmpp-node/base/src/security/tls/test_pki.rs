@@ -13,28 +13,29 @@ use tempfile::TempDir;
 use super::{ComponentFiles, PeerFiles, PeerIdentity, TlsFiles, Trust};
 
 /// A directory of PEM files under one CA.
-pub(crate) struct TestPki {
+pub struct TestPki {
     dir: TempDir,
     ca: CertifiedIssuer<'static, KeyPair>,
 }
 
 /// The content of a certificate.
 #[derive(Default)]
-pub(crate) struct Leaf<'a> {
+pub struct Leaf<'a> {
     /// DNS names.
-    pub(crate) dns: &'a [&'a str],
+    pub dns: &'a [&'a str],
     /// URI names.
-    pub(crate) uris: &'a [&'a str],
+    pub uris: &'a [&'a str],
     /// The year of its end; 0: far away.
-    pub(crate) until: i32,
+    pub until: i32,
     /// Usable by clients only.
-    pub(crate) client_only: bool,
+    pub client_only: bool,
     /// Usable by servers only.
-    pub(crate) server_only: bool,
+    pub server_only: bool,
 }
 
 impl TestPki {
-    pub(crate) fn new() -> Self {
+    /// Creates a CA in a temporary directory.
+    pub fn new() -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let ca = authority("internal");
         let pki = Self { dir, ca };
@@ -42,26 +43,28 @@ impl TestPki {
         pki
     }
 
-    pub(crate) fn path(&self, file: &str) -> PathBuf {
+    /// The path of a file in the directory.
+    pub fn path(&self, file: &str) -> PathBuf {
         self.dir.path().join(file)
     }
 
-    pub(crate) fn write(&self, file: &str, content: &str) {
+    /// Writes a file into the directory.
+    pub fn write(&self, file: &str, content: &str) {
         std::fs::write(self.path(file), content).expect("the directory is ours");
     }
 
     /// Writes `<name>.crt` and `<name>.key`, signed by the CA.
-    pub(crate) fn issue(&self, name: &str, leaf: &Leaf<'_>) {
+    pub fn issue(&self, name: &str, leaf: &Leaf<'_>) {
         self.issue_by(&self.ca, name, leaf);
     }
 
     /// The same, signed by a CA that nobody knows.
-    pub(crate) fn issue_foreign(&self, name: &str, leaf: &Leaf<'_>) {
+    pub fn issue_foreign(&self, name: &str, leaf: &Leaf<'_>) {
         self.issue_by(&authority("foreign"), name, leaf);
     }
 
     /// Writes `<name>.crt` and `<name>.key` for an identity.
-    pub(crate) fn issue_role(&self, name: &str, identity: &PeerIdentity) {
+    pub fn issue_role(&self, name: &str, identity: &PeerIdentity) {
         self.issue(
             name,
             &Leaf {
@@ -72,19 +75,19 @@ impl TestPki {
     }
 
     /// Writes `<name>.crt` and `<name>.key`, signed by itself and, as openssl does it, a CA.
-    pub(crate) fn issue_self_signed(&self, name: &str) {
+    pub fn issue_self_signed(&self, name: &str) {
         let own = authority(name);
         self.write(&format!("{name}.crt"), &own.pem());
         self.write(&format!("{name}.key"), &own.key().serialize_pem());
     }
 
     /// The certificate in `<name>.crt`.
-    pub(crate) fn read_der(&self, name: &str) -> CertificateDer<'static> {
+    pub fn read_der(&self, name: &str) -> CertificateDer<'static> {
         CertificateDer::from_pem_file(self.path(&format!("{name}.crt"))).expect("issued before")
     }
 
     /// The files of a node of that name, all issued.
-    pub(crate) fn node(&self, name: &str, domain: &str) -> TlsFiles {
+    pub fn node(&self, name: &str, domain: &str) -> TlsFiles {
         let component = format!("{name}-component");
         self.issue(
             &component,
@@ -111,7 +114,7 @@ impl TestPki {
     }
 
     /// The files of an internal client, issued before under that name.
-    pub(crate) fn client(&self, name: &str) -> PeerFiles {
+    pub fn client(&self, name: &str) -> PeerFiles {
         PeerFiles {
             certificate: self.path(&format!("{name}.crt")),
             key: self.path(&format!("{name}.key")),

@@ -64,7 +64,7 @@ impl Turn {
 mod tests {
     use super::Phase::{Idle, Waiting, Writing};
     use super::*;
-    use crate::replication::consensus::rpc;
+    use crate::consensus::rpc;
 
     #[test]
     fn a_member_waits_for_its_turn_within_bounds() {

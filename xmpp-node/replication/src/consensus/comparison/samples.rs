@@ -19,20 +19,20 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::time::Instant;
-use tracing::warn;
 use xmpp_core::router::{Router, Unreadable, stamp_of};
+use xmpp_base::security::identity::TERMS;
+use xmpp_base::{warn};
 
 use super::terms::{Term, Terms};
 use super::verdict::Point;
-use crate::replication::applied_state::AppliedState;
-use crate::replication::consensus::member_reports::LogPosition;
-use crate::replication::consensus::types::{Entry, Payload};
-use crate::security::identity::TERMS;
+use crate::applied_state::AppliedState;
+use crate::consensus::member_reports::LogPosition;
+use crate::consensus::types::{Entry, Payload};
 
 /// See the module documentation. All changes of the applied state go through this, so a digest and
 /// its index belong together.
 #[derive(Debug)]
-pub(in crate::replication::consensus) struct Samples {
+pub(in crate::consensus) struct Samples {
     applied: Arc<AppliedState>,
     file: PathBuf,
     noted: Mutex<Noted>,
@@ -53,7 +53,7 @@ struct Noted {
 impl Samples {
     /// Reads the terms that are kept in `dir` for this node. A file that cannot be read is as good
     /// as none.
-    pub(in crate::replication::consensus) fn open(dir: &Path, applied: Arc<AppliedState>) -> Self {
+    pub(in crate::consensus) fn open(dir: &Path, applied: Arc<AppliedState>) -> Self {
         let file = dir.join(TERMS);
         let text = fs::read(&file).unwrap_or_default();
         let kept = serde_json::from_slice::<(u64, Terms)>(&text).ok();
@@ -71,7 +71,7 @@ impl Samples {
     }
 
     /// As [`AppliedState::apply`].
-    pub(in crate::replication::consensus) fn apply<'a>(
+    pub(in crate::consensus) fn apply<'a>(
         &self,
         mut entries: impl Iterator<Item = &'a Entry>,
     ) -> Result<u64, Unreadable> {
@@ -96,7 +96,7 @@ impl Samples {
     }
 
     /// As [`AppliedState::install`].
-    pub(in crate::replication::consensus) fn install(
+    pub(in crate::consensus) fn install(
         &self,
         router: Router,
         last: Option<LogPosition>,
@@ -107,7 +107,7 @@ impl Samples {
     }
 
     /// Writes the terms. It blocks on the disk.
-    pub(in crate::replication::consensus) fn save(&self) {
+    pub(in crate::consensus) fn save(&self) {
         let kept = (self.applied.run().node, self.lock().terms.clone());
         let part = self.file.with_extension("part");
         let text = serde_json::to_vec(&kept).unwrap_or_default();
@@ -185,10 +185,10 @@ mod tests {
     use openraft::entry::RaftEntry as _;
     use xmpp_core::router::{BatchBuilder, ChunkHeader, Command, NodeRun};
     use xmpp_node_api::config::{Clients, Limits};
+    use xmpp_base::observability::metrics::Metrics;
 
     use super::*;
-    use crate::observability::metrics::Metrics;
-    use crate::replication::consensus::types::{Batch, LogId};
+    use crate::consensus::types::{Batch, LogId};
 
     fn open(dir: &Path, node: u64) -> Samples {
         let metrics = Arc::new(Metrics::new(&Limits::default(), &Clients::default()));

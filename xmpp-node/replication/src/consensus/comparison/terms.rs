@@ -9,7 +9,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::replication::consensus::member_reports::LogPosition;
+use crate::consensus::member_reports::LogPosition;
 
 /// See the module documentation. It claims nothing about entries that a snapshot has skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

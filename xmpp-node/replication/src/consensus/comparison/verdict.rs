@@ -119,7 +119,7 @@ mod tests {
     use super::Relation::{OtherLog, OtherState, Same, SameLog};
     use super::Verdict::{Confirmed, Outvoted, Undecided};
     use super::*;
-    use crate::replication::consensus::rpc;
+    use crate::consensus::rpc;
 
     const QUESTION: Question = Question {
         version: 1,

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::replication::consensus::types::LogId;
+use crate::consensus::types::LogId;
 
 /// How often a candidate is backed for one term. One that cannot reach a quorum asks for ever, and
 /// would hold up the others.

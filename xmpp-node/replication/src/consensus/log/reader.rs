@@ -12,7 +12,7 @@ use tokio::sync::oneshot::error::TryRecvError;
 
 use super::super::types::{Entry, LogId, TypeConfig, Vote};
 use super::shared::Shared;
-use crate::replication::poison::Flush;
+use crate::poison::Flush;
 
 /// Bytes that replication reads at a time, at most, unless a single entry is larger.
 const REPLICATION_BYTES: u64 = 1 << 20;
@@ -48,7 +48,7 @@ impl LogReader {
     }
 
     /// The last entry that is known to be committed.
-    pub(crate) fn committed(&self) -> Option<LogId> {
+    pub fn committed(&self) -> Option<LogId> {
         self.shared.read(|log| log.state.committed)
     }
 
@@ -103,7 +103,7 @@ impl LogReader {
     }
 
     /// Somebody waits for the disk: neither writes nor their answers are put off any more.
-    pub(crate) fn hurry(&self) {
+    pub fn hurry(&self) {
         self.shared.hurry();
     }
 
@@ -116,8 +116,8 @@ impl LogReader {
     }
 
     /// Whether the entry is on disk.
-    #[cfg(test)]
-    pub(crate) fn would_keep(&self, index: u64) -> bool {
+    #[cfg(feature = "simulation")]
+    pub fn would_keep(&self, index: u64) -> bool {
         self.shared.would_keep(index)
     }
 

@@ -18,7 +18,7 @@ use super::format::{
 use super::memory::Memory;
 use super::segment::{Segment, list, list_with, path_of, remove, sync_dir};
 use super::state::State;
-use crate::replication::consensus::types::Entry;
+use crate::consensus::types::Entry;
 
 /// The result of opening a log, for the caller to report.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -101,7 +101,7 @@ pub(super) fn recover(dir: &Path, must_exist: bool) -> Result<Recovered, LogErro
 
 /// The entries of the log in `dir`, without a change to that directory, which a running node may
 /// use.
-pub(in crate::replication::consensus) fn read(dir: &Path) -> Result<Vec<Entry>, LogError> {
+pub(in crate::consensus) fn read(dir: &Path) -> Result<Vec<Entry>, LogError> {
     let numbers = list_with(dir, |_| Ok(()))?;
     let last = numbers.last().copied().unwrap_or(1);
     let (replay, ..) = replay(dir, split(&numbers).1, last)?;

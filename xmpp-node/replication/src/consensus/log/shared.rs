@@ -271,7 +271,7 @@ impl Shared {
     }
 
     /// Whether the entry is on disk.
-    #[cfg(test)]
+    #[cfg(feature = "simulation")]
     pub(super) fn would_keep(&self, index: u64) -> bool {
         let inner = self.lock();
         let mut queued = inner.queue.iter().flat_map(Operation::entries);
@@ -281,7 +281,7 @@ impl Shared {
     }
 
     /// Whether the writer has nothing to do before its idle time is over.
-    #[cfg(test)]
+    #[cfg(feature = "simulation")]
     pub(super) fn is_quiet(&self) -> bool {
         let inner = self.lock();
         !inner.is_urgent() && !inner.closing

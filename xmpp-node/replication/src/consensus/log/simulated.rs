@@ -8,13 +8,13 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::writer::{Serving, Writer};
-use crate::simulation::disk_delay;
+use crate::simulation::Machine;
 
 /// Between two looks at the queue.
 const LOOK: Duration = Duration::from_millis(1);
 
 /// Writes until the log is closed.
-pub(super) async fn run(writer: Writer) {
+pub(super) async fn run(writer: Writer, machine: &dyn Machine) {
     let mut serving = Serving::new(writer);
     let mut quiet = Duration::ZERO;
     loop {
@@ -26,7 +26,7 @@ pub(super) async fn run(writer: Writer) {
             }
         } else {
             let _writing = serving.shared.writing.begin();
-            sleep(disk_delay()).await;
+            sleep(machine.disk_delay()).await;
         }
         quiet = Duration::ZERO;
         // There is work, or a time-out of zero finds none. So this never waits.

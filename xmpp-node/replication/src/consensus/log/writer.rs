@@ -10,6 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use openraft::LogIdOptionExt as _;
+use xmpp_base::observability::trace::{self, Step};
 
 use super::super::encoding;
 use super::super::trash::Trash;
@@ -21,7 +22,6 @@ use super::segment::{Segment, remove, sync_dir};
 use super::shared::{Operation, Shared, Work};
 use super::state::State;
 use super::{FatalHook, LogOptions, SyncedHook};
-use crate::observability::trace::{self, Step};
 
 /// Everything the thread owns.
 pub(super) struct Writer {

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::replication::consensus::member_reports::{LogPosition, MemberReport};
+use crate::consensus::member_reports::{LogPosition, MemberReport};
 
 /// The last run and request of a member that the cluster was recovered without. Any memory is
 /// older.
@@ -94,7 +94,7 @@ impl Memory {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::replication::consensus::rpc;
+    use crate::consensus::rpc;
 
     fn said(run: u64, process: u64, index: u64) -> MemberReport {
         MemberReport {

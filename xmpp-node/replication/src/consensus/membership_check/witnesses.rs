@@ -12,14 +12,14 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::replication::consensus::members::MAX_MEMBERS;
+use crate::consensus::members::MAX_MEMBERS;
 
 /// Members ask twice a second.
 const KEPT: Duration = Duration::from_secs(2);
 
 /// The address of each witness, and the time of its last request.
 #[derive(Debug, Default)]
-pub(in crate::replication::consensus) struct Witnesses(Mutex<BTreeMap<u64, (String, Instant)>>);
+pub(in crate::consensus) struct Witnesses(Mutex<BTreeMap<u64, (String, Instant)>>);
 
 impl Witnesses {
     /// Records a request of a witness.

@@ -10,8 +10,8 @@ use openraft::raft::{AppendError, AppendResult, ConflictHint};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::Client;
-use crate::replication::consensus::rpc;
-use crate::replication::consensus::types::{LogId, TypeConfig};
+use crate::consensus::rpc;
+use crate::consensus::types::{LogId, TypeConfig};
 
 /// A request for the end of a member's log.
 pub(super) struct Hint(AbortOnDropHandle<Option<LogId>>);

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::ops::Deref;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::replication::consensus::trash::{Trash, in_background};
+use crate::consensus::trash::{Trash, in_background};
 
 #[derive(Debug)]
 pub(super) struct SnapshotFile {

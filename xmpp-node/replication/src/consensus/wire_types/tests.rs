@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use openraft::testing::log_id;
 
 use super::*;
-use crate::replication::consensus::rpc;
+use crate::consensus::rpc;
 
 fn id(index: u64) -> LogId {
     log_id::<TypeConfig>(3, 2, index)

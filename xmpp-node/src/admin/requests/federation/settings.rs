@@ -17,13 +17,13 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::config::Network;
 use xmpp_node_client::nearest::instead;
+use xmpp_replication::consensus::ConsensusError;
 
 use super::remote_domain;
 use crate::admin::requests::jitsi::Names;
 use crate::federation::trust;
 use crate::node::Node;
 use crate::node::status::federation::mode;
-use crate::replication::consensus::ConsensusError;
 
 impl Node {
     pub(in crate::admin::requests) async fn change_federation(

@@ -13,12 +13,12 @@ use xmpp_core::modules::groups::{self, Change, Command, MAX_GROUPS, MAX_ROOMS};
 use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, GroupChange};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
 
 use super::of_field;
 use crate::admin::requests::rooms::normalised;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
 
 /// How long a request waits for its change to reach all users. After that, it continues unattended.
 const SETTLING: Duration = Duration::from_secs(3);

@@ -3,9 +3,9 @@
 use xmpp_core::modules::federation;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_base::runtime::managed;
 
 use super::Names;
-use crate::runtime::managed;
 
 /// Fails if one of these names federates.
 pub(super) fn reject(router: &Router, names: &Names) -> Result<(), AdminError> {

@@ -5,10 +5,10 @@ use xmpp_core::modules::jitsi::Site;
 use xmpp_node_api::admin::{
     AdminError, Domain, ErrorCode, Jitsi, JitsiLogin, JitsiProgram, RoomService, RoomSettings,
 };
+use xmpp_base::security::sealing;
 
 use super::{Names, RESOURCES, features};
 use crate::admin::requests::rooms;
-use crate::security::sealing;
 
 pub(super) fn site(wanted: &Jitsi) -> Result<Site, AdminError> {
     let names = wanted.domains();

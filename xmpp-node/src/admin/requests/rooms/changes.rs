@@ -4,11 +4,11 @@ use xmpp_core::modules::muc::{self, Affiliation, RoomChange, RoomExtras};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, ErrorCode, RoomSettings};
 pub(super) use xmpp_transfer::rooms::{affiliation, changed};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
 
 use super::any_address;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
 
 /// How often a change is made again because an owner has changed the room meanwhile.
 const ATTEMPTS: usize = 3;

@@ -5,13 +5,13 @@ use xmpp_core::modules::muc::{self, MAX_SERVICES, ServicePolicy};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, RoomService};
 use xmpp_node_client::nearest::instead;
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing;
 
 use super::{changes, normalised};
 use crate::admin::requests::domains::taken;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
-use crate::security::sealing;
 
 impl Node {
     pub(in crate::admin::requests) async fn put_room_service(

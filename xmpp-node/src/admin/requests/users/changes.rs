@@ -6,10 +6,10 @@ use xmpp_core::modules::accounts::{self, DisabledBy};
 use xmpp_core::modules::shared_roster::{self, MEMBERS, Membership};
 use xmpp_core::router::{Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
 
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
 
 impl Node {
     pub(in crate::admin::requests) async fn disable_user(

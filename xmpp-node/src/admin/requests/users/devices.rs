@@ -5,10 +5,10 @@ use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_core::user_agent::DeviceId;
 use xmpp_node_api::admin::{AdminError, ErrorCode, KnownDevice};
 use xmpp_node_api::time::Timestamp;
+use xmpp_replication::consensus::ConsensusError;
 
 use crate::admin::requests::rooms::normalised;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
 
 impl Node {
     pub(in crate::admin::requests) async fn revoke_device(

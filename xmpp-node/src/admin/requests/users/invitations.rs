@@ -13,14 +13,14 @@ use xmpp_node_api::admin::{
     AdminError, ErrorCode, InvitationKind, InvitationLink, Secret, UserInvitation, UserInvitations,
 };
 use xmpp_node_api::time::Timestamp;
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::security::sealing;
 
 use super::changes::membership;
 use super::{exists, internal};
 use crate::admin::requests::rooms::normalised;
 use crate::auth::domains::address;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::security::sealing;
 
 /// The default lifetime of a reset in seconds. It is shorter than that of an invitation, since the
 /// link opens an existing account.

@@ -1,9 +1,9 @@
 //! Requests for a domain with a directory, and the protection of its local users.
 
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_base::runtime::managed;
 
 use crate::node::Node;
-use crate::runtime::managed;
 
 impl Node {
     pub(in crate::admin::requests) async fn link_user(&self, name: &str) -> Result<(), AdminError> {

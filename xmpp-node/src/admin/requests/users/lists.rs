@@ -12,11 +12,11 @@ use xmpp_node_api::admin::{
 use xmpp_node_api::status::NodeId;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
+use xmpp_replication::consensus::types::Member;
 
 use crate::admin::requests::paging::{Entries, Filter, sees};
 use crate::auth::domains::address;
 use crate::node::Node;
-use crate::replication::consensus::types::Member;
 
 impl Node {
     pub(in crate::admin::requests) async fn list_users(&self) -> Vec<User> {

@@ -3,10 +3,10 @@
 use xmpp_core::modules::abuse::Command;
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
+use xmpp_replication::consensus::ConsensusError;
 
 use crate::admin::requests::rooms::normalised;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
 
 impl Node {
     pub(in crate::admin::requests) async fn lock_out_user(

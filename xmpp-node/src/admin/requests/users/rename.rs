@@ -5,12 +5,12 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::incarnation::{Command, RenameObstacle, rename_obstacle};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::runtime::managed;
 
 use super::{confusable, internal, not_initialized};
 use crate::admin::requests::rooms::normalised;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
-use crate::runtime::managed;
 
 impl Node {
     pub(in crate::admin::requests) async fn rename_user(

@@ -4,11 +4,11 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::roster::{self, Command};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Roster, RosterChange, RosterItem};
+use xmpp_replication::consensus::ConsensusError;
 
 use crate::admin::requests::rooms::{any_address, normalised};
 use crate::auth::domains::address;
 use crate::node::Node;
-use crate::replication::consensus::ConsensusError;
 
 impl Node {
     pub(in crate::admin::requests) async fn show_roster(

@@ -14,9 +14,9 @@ use std::time::Duration;
 use tokio::net::lookup_host;
 use tokio::time::{Instant, timeout};
 use xmpp_node_api::admin::DirectoryFault;
+use xmpp_base::runtime::lock;
 
 use super::faults;
-use crate::runtime::lock;
 
 /// One URL of the settings.
 pub(super) struct Server {

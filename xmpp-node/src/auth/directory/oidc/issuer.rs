@@ -14,11 +14,11 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep_until};
 use xmpp_node_api::admin::{self, DirectoryFault};
 use xmpp_node_api::config::Fault;
+use xmpp_base::runtime::lock;
 
 use crate::auth::directory::{authorities, fault};
 use crate::auth::http_client::{HttpClient, body, causes};
 use crate::auth::jwt::Tokens;
-use crate::runtime::lock;
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 const DOUBT_INTERVAL: Duration = Duration::from_secs(10);

@@ -25,6 +25,12 @@ use xmpp_core::router::{
 use xmpp_core::stanza::{RoutedStanza, Stanza};
 use xmpp_core::stream::server::{DialbackSecret, header};
 use xmpp_node_api::config::{self, Clients};
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_replication::applied_state::AppliedState;
+use xmpp_replication::leader_contact::LeaderContact;
+use xmpp_replication::proposals::Proposals;
+use xmpp_base::security::tls::provider;
+use xmpp_base::security::tls::test_pki::{Leaf, TestPki};
 
 use super::super::capacity::Capacity;
 use super::super::negotiation::Credentials;
@@ -32,12 +38,6 @@ use super::super::{Host, Links};
 use super::network::MockNetwork;
 use crate::connection::{Completer, Welcome};
 use crate::federation::trust::Trust;
-use crate::observability::metrics::Metrics;
-use crate::replication::applied_state::AppliedState;
-use crate::replication::leader_contact::LeaderContact;
-use crate::replication::proposals::Proposals;
-use crate::security::tls::provider;
-use crate::security::tls::test_pki::{Leaf, TestPki};
 
 pub(super) const LOCAL: &str = "a.test";
 pub(super) const REMOTE: &str = "b.test";

@@ -15,11 +15,11 @@ use xmpp_core::framer::{Element, Frame, Framer, Limits};
 use xmpp_core::ns;
 use xmpp_core::srv::Target;
 use xmpp_core::stream::server::header;
+use xmpp_replication::proposals::Proposals;
+use xmpp_base::runtime::lock;
 
 use super::super::network::{Network, Socket};
 use super::cluster::{LOCAL, REMOTE, dialback, packed};
-use crate::replication::proposals::Proposals;
-use crate::runtime::lock;
 
 /// What listens at an address.
 #[derive(Debug, Clone)]

@@ -19,14 +19,14 @@ use xmpp_core::router::Command as RouterCommand;
 use xmpp_files::pem;
 use xmpp_node_api::time::Timestamp;
 use zeroize::Zeroizing;
+use xmpp_replication::consensus::ConsensusError;
+use xmpp_base::security::sealing::SealingKey;
 
 use super::{Leader, now};
 use crate::auth::domains::certificates::{self, key_label};
 use crate::node::acme::ca::{self, RetryAfter};
 use crate::node::acme::check;
 use crate::node::acme::plan::{self, DAY, Step};
-use crate::replication::consensus::ConsensusError;
-use crate::security::sealing::SealingKey;
 
 const POLLING: RetryPolicy = RetryPolicy::new()
     .initial_delay(Duration::from_millis(200))

@@ -6,11 +6,11 @@ use base64::engine::general_purpose::STANDARD;
 use hyper::{Response, StatusCode};
 use maud::{Markup, html};
 use rustls::pki_types::CertificateDer;
+use xmpp_base::security::tls::fingerprint;
 
 use super::platform::{self, Platform};
 use crate::connection::StreamContext;
 use crate::ports::page;
-use crate::security::tls::fingerprint;
 
 /// The bytes in one line of PEM (RFC 7468, 2).
 const LINE_BYTES: usize = 48;

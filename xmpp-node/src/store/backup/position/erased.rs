@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use xmpp_core::modules::store::{Change, Content, Record, journal};
 use xmpp_node_api::time::Timestamp;
+use xmpp_base::security::sealing::SealingKey;
 
 use super::{COMPARED, Position, checksum};
-use crate::security::sealing::SealingKey;
 use crate::store::Store;
 
 const TIMEOUT: Duration = Duration::from_secs(20);

@@ -17,7 +17,7 @@ use super::{Authority, DOMAIN_CA, DOMAIN_NODE, first, read, read_file, write};
 use crate::security::tls::fingerprint;
 
 /// Reads the domain CA for a backup.
-pub(crate) fn export(dir: &Path) -> Result<DomainCa> {
+pub fn export(dir: &Path) -> Result<DomainCa> {
     export_files(&dir.join(DOMAIN_CA.certificate), &dir.join(DOMAIN_CA.key))
 }
 
@@ -45,7 +45,7 @@ pub fn export_files(certificate: &Path, key: &Path) -> Result<DomainCa> {
 /// Makes the CA of a backup the node's domain CA, and issues the node's certificate again unless
 /// that is from a third CA. The CA that is replaced stays in `replaced-<fingerprint>-domain-ca.*`.
 /// After a crash this can be repeated.
-pub(crate) fn adopt(dir: &Path, domain: &str, ca: &DomainCa, now: Timestamp) -> Result<()> {
+pub fn adopt(dir: &Path, domain: &str, ca: &DomainCa, now: Timestamp) -> Result<()> {
     let new = Authority {
         certificate: ca.certificate.clone(),
         key: ca.key.clone(),

@@ -15,7 +15,7 @@ use crate::security::sealing::SealingKey;
 use crate::security::tls::Shown;
 
 /// The node's certificate from the domain CA; `None` if the node presents another one, `own`.
-pub(crate) fn of_node(
+pub fn of_node(
     dir: &Path,
     own: &Shown,
     sealing: &SealingKey,
@@ -31,7 +31,7 @@ pub(crate) fn of_node(
 }
 
 /// The certificate for handshakes, and its dates.
-pub(crate) fn open(
+pub fn open(
     shared: &Certificate,
     domain: &str,
     sealing: &SealingKey,
@@ -46,7 +46,7 @@ pub(crate) fn open(
 }
 
 /// The next certificate for the same key; `None` if it is not due, or is from another CA.
-pub(crate) fn renewed(
+pub fn renewed(
     dir: &Path,
     shared: &Certificate,
     domain: &str,

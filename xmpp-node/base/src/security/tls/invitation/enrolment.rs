@@ -28,12 +28,13 @@ use crate::security::tls::authorities::Authorities;
 
 /// What the host asks for.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Request {
-    pub(crate) secret: Secret,
+pub struct Request {
+    /// The secret of the invitation.
+    pub secret: Secret,
     /// The name of its node.
-    pub(crate) name: String,
+    pub name: String,
     /// PKCS #10, in PEM.
-    pub(crate) certificate_request: String,
+    pub certificate_request: String,
 }
 
 /// All that the host needs to configure its node.

@@ -20,7 +20,7 @@ use xmpp_web::expiring::{Expires, Table};
 
 /// See the module documentation.
 #[derive(Debug, Default)]
-pub(crate) struct Register {
+pub struct Register {
     made: VecDeque<Made>,
     wrong: Table<Wrong, SOURCES>,
     hasher: RandomState,
@@ -43,21 +43,28 @@ struct Wrong {
 
 /// Why an invitation is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum InvitationError {
+pub enum InvitationError {
+    /// No invitation has this secret.
     #[error(
         "the invitation is unknown: it was copied incorrectly, or the member that created it has restarted"
     )]
     Unknown,
+    /// The invitation expired at this time.
     #[error("the invitation expired at {} UTC", .0.shown())]
     Expired(Timestamp),
+    /// An administrator revoked the invitation.
     #[error("the invitation was revoked")]
     Revoked,
+    /// The address has sent too many wrong secrets.
     #[error("too many invalid invitations from this address")]
-    Throttled { seconds: u64 },
+    Throttled {
+/// How long it must wait.
+seconds: u64 },
 }
 
 impl Register {
-    pub(crate) fn add(&mut self, secret: &Secret, cluster: &str, expires: Timestamp) {
+    /// Records an invitation.
+    pub fn add(&mut self, secret: &Secret, cluster: &str, expires: Timestamp) {
         if self.made.len() == KEPT {
             self.made.pop_front();
         }
@@ -70,7 +77,7 @@ impl Register {
     }
 
     /// Ends all invitations, and returns how many were valid.
-    pub(crate) fn revoke(&mut self, now: Timestamp) -> u32 {
+    pub fn revoke(&mut self, now: Timestamp) -> u32 {
         let mut count = 0;
         for made in &mut self.made {
             if !made.is_revoked && now < made.expires {
@@ -82,7 +89,7 @@ impl Register {
     }
 
     /// Whether a host at the address `from` may join `cluster`.
-    pub(crate) fn admit(
+    pub fn admit(
         &mut self,
         secret: &Secret,
         cluster: &str,

@@ -1,0 +1,56 @@
+//! Connects the hooks in the server to the machine of the node that runs now.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use xmpp_core::router::Level;
+use xmpp_node::node::Node;
+use xmpp_node::simulation::Host;
+use xmpp_replication::simulation::{Machine, Port, Socket};
+use xmpp_store::{Database, Error};
+
+use crate::network::{TcpListener, TcpStream};
+use crate::{HERE, here, store};
+
+pub(crate) struct Hooks;
+
+impl Machine for Hooks {
+    fn connect(&self, to: SocketAddr) -> BoxFuture<'static, io::Result<Box<dyn Socket>>> {
+        Box::pin(async move { Ok(Box::new(TcpStream::connect(to).await?) as _) })
+    }
+
+    fn disk_delay(&self) -> Duration {
+        here(|here| {
+            let slow = here.random.u8(..) == 0 && here.has_slow_syncs;
+            let usual = here.random.u64(if slow { 20..=200 } else { 1..=3 });
+            Duration::from_millis(here.disk_stalls.saturating_sub(here.now) + usual)
+        })
+    }
+
+    fn newest_level(&self) -> Level {
+        // The checks also read the status of a node while it does not run.
+        HERE.with_borrow(|here| here.as_ref().map_or(Level::NEWEST, |here| here.newest))
+    }
+}
+
+impl Host for Hooks {
+    fn opened(&self, node: &Arc<Node>) {
+        here(|here| here.node = Some(Arc::clone(node)));
+    }
+
+    fn bind(&self, address: SocketAddr) -> Box<dyn Port> {
+        Box::new(TcpListener::bind(address))
+    }
+
+    fn open_store(&self, dir: &Path) -> Result<Arc<dyn Database>, Error> {
+        store::open(dir)
+    }
+
+    fn store_delay(&self) -> Duration {
+        store::delay()
+    }
+}
