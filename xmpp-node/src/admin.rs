@@ -40,9 +40,9 @@ use axum::serve::Listener;
 use futures::future::BoxFuture;
 use tokio::net::UnixListener;
 use tokio_util::sync::CancellationToken;
-use xmpp_node_api::admin::{AdminError, Request, Response};
 use xmpp_base::runtime::workers::OnWorkers;
 use xmpp_base::security::tls::Tls;
+use xmpp_node_api::admin::{AdminError, Request, Response};
 
 pub(crate) use self::routes::fulfil;
 pub use self::routes::parse;

@@ -48,6 +48,13 @@ use std::time::Duration;
 use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncRead, AsyncWrite, ReadHalf, WriteHalf, split};
 use tokio::time::{Instant, sleep_until, timeout};
+use xmpp_base::observability::events::Event;
+use xmpp_base::observability::metrics::StreamEnd;
+use xmpp_base::observability::trace::{self, Step};
+use xmpp_base::runtime::admission::{Source, Unauthenticated};
+use xmpp_base::runtime::workers::Requester;
+use xmpp_base::security::sealing;
+use xmpp_base::security::tls::{addresses, validity};
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Frame, Framer};
 use xmpp_core::modules::invitations::TokenHash;
@@ -57,14 +64,7 @@ use xmpp_core::stream::client::ClientStream;
 use xmpp_core::stream::component::ComponentStream;
 use xmpp_core::stream::{Action, Input, Server, handled_too_high};
 use xmpp_node_api::status::{ClientRefusalCause, RefusalReason};
-use xmpp_base::observability::events::Event;
-use xmpp_base::observability::metrics::StreamEnd;
-use xmpp_base::observability::trace::{self, Step};
 use xmpp_replication::meter::{LARGE_STANZA, Permits};
-use xmpp_base::runtime::admission::{Source, Unauthenticated};
-use xmpp_base::runtime::workers::Requester;
-use xmpp_base::security::sealing;
-use xmpp_base::security::tls::{addresses, validity};
 
 use crate::auth::domains::Served;
 

@@ -13,21 +13,21 @@ pub(crate) mod outgoing;
 pub(crate) mod trust;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rustls::RootCertStore;
 use rustls::sign::CertifiedKey;
 use tokio::time::Instant;
 use tracing::warn;
+use xmpp_base::observability::refusals::Refusals;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::tls::Swapped;
 use xmpp_core::modules::federation;
 use xmpp_core::stream::server::{DialbackSecret, ascii_name};
 use xmpp_node_api::config;
 use xmpp_node_api::status::{ClientRefusal, FederationPort};
-use xmpp_base::observability::refusals::Refusals;
-use xmpp_base::runtime::lock;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::tls::Swapped;
 
 use self::trust::Trust;
 use crate::connection::StreamContext;
@@ -150,11 +150,11 @@ impl Federation {
 
     /// The ports for remote servers. There is none while federation is off.
     pub(crate) fn ports(&self) -> Vec<FederationPort> {
-        lock(&self.ports).clone()
+        self.ports.lock().clone()
     }
 
     pub(crate) fn set_ports(&self, ports: Vec<FederationPort>) {
-        *lock(&self.ports) = ports;
+        *self.ports.lock() = ports;
     }
 
     /// Sets the maximum number of connections from remote servers, and evicts the streams that no

@@ -1,4 +1,5 @@
-//! The server: streams, ports, the store and administration, on top of `xmpp-replication` and `xmpp-base`. Decisions about XMPP and about the replicated state are in `xmpp-core`.
+//! The server: streams, ports, the store and administration, on top of `xmpp-replication` and
+//! `xmpp-base`. Decisions about XMPP and about the replicated state are in `xmpp-core`.
 //!
 //! Each folder is a layer that uses only the layers below it. ARCHITECTURE.md describes them, and
 //! `tests/layers.rs` checks their order.

@@ -16,10 +16,10 @@ use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+use xmpp_base::runtime::{managed, workers};
+use xmpp_base::security::tls;
 use xmpp_replication::peer;
 use xmpp_replication::poison::supervision;
-use xmpp_base::runtime::{lock, managed, workers};
-use xmpp_base::security::tls;
 
 use self::starting::Starting;
 use crate::admin;
@@ -48,7 +48,10 @@ type Ports = Vec<(TcpListener, listener::Port, Proxies)>;
 ///
 /// # Errors
 /// A port, file or certificate cannot be used at the start, or storage or consensus failed later.
-pub fn run(settings: Settings, shutdown: CancellationToken) -> BoxFuture<'static, anyhow::Result<()>> {
+pub fn run(
+    settings: Settings,
+    shutdown: CancellationToken,
+) -> BoxFuture<'static, anyhow::Result<()>> {
     // Without the box, each crate that awaits this future would compile the whole server again.
     Box::pin(run_until_shutdown(settings, shutdown))
 }
@@ -107,7 +110,7 @@ async fn live(
     node.streams.store.close().await;
     if let Ok(Some(how)) = &ended {
         node.rescue(how)?;
-        let identity = lock(&node.identity).take();
+        let identity = node.identity.lock().take();
         match (how, identity) {
             // The directory belongs to whoever changes it next.
             (Removed::Recovery(_), identity) => drop(identity),
@@ -155,7 +158,7 @@ impl Node {
         let address = self.settings.listen.peer;
 
         #[cfg(feature = "simulation")]
- if let Some(host) = crate::simulation::host() {
+        if let Some(host) = crate::simulation::host() {
             host.opened(self);
             return Ok((peer::Listener::Simulated(host.bind(address)), None));
         }

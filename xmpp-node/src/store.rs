@@ -42,23 +42,24 @@ mod trimming;
 mod writer;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use futures::future::{join3, join5};
+use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, timeout};
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::store::{budget, journal};
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
-use xmpp_store::{Database, Error};
-use xmpp_base::observability::metrics::Metrics;
 use xmpp_replication::applied_state::AppliedState;
 use xmpp_replication::consensus::Consensus;
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::peer::Peers;
 use xmpp_replication::proposals::Proposals;
-use xmpp_base::security::sealing::SealingKey;
+use xmpp_store::{Database, Error};
 
 use self::embedded::Embedded;
 use self::external::Plan;
@@ -186,7 +187,7 @@ impl Store {
 
     /// Syncs and closes the database, after [`Self::run`] has ended.
     pub(crate) async fn close(&self) {
-        let Some(database) = self.lock().database.take() else {
+        let Some(database) = self.shared.lock().database.take() else {
             return;
         };
         // The other members have what is lost here.
@@ -194,7 +195,13 @@ impl Store {
     }
 
     fn note_damage(&self, error: &Error) {
-        if self.lock().damage.replace(error.to_string()).is_none() {
+        if self
+            .shared
+            .lock()
+            .damage
+            .replace(error.to_string())
+            .is_none()
+        {
             tracing::error!(%error, "the store will be replaced as soon as another member has a complete store");
         }
     }
@@ -208,7 +215,7 @@ impl Store {
     fn embedded_status(&self) -> Option<StoreStatus> {
         let last = (*self.applied.journal_end().borrow())?;
         let trimmed = journal(&self.applied.router()).trimmed();
-        let shared = self.lock();
+        let shared = self.shared.lock();
         let (state, cause) = match (&shared.obstacle, &shared.damage, shared.busy_since) {
             (_, Some(damage), _) => (StoreState::Failed, Some(damage.clone())),
             _ if let Some((number, _)) =
@@ -273,7 +280,7 @@ impl Store {
                 external.hurry.notify_one();
             }
             None => {
-                self.lock().waived = trimmed;
+                self.shared.lock().waived = trimmed;
                 self.hurry.notify_one();
             }
         }
@@ -308,10 +315,6 @@ impl Store {
             )
         });
         others
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Shared> {
-        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -355,7 +358,7 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {
     #[cfg(feature = "simulation")]
- if let Some(host) = crate::simulation::host() {
+    if let Some(host) = crate::simulation::host() {
         tokio::time::sleep(host.store_delay()).await;
         return work();
     }

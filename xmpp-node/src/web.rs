@@ -16,17 +16,18 @@ mod setup;
 mod status;
 mod traffic;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use axum::response::Response;
 use axum::routing::get;
 use axum::{Extension, Router};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
-use xmpp_node_api::time::Timestamp;
-use xmpp_web::{About, Site, Visitor, live};
-use xmpp_replication::consensus::Vacancy;
 use xmpp_base::runtime::ticks;
+use xmpp_node_api::time::Timestamp;
+use xmpp_replication::consensus::Vacancy;
+use xmpp_web::{About, Site, Visitor, live};
 
 use self::overview::Figures;
 use self::traffic::Traffic;
@@ -136,7 +137,7 @@ impl Pages {
     }
 
     fn traffic(&self) -> MutexGuard<'_, Traffic> {
-        self.traffic.lock().unwrap_or_else(PoisonError::into_inner)
+        self.traffic.lock()
     }
 }
 

@@ -1,4 +1,5 @@
-//! A bridge with XEP-0198, and the part of a node that serves it, as [`xmpp_node::connection`] does.
+//! A bridge with XEP-0198, and the part of a node that serves it, as [`xmpp_node::connection`]
+//! does.
 //!
 //! The connection between them is not simulated: what a node writes is read at once. When it
 //! breaks, the bridge goes to any other node, and its former node may notice that much later.

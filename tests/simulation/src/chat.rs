@@ -12,9 +12,9 @@ use tokio::sync::oneshot;
 use xmpp_core::modules::archive;
 use xmpp_core::modules::store::{Collection, Query, journal};
 use xmpp_core::ns;
+use xmpp_node::admin::Control as _;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::StoreState;
-use xmpp_node::admin::Control as _;
 
 use super::client::add_user;
 use super::host::{DOMAIN, Host, Setup};

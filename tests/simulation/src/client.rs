@@ -12,9 +12,9 @@ use tokio::time::Instant;
 use xmpp_core::framer::{Element, Frame, Framer, Limits};
 use xmpp_core::ns;
 use xmpp_core::scram::Channel;
-use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node::admin::Control as _;
 use xmpp_node::connection::{self, Identification};
+use xmpp_node_api::admin::{Request, Secret};
 
 use super::host::Host;
 use super::world::World;

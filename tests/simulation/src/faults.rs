@@ -14,9 +14,9 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use xmpp_core::router::Level;
+use xmpp_node::admin::Control as _;
 use xmpp_node_api::admin::{Member, Request};
 use xmpp_node_api::status::NodeId;
-use xmpp_node::admin::Control as _;
 
 use super::host::{Host, copy};
 use super::ways::{Firewall, Way};

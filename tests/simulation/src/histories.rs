@@ -8,8 +8,8 @@ use std::fs;
 use std::sync::Arc;
 
 use xmpp_core::router::Command;
-use xmpp_node_api::admin::Request;
 use xmpp_node::admin::Control as _;
+use xmpp_node_api::admin::Request;
 
 use super::bridge::domain;
 use super::client::add_user;

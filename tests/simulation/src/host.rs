@@ -4,19 +4,20 @@ use std::fs;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
+use xmpp_base::security::tls::Tls;
 use xmpp_core::router::Level;
-use xmpp_node_api::config::{Clients, Limits, Timing};
-use xmpp_node_api::status::IncomingSnapshot;
 use xmpp_node::node::Node;
 use xmpp_node::node::settings::{Listen, Settings};
-use xmpp_base::security::tls::Tls;
+use xmpp_node_api::config::{Clients, Limits, Timing};
+use xmpp_node_api::status::IncomingSnapshot;
 
 use super::hooks::Hooks;
 use super::network::Network;
@@ -190,7 +191,7 @@ impl Host {
         let (result, shutdown) = (Arc::clone(&ended), stop.clone());
         runtime.spawn(async move {
             let how = xmpp_node::run(settings, shutdown).await;
-            *result.lock().expect("no panic") = Some(how);
+            *result.lock() = Some(how);
         });
         let here = Here {
             name: self.name.clone(),
@@ -331,13 +332,7 @@ impl Host {
                 sleep(Duration::from_millis(time)).await;
             });
         });
-        let ended = self
-            .running
-            .as_ref()?
-            .ended
-            .lock()
-            .expect("no panic")
-            .take();
+        let ended = self.running.as_ref()?.ended.lock().take();
         if ended.is_some() {
             self.kill();
         }

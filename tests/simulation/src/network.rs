@@ -9,14 +9,15 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use bytes::{Buf, Bytes, BytesMut};
 use futures::future::BoxFuture;
-use xmpp_replication::simulation::{Port, Socket};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::{mpsc, oneshot};
+use xmpp_replication::simulation::{Port, Socket};
 
 use super::here;
 use super::ways::{Distances, Firewall, Packet, RTO_INITIAL, Retransmission, Way};
@@ -137,39 +138,39 @@ impl Network {
 
     /// Changes the way from one machine to another.
     pub(super) fn way(&self, from: IpAddr, to: IpAddr, change: impl FnOnce(&mut Way)) {
-        change(self.lock().ways.entry((from, to)).or_default());
+        change(self.0.lock().ways.entry((from, to)).or_default());
     }
 
     /// The ways from one machine to another, and back.
     pub(super) fn ways(&self, one: IpAddr, other: IpAddr) -> [Way; 2] {
-        let inner = self.lock();
+        let inner = self.0.lock();
         let way = |ends| inner.ways.get(&ends).copied().unwrap_or_default();
         [way((one, other)), way((other, one))]
     }
 
     /// How far the regions are apart.
     pub(super) fn distances(&self) -> Distances {
-        self.lock().distances
+        self.0.lock().distances
     }
 
     /// The regions are so far apart from now on.
     pub(super) fn spread(&self, distances: Distances) {
-        self.lock().distances = distances;
+        self.0.lock().distances = distances;
     }
 
     /// The packets that a machine has sent so far.
     pub(super) fn packets_from(&self, machine: IpAddr) -> u64 {
-        self.lock().packets.get(&machine).copied().unwrap_or(0)
+        self.0.lock().packets.get(&machine).copied().unwrap_or(0)
     }
 
     /// All ways are as usual from now on.
     pub(super) fn heal(&self) {
-        self.lock().ways.clear();
+        self.0.lock().ways.clear();
     }
 
     /// A machine loses its power.
     pub(super) fn darken(&self, machine: IpAddr) {
-        let mut inner = self.lock();
+        let mut inner = self.0.lock();
         inner.dark.insert(machine);
         for connection in inner.connections.values_mut() {
             connection.lost |= connection.ends.iter().any(|end| end.at == machine);
@@ -178,24 +179,20 @@ impl Network {
 
     /// A machine in this region has power.
     pub(super) fn lighten(&self, machine: IpAddr, region: usize) {
-        let mut inner = self.lock();
+        let mut inner = self.0.lock();
         inner.dark.remove(&machine);
         inner.regions.insert(machine, region);
     }
 
     /// Delivers what arrives in the next milliseconds.
     pub(super) fn step(self: &Arc<Self>, time: u64) {
-        let mut inner = self.lock();
+        let mut inner = self.0.lock();
         inner.now += time;
         let unwanted = inner.answer_calls(self);
         inner.deliver();
         drop(inner);
         // A socket needs the lock to close itself.
         drop(unwanted);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -384,7 +381,7 @@ impl TcpStream {
         let (network, from) = here(|here| (Arc::clone(&here.network), here.address));
         let (answer, answered) = oneshot::channel();
         {
-            let mut inner = network.lock();
+            let mut inner = network.0.lock();
             // The answer has to come back.
             let due = inner.arrival(from, to.ip()) + inner.round_trip(from, to.ip()) / 2;
             inner.calls.push(Call {
@@ -412,7 +409,7 @@ impl AsyncRead for TcpStream {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let mut inner = self.network.lock();
+        let mut inner = self.network.0.lock();
         let Some(connection) = inner.connections.get_mut(&self.id) else {
             return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
         };
@@ -441,7 +438,7 @@ impl AsyncWrite for TcpStream {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let mut inner = self.network.lock();
+        let mut inner = self.network.0.lock();
         let ends = inner.connections.get(&self.id).map(|connection| {
             (
                 connection.ends[self.end].at,
@@ -478,7 +475,7 @@ impl AsyncWrite for TcpStream {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let mut inner = self.network.lock();
+        let mut inner = self.network.0.lock();
         let now = inner.now;
         if let Some(connection) = inner.connections.get_mut(&self.id) {
             connection.ends[1 - self.end].send(now + 1, Bytes::new());
@@ -489,7 +486,7 @@ impl AsyncWrite for TcpStream {
 
 impl Drop for TcpStream {
     fn drop(&mut self) {
-        self.network.lock().close(self.id, self.end);
+        self.network.0.lock().close(self.id, self.end);
     }
 }
 
@@ -506,7 +503,7 @@ impl TcpListener {
     pub(crate) fn bind(address: SocketAddr) -> Self {
         let network = here(|here| Arc::clone(&here.network));
         let (sender, waiting) = mpsc::unbounded_channel();
-        network.lock().listeners.insert(address, sender);
+        network.0.lock().listeners.insert(address, sender);
         Self {
             network,
             address,
@@ -527,7 +524,7 @@ impl Port for TcpListener {
 
 impl Drop for TcpListener {
     fn drop(&mut self) {
-        let closed = self.network.lock().listeners.remove(&self.address);
+        let closed = self.network.0.lock().listeners.remove(&self.address);
         // Sockets that wait there need the lock themselves.
         drop(closed);
     }

@@ -9,21 +9,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 use xmpp_core::modules::federation::{self, Change, Mode};
 use xmpp_core::ns;
 use xmpp_core::srv::Target;
-use xmpp_node_api::admin::Request;
 use xmpp_node::admin::Control as _;
 use xmpp_node::connection::Welcome;
 use xmpp_node::federation::incoming;
 use xmpp_node::federation::outgoing::{Links, Network, Socket};
 use xmpp_node::node::Node;
-use xmpp_base::runtime::lock;
+use xmpp_node_api::admin::Request;
 
 use super::client::{add_user, put_user};
 use super::host::{DOMAIN, Host, Setup};
@@ -221,7 +221,7 @@ impl Remote {
 
     /// Gives new nodes what a real one starts with its ports, and keeps DNS current.
     fn start_links(&mut self, world: &World) {
-        let mut records = lock(&self.internet.0);
+        let mut records = self.internet.0.lock();
         records.insert(DOMAIN, world.hosts.iter().map(|it| it.address).collect());
         match self.has_disappeared {
             true => records.remove(REMOTE),
@@ -343,7 +343,7 @@ impl Network for Internet {
     }
 
     async fn addresses(&self, name: &str) -> io::Result<Vec<IpAddr>> {
-        let found = lock(&self.0).get(name.trim_end_matches('.')).cloned();
+        let found = self.0.lock().get(name.trim_end_matches('.')).cloned();
         found.ok_or_else(|| io::Error::other("SERVFAIL"))
     }
 

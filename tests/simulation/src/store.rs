@@ -4,9 +4,10 @@
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use xmpp_core::modules::store::{Answer, Change, Collection, Model, Query, Record};
 use xmpp_store::{Batch, Database, Error};
 
@@ -67,7 +68,7 @@ impl Simulated {
     fn content(&self) -> Result<MutexGuard<'_, Content>, Error> {
         match here(|here| here.now < here.store.fails) {
             true => Err(Error::Failed("a simulated error".to_owned())),
-            false => Ok(self.1.lock().expect("no panic")),
+            false => Ok(self.1.lock()),
         }
     }
 }

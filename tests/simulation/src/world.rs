@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 use tempfile::TempDir;
 use tokio::runtime::Handle;
-use xmpp_core::router::{Command, Level};
-use xmpp_node_api::admin::Request;
-use xmpp_node::admin::Control as _;
-use xmpp_node::node::Node;
 use xmpp_base::security::tls::Tls;
 use xmpp_base::security::tls::test_pki::TestPki;
+use xmpp_core::router::{Command, Level};
+use xmpp_node::admin::Control as _;
+use xmpp_node::node::Node;
+use xmpp_node_api::admin::Request;
 
 use super::bridge::{Bridge, Surroundings, domain};
 use super::chat::Chat;

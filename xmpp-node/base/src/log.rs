@@ -1,4 +1,5 @@
-//! The log macros of this crate and of `xmpp-replication`, with the arguments of those in `tracing`.
+//! The log macros of this crate and of `xmpp-replication`, with the arguments of those in
+//! `tracing`.
 //!
 //! Users filter and query logs by targets such as `xmpp_node::replication::consensus`. So a target
 //! is the module's path in the library `xmpp_node`, whichever crate contains the module.

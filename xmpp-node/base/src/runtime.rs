@@ -12,13 +12,6 @@ pub mod ticks;
 pub mod token_bucket;
 pub mod workers;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 /// The fan-out in rooms that one node may have under way. A command with a greater one is under way
 /// alone.
 pub const FAN_OUT: usize = 4096;
-
-/// Locks `mutex`, even if a thread panicked while holding it.
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}

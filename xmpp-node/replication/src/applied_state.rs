@@ -11,20 +11,20 @@ mod signal;
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
+use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::sync::{oneshot, watch};
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_base::observability::refusals::Refusals;
+use xmpp_base::observability::trace::{self, Step};
 use xmpp_core::modules::store;
 use xmpp_core::router::{
     ApplyEvent, ConfigureError, NodeRun, Observer, Router, SessionId, Unreadable, stamp_of,
 };
 use xmpp_node_api::config::Limits;
-use xmpp_base::observability::metrics::Metrics;
-use xmpp_base::observability::refusals::Refusals;
-use xmpp_base::observability::trace::{self, Step};
-use xmpp_base::runtime::lock;
 
 use crate::meter::Meter;
 use crate::poison::Guard;
@@ -132,12 +132,12 @@ impl AppliedState {
 
     /// The router, for reading. Hold it briefly and never across an await.
     pub fn router(&self) -> RwLockReadGuard<'_, Router> {
-        self.router.read().unwrap_or_else(PoisonError::into_inner)
+        self.router.read()
     }
 
     /// The router, for changing it. All streams wait meanwhile.
     pub(crate) fn router_mut(&self) -> RwLockWriteGuard<'_, Router> {
-        self.router.write().unwrap_or_else(PoisonError::into_inner)
+        self.router.write()
     }
 
     /// Index of the last entry applied, and changes of it.
@@ -214,7 +214,7 @@ impl AppliedState {
     /// Registers the stream of a session that is about to be bound or resumed.
     pub fn watch_session(&self, session: SessionId) -> Arc<Signal> {
         let signal = Arc::new(Signal::default());
-        let mut streams = lock(&self.streams);
+        let mut streams = self.streams.lock();
         let signals = streams
             .entry(session)
             .or_insert_with(|| Vec::with_capacity(1));
@@ -224,7 +224,7 @@ impl AppliedState {
 
     /// Forgets a stream.
     pub fn unwatch_session(&self, session: SessionId, signal: &Arc<Signal>) {
-        let mut streams = lock(&self.streams);
+        let mut streams = self.streams.lock();
         if let Entry::Occupied(mut signals) = streams.entry(session) {
             signals.get_mut().retain(|now| !Arc::ptr_eq(now, signal));
             if signals.get().is_empty() {
@@ -236,12 +236,13 @@ impl AppliedState {
     /// Streams registered.
     #[must_use]
     pub fn streams(&self) -> usize {
-        lock(&self.streams).len()
+        self.streams.lock().len()
     }
 
     /// Wakes every local stream.
     pub fn wake_all(&self) {
-        lock(&self.streams)
+        self.streams
+            .lock()
             .values()
             .flatten()
             .for_each(|signal| signal.wake());
@@ -251,7 +252,7 @@ impl AppliedState {
     /// proposed.
     pub fn expect_decision(&self, request: u64) -> oneshot::Receiver<Result<(), ConfigureError>> {
         let (sender, receiver) = oneshot::channel();
-        lock(&self.requests).insert(request, sender);
+        self.requests.lock().insert(request, sender);
         receiver
     }
 
@@ -332,7 +333,7 @@ impl AppliedState {
             std::mem::replace(&mut *present, router)
         };
         drop(former);
-        lock(&self.requests).retain(|request, _| *request > seen);
+        self.requests.lock().retain(|request, _| *request > seen);
         self.wake_all();
         self.federation_changes.send_replace(());
         self.route_changes.send_replace(());
@@ -358,8 +359,8 @@ impl AppliedState {
             } = *item
                 && at == self.run
             {
-                for signal in lock(&self.streams).get(&session).into_iter().flatten() {
-                    *lock(&signal.refusal) = Some((request, refusal));
+                for signal in self.streams.lock().get(&session).into_iter().flatten() {
+                    *signal.refusal.lock() = Some((request, refusal));
                 }
             }
         }
@@ -380,7 +381,7 @@ impl AppliedState {
         if events.is_empty() {
             return;
         }
-        let streams = lock(&self.streams);
+        let streams = self.streams.lock();
         let of = |session| streams.get(&session).into_iter().flatten();
         for item in events {
             match *item {
@@ -400,7 +401,7 @@ impl AppliedState {
                     request,
                     result,
                 } if at == self.run => {
-                    if let Some(waiting) = lock(&self.requests).remove(&request) {
+                    if let Some(waiting) = self.requests.lock().remove(&request) {
                         let _ = waiting.send(result);
                     }
                 }

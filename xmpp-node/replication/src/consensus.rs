@@ -114,10 +114,10 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use xmpp_node_api::status::NodeRole;
 use xmpp_base::observability::metrics::Metrics;
 use xmpp_base::security::sealing::{self, SealingKey};
 use xmpp_base::{info, warn};
+use xmpp_node_api::status::NodeRole;
 
 use crate::applied_state::AppliedState;
 use crate::leader_contact::LeaderContact;
@@ -286,7 +286,13 @@ impl Consensus {
     ///
     /// # Errors
     /// If log or snapshot are damaged, or the settings make no sense.
-    pub fn open(local: Local, timing: Timing, dir: &Path, peers: Peers, parts: Parts) -> BoxFuture<'_, anyhow::Result<Arc<Self>>> {
+    pub fn open(
+        local: Local,
+        timing: Timing,
+        dir: &Path,
+        peers: Peers,
+        parts: Parts,
+    ) -> BoxFuture<'_, anyhow::Result<Arc<Self>>> {
         Box::pin(Self::build(local, timing, dir, peers, parts))
     }
 

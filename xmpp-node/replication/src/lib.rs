@@ -13,8 +13,8 @@
 //! | [`meter`] | what each sender's commands cost, and when it must wait |
 //! | [`poison`] | halts the node if applying an entry panics or hangs |
 //!
-//! This crate knows nothing of streams, ports for users or the admin API. It logs with the macros of
-//! [`xmpp_base::log`].
+//! This crate knows nothing of streams, ports for users or the admin API. It logs with the macros
+//! of [`xmpp_base::log`].
 //!
 //! The body of an `async fn` is compiled in the crate that awaits it. So functions that lead into
 //! much code return a boxed future: it is compiled once, and optimised like the rest of this crate.

@@ -29,14 +29,14 @@ mod tests;
 
 use std::borrow::Cow;
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use xmpp_core::modules::{federation, jitsi};
 use xmpp_core::router::{Router, Session, SessionId};
-use xmpp_base::runtime::lock;
 
 pub use account::Account;
 use account::Class;
@@ -106,7 +106,7 @@ impl Meter {
     #[must_use]
     pub fn top(&self, count: usize) -> Vec<(String, Duration)> {
         self.sweep(Instant::now());
-        let accounts = lock(&self.accounts);
+        let accounts = self.accounts.lock();
         let guests = accounts.origins.values().map(|it| it.used()).sum();
         let named = accounts
             .senders
@@ -135,7 +135,7 @@ impl Meter {
             SessionId::NONE => Cow::Borrowed(APPLICATIONS),
             _ => sender_of(router.session(session)?),
         };
-        let known = lock(&self.accounts).senders.get(&*sender).cloned();
+        let known = self.accounts.lock().senders.get(&*sender).cloned();
         Some(known.unwrap_or_else(|| self.open(router, &sender)))
     }
 
@@ -150,7 +150,7 @@ impl Meter {
     /// Lets the recorded times decay, and forgets idle senders. It does so at most once in
     /// [`SWEEP`].
     pub(crate) fn sweep(&self, now: Instant) {
-        let mut accounts = lock(&self.accounts);
+        let mut accounts = self.accounts.lock();
         let passed = now - accounts.swept;
         if passed < SWEEP {
             return;
@@ -164,7 +164,7 @@ impl Meter {
     }
 
     fn open_as(&self, sender: &str, class: Class) -> Arc<Account> {
-        let mut accounts = lock(&self.accounts);
+        let mut accounts = self.accounts.lock();
         if let Some(known) = accounts.senders.get(sender).filter(|it| it.class == class) {
             return Arc::clone(known);
         }

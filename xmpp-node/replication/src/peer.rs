@@ -53,14 +53,14 @@ mod socket;
 mod stream;
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{Notify, broadcast, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
-use xmpp_base::runtime::lock;
 
 use dialer::{Dialer, keep_connected};
 use handshake::Wanted;
@@ -69,7 +69,6 @@ use link::LinkCore;
 use registry::Registry;
 use server::{RejectionLog, Server};
 
-pub use xmpp_base::security::tls::ENROLMENT;
 pub use connection::{CLOSE_TIMEOUT, PAUSE_READING_BYTES};
 pub use event::{Direction, DownReason, LinkEvent, LinkState, PeerStatus};
 pub use frame::{FrameError, MAX_BODY_BYTES, MAX_FRAME_BYTES, MAX_HELLO_BYTES, count_frames};
@@ -85,8 +84,9 @@ pub use server::MAX_HANDSHAKES;
 pub use service::{MAX_REQUESTS, MAX_STREAMS, Service, StreamEnds};
 pub use settings::Settings;
 pub use socket::Listener;
-pub use tokio::net::TcpListener; // A released path.
 pub use stream::{FIRST_STREAM_KIND, STREAM_WINDOW, StreamReceiver, StreamSender};
+pub use tokio::net::TcpListener; // A released path.
+pub use xmpp_base::security::tls::ENROLMENT;
 
 /// All peers of a node. Clones share them. When the last clone is dropped, every connection is
 /// closed with a `bye`.
@@ -162,7 +162,7 @@ impl Peers {
     /// dialled when the present connection ends, or at once if there is none. Must be called
     /// within the tokio runtime.
     pub fn set_members(&self, members: BTreeMap<u64, (String, String)>) {
-        let mut links = self.lock();
+        let mut links = self.inner.members.lock();
         links.retain(|id, member| {
             members
                 .get(id)
@@ -215,7 +215,11 @@ impl Peers {
     /// The link to a member.
     #[must_use]
     pub fn link(&self, id: u64) -> Option<Link> {
-        self.lock().get(&id).map(|member| member.link.clone())
+        self.inner
+            .members
+            .lock()
+            .get(&id)
+            .map(|member| member.link.clone())
     }
 
     /// Changes of links from now on, in both directions; at most [`EVENT_CAPACITY`] wait for a
@@ -310,9 +314,5 @@ impl Peers {
         self.inner.stop.cancel();
         self.inner.tasks.close();
         self.inner.tasks.wait().await;
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<u64, Member>> {
-        lock(&self.inner.members)
     }
 }

@@ -26,12 +26,12 @@
 //! the round trip.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
-use xmpp_core::router::{ChunkHeader, Command, NodeRun};
 use xmpp_base::observability::trace::{self, Step};
+use xmpp_core::router::{ChunkHeader, Command, NodeRun};
 
 pub use xmpp_base::runtime::FAN_OUT;
 
@@ -124,7 +124,7 @@ impl Proposals {
 
     /// Queues an encoded command that waits briefly for others; returns its request number.
     pub fn push_lazily(&self, command: Bytes) -> u64 {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let first = inner.is_idle();
         let request = inner.next_request();
         inner.lazy = request;
@@ -139,7 +139,7 @@ impl Proposals {
 
     /// Like [`Self::propose_lazily`], for a command that may wait longer for others.
     pub fn propose_idly(&self, command: &Command<'_>) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let first = inner.sent == inner.queue.len();
         inner.push(command.encode(), Bytes::new());
         drop(inner);
@@ -151,19 +151,19 @@ impl Proposals {
     /// Whether there are commands to send, and nobody waits for any of them.
     #[must_use]
     pub fn has_only_lazy(&self) -> bool {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         inner.sent < inner.queue.len() && !inner.is_urgent()
     }
 
     /// Whether all commands that are to be sent may wait longer.
     #[must_use]
     pub fn has_only_idle(&self) -> bool {
-        self.lock().is_idle()
+        self.inner.lock().is_idle()
     }
 
     /// Queues a command, and calls `register` with its request number before it can be decided.
     pub fn propose_with<T>(&self, command: &Command<'_>, register: impl FnOnce(u64) -> T) -> T {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let request = inner.next_request();
         let registered = register(request);
         inner.push(command.encode(), Bytes::new());
@@ -174,7 +174,7 @@ impl Proposals {
 
     /// Queues an encoded command and the raw bytes behind it; returns its request number.
     pub fn push(&self, command: Bytes, raw: Bytes) -> u64 {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let request = inner.next_request();
         inner.push(command, raw);
         inner.urgent = request;
@@ -189,7 +189,7 @@ impl Proposals {
     /// that the first nodes still hold must not be applied later: they would take the session
     /// away from the node that serves it by then.
     pub fn withdraw(&self, request: u64) -> bool {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let at = request
             .checked_sub(inner.first)
             .and_then(|at| usize::try_from(at).ok())
@@ -204,14 +204,14 @@ impl Proposals {
     /// Marks the latest request as a decision of this node as the leader, which [`Self::end_term`]
     /// takes back.
     pub fn bind_to_term(&self, request: u64) {
-        self.lock().of_term.push_back(request);
+        self.inner.lock().of_term.push_back(request);
     }
 
     /// This node no longer leads in the term in which it did. Its decisions keep their numbers and
     /// lose their effect. One that is in the log already may still be committed; `apply` then
     /// skips its replacement, on all nodes alike.
     pub fn end_term(&self) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         while let Some(request) = inner.of_term.pop_front() {
             let at = request.checked_sub(inner.first);
             if let Some(at) = at.and_then(|at| usize::try_from(at).ok()) {
@@ -223,7 +223,7 @@ impl Proposals {
     /// Lets one more chunk go if commands wait for a place, until `most` chunks are under way
     /// beyond the limits.
     pub fn pipeline(&self, most: usize) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if inner.sent < inner.queue.len() && inner.counted() >= CHUNKS_AT_ONCE {
             inner.pipelined = most.min(inner.pipelined + 1);
         }
@@ -232,7 +232,7 @@ impl Proposals {
     /// The next chunk, if there is something to send and not too much on its way; with `lazy` also
     /// if nobody waits for any of its commands.
     pub fn next_chunk(&self, lazy: bool) -> Option<Chunk> {
-        let mut guard = self.lock();
+        let mut guard = self.inner.lock();
         let inner = &mut *guard;
         if !inner.has_chunk(lazy) {
             return None;
@@ -273,7 +273,7 @@ impl Proposals {
     /// The number of the last request that ever left this node, 0 before the first.
     #[must_use]
     pub fn left(&self) -> u64 {
-        self.lock().left
+        self.inner.lock().left
     }
 
     /// Waits until there may be a next chunk. Cancel-safe.
@@ -283,7 +283,7 @@ impl Proposals {
 
     /// Makes everything that is not applied be sent again.
     pub fn rewind(&self) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.sent = 0;
         inner.unsent_bytes = inner.bytes;
         inner.in_flight.clear();
@@ -294,7 +294,7 @@ impl Proposals {
 
     /// This node's requests up to `seen` are applied.
     pub fn applied(&self, seen: u64) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if seen < inner.first {
             return;
         }
@@ -332,18 +332,14 @@ impl Proposals {
     /// Commands and bytes that are not applied yet.
     #[must_use]
     pub fn waiting(&self) -> (usize, usize) {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         (inner.queue.len(), inner.bytes)
     }
 
     /// Whether something was sent and is not applied yet.
     #[must_use]
     pub fn is_in_flight(&self) -> bool {
-        !self.lock().in_flight.is_empty()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        !self.inner.lock().in_flight.is_empty()
     }
 }
 

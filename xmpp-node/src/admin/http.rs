@@ -21,11 +21,11 @@ use tokio::net::UnixStream;
 use tokio::net::unix::UCred;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
+use xmpp_base::security::tls::{PeerIdentity, Tls};
 use xmpp_web::Role;
 pub(super) use xmpp_web::server::Plain;
 use xmpp_web::server::{self, Welcome};
 pub use xmpp_web::server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
-use xmpp_base::security::tls::{PeerIdentity, Tls};
 
 /// Connections of one listener at the same time. The operator, the command line and Prometheus need
 /// only a few.

@@ -42,6 +42,8 @@ use futures::future::BoxFuture;
 use std::collections::BTreeSet;
 use std::io::BufRead;
 use tokio::time::timeout;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::address::HostPort;
@@ -50,8 +52,6 @@ use xmpp_node_api::admin::{
 };
 use xmpp_replication::consensus::ConsensusError;
 use xmpp_replication::consensus::types::Member;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::sealing::SealingKey;
 
 use super::{Control, WriteBackup};
 use crate::node::Node;

@@ -2,10 +2,10 @@
 
 use std::io::BufRead;
 use std::net::Ipv6Addr;
-use std::sync::Mutex;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use xmpp_node_api::admin::{
     AdminError, Bridge, BridgeLimits, BridgeSecret, Decision, ErrorCode, Request, Response, Secret,
 };
@@ -29,7 +29,7 @@ impl Control for TestControl {
     fn call(&self, request: Request) -> BoxFuture<'_, Result<Response, AdminError>> {
         let answer = match &request {
             Request::Status {} => {
-                let asked = self.asked.lock().expect("no test panics with it");
+                let asked = self.asked.lock();
                 let removed = |request: &Request| matches!(request, Request::RemoveMember { .. });
                 let mut status = status();
                 status.cluster_id.take_if(|_| asked.iter().any(removed));
@@ -61,18 +61,12 @@ impl Control for TestControl {
             }
             // Never answered.
             Request::Join { .. } => {
-                self.asked
-                    .lock()
-                    .expect("no test panics with it")
-                    .push(request);
+                self.asked.lock().push(request);
                 return futures::future::pending().boxed();
             }
             _ => Ok(Response::Done {}),
         };
-        self.asked
-            .lock()
-            .expect("no test panics with it")
-            .push(request);
+        self.asked.lock().push(request);
         futures::future::ready(answer).boxed()
     }
 

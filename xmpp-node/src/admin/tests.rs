@@ -7,14 +7,14 @@ use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, UnixStream};
 use tokio::task::JoinHandle;
-use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::{ErrorCode, Member, Secret};
-use xmpp_node_api::status::{NodeId, NodeStatus};
 use xmpp_base::observability::metrics::Metrics;
-use xmpp_node_api::config::{Clients, Limits};
-use xmpp_node_api::status::ConnectionStatus;
 use xmpp_base::security::tls::test_pki::{Leaf, TestPki};
 use xmpp_base::security::tls::{PeerIdentity, Role, TlsClient};
+use xmpp_node_api::address::HostPort;
+use xmpp_node_api::admin::{ErrorCode, Member, Secret};
+use xmpp_node_api::config::{Clients, Limits};
+use xmpp_node_api::status::ConnectionStatus;
+use xmpp_node_api::status::{NodeId, NodeStatus};
 
 use super::test_control::{BACKUP, TestControl, status};
 use super::*;
@@ -151,10 +151,7 @@ async fn every_request_reaches_the_control_and_its_answer_comes_back() {
         let direct = TestControl::default().call(request.clone()).await;
         assert_eq!(Ok(answer), direct, "{request:?}");
     }
-    assert_eq!(
-        *server.control.asked.lock().expect("nobody panicked"),
-        requests
-    );
+    assert_eq!(*server.control.asked.lock(), requests);
     // One of them had it taken out of its cluster.
     let left = NodeStatus {
         cluster_id: None,
@@ -241,14 +238,7 @@ async fn what_makes_no_sense_is_refused_with_its_reason() {
         );
         assert!(answer.contains(reason), "{path}: {answer}");
     }
-    assert!(
-        server
-            .control
-            .asked
-            .lock()
-            .expect("nobody panicked")
-            .is_empty()
-    );
+    assert!(server.control.asked.lock().is_empty());
 }
 
 #[tokio::test(start_paused = true)]
@@ -394,47 +384,47 @@ async fn over_tls_each_role_is_served_and_nobody_else() {
     stop.cancel();
 }
 
-    #[test]
-    fn metrics_mirror_the_status_and_a_removed_member_leaves_no_series() {
-        let metrics = Metrics::new(&Limits::default(), &Clients::default());
-        let mut status = status();
-        status.ledger.accepted = 7;
-        status.peers[0].round_trip_us = Some(40_000);
-        status.peers[1].health = Some(status.health());
-        status.peers[1].health.as_mut().expect("just set").ready.ok = false;
-        status.ledger.unaccounted = -1;
-        let bridge = &mut status.bridges[0];
-        bridge.shared = true;
-        let attached = ConnectionStatus {
-            attached: bridge.attached.clone(),
-            queue: bridge.queue,
-            unconfirmed: false,
-        };
-        let lost = ConnectionStatus {
-            attached: None,
-            ..attached
-        };
-        bridge.connections = vec![attached, lost];
-        metrics.observe(&status);
-        let text = metrics.encode();
-        for line in [
-            "xmpp_accepted_total 7",
-            "xmpp_unaccounted -1",
-            "xmpp_raft_role{role=\"follower\"} 1",
-            "xmpp_raft_role{role=\"leader\"} 0",
-            "xmpp_raft_voters 3",
-            "xmpp_peer_reachable{peer=\"xmpp1\"} 1",
-            "xmpp_peer_healthy{peer=\"xmpp1\"} 1",
-            "xmpp_peer_healthy{peer=\"xmpp2\"} 0",
-            "xmpp_peer_round_trip_seconds{peer=\"xmpp1\"} 0.04",
-            "xmpp_bridges{state=\"attached\"} 1",
-            "xmpp_bridge_connections{bridge=\"cb1\"} 1",
-        ] {
-            assert!(text.lines().any(|found| found == line), "{line} in\n{text}");
-        }
-        status.peers.clear();
-        status.bridges[0].shared = false;
-        metrics.observe(&status);
-        let text = metrics.encode();
-        assert!(!text.contains("peer=\"xmpp1\"") && !text.contains("bridge=\"cb1\""));
+#[test]
+fn metrics_mirror_the_status_and_a_removed_member_leaves_no_series() {
+    let metrics = Metrics::new(&Limits::default(), &Clients::default());
+    let mut status = status();
+    status.ledger.accepted = 7;
+    status.peers[0].round_trip_us = Some(40_000);
+    status.peers[1].health = Some(status.health());
+    status.peers[1].health.as_mut().expect("just set").ready.ok = false;
+    status.ledger.unaccounted = -1;
+    let bridge = &mut status.bridges[0];
+    bridge.shared = true;
+    let attached = ConnectionStatus {
+        attached: bridge.attached.clone(),
+        queue: bridge.queue,
+        unconfirmed: false,
+    };
+    let lost = ConnectionStatus {
+        attached: None,
+        ..attached
+    };
+    bridge.connections = vec![attached, lost];
+    metrics.observe(&status);
+    let text = metrics.encode();
+    for line in [
+        "xmpp_accepted_total 7",
+        "xmpp_unaccounted -1",
+        "xmpp_raft_role{role=\"follower\"} 1",
+        "xmpp_raft_role{role=\"leader\"} 0",
+        "xmpp_raft_voters 3",
+        "xmpp_peer_reachable{peer=\"xmpp1\"} 1",
+        "xmpp_peer_healthy{peer=\"xmpp1\"} 1",
+        "xmpp_peer_healthy{peer=\"xmpp2\"} 0",
+        "xmpp_peer_round_trip_seconds{peer=\"xmpp1\"} 0.04",
+        "xmpp_bridges{state=\"attached\"} 1",
+        "xmpp_bridge_connections{bridge=\"cb1\"} 1",
+    ] {
+        assert!(text.lines().any(|found| found == line), "{line} in\n{text}");
     }
+    status.peers.clear();
+    status.bridges[0].shared = false;
+    metrics.observe(&status);
+    let text = metrics.encode();
+    assert!(!text.contains("peer=\"xmpp1\"") && !text.contains("bridge=\"cb1\""));
+}

@@ -20,13 +20,14 @@ mod provisioning;
 mod sync;
 mod users;
 
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tracing::{info, warn};
+use xmpp_base::runtime::workers::Requester;
 use xmpp_core::modules::accounts::local_accounts::Mark;
 use xmpp_core::modules::shared_roster::{GROUPS, Membership};
 use xmpp_core::router::Router;
@@ -35,8 +36,6 @@ use xmpp_core::stream::{self, Login};
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, DirectoryStatus};
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::ClientRefusalCause;
-use xmpp_base::runtime::lock;
-use xmpp_base::runtime::workers::Requester;
 
 use self::conflicts::Conflicts;
 use self::users::Departure;
@@ -152,9 +151,9 @@ impl Directory {
     }
 
     pub(crate) fn status(&self, router: &Router) -> DirectoryStatus {
-        let mut status = lock(&self.status).clone();
+        let mut status = self.status.lock().clone();
         status.conflicts = self.conflicts.current(router, &self.domain);
-        status.fault = lock(&self.fault).clone().or(status.fault);
+        status.fault = self.fault.lock().clone().or(status.fault);
         status
     }
 
@@ -233,7 +232,7 @@ impl Directory {
 
     /// Logs only changes, since anybody can cause calls.
     fn note(&self, fault: Option<&DirectoryFault>) {
-        let former = std::mem::replace(&mut *lock(&self.fault), fault.cloned());
+        let former = std::mem::replace(&mut *self.fault.lock(), fault.cloned());
         match (former, fault) {
             (None, Some(fault)) => {
                 warn!(domain = self.domain, %fault, fix = fault.fix, "the directory fails")

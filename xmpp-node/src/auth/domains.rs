@@ -10,11 +10,14 @@ pub(crate) mod certificates;
 mod shared_certificate;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
+use parking_lot::Mutex;
 use secrecy::ExposeSecret as _;
 use serde::{Deserialize, Serialize};
+use xmpp_base::security::sealing::{SealingError, SealingKey};
+use xmpp_base::security::tls::{Shown, Swapped};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::{accounts, erasure};
 use xmpp_core::router::{self, Router};
@@ -24,9 +27,6 @@ use xmpp_node_api::admin::{Domain, DomainStatus};
 use xmpp_node_api::config::{Clients, Fault};
 use xmpp_node_api::time::Timestamp;
 use zeroize::Zeroizing;
-use xmpp_base::runtime::lock;
-use xmpp_base::security::sealing::{SealingError, SealingKey};
-use xmpp_base::security::tls::{Shown, Swapped};
 
 use crate::auth::directory::{Directory, MaxUsers};
 use crate::auth::extdisco::Relays;
@@ -116,7 +116,7 @@ impl Domains {
         let Some(sealed) = router.domains().get(name) else {
             return (name == self.first.settings.name).then(|| self.first());
         };
-        let mut opened = lock(&self.opened);
+        let mut opened = self.opened.lock();
         if let Some((_, served)) = opened.get(name).filter(|(known, _)| known == sealed) {
             return Some(Arc::clone(served));
         }
@@ -288,7 +288,7 @@ impl Served {
 
     /// The search passes all users, so it is repeated only when their number has changed.
     fn without_offer(&self, router: &Router, count: u64) -> Vec<String> {
-        let mut known = lock(&self.without_offer);
+        let mut known = self.without_offer.lock();
         if known.0 != count {
             let domain = &self.settings.name;
             let all = router

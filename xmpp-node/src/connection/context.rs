@@ -1,24 +1,25 @@
 //! The parts of the node that all streams share, and the bounds of each stream.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use parking_lot::Mutex;
 use tokio::sync::watch;
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_base::observability::refusals::Refusals;
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::framer::Limits;
 use xmpp_core::modules::jitsi;
 use xmpp_core::router::{OnConflict, Router, Session};
 use xmpp_core::stream::Server;
 use xmpp_node_api::config::ClientTiming;
 use xmpp_node_api::status::ClientRefusalCause;
-use xmpp_base::observability::metrics::Metrics;
-use xmpp_base::observability::refusals::Refusals;
 use xmpp_replication::applied_state::AppliedState;
 use xmpp_replication::detach_times::DetachTimes;
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::proposals::Proposals;
-use xmpp_base::runtime::admission::Source;
-use xmpp_base::security::sealing::SealingKey;
 
 use super::phones::{self, ClientKind};
 use super::rate_limit::Rates;

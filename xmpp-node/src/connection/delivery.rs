@@ -15,6 +15,7 @@ use std::ops::Range;
 
 use arc_swap::ArcSwapOption;
 use bytes::BytesMut;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::archive;
 use xmpp_core::modules::store::Deferred;
 use xmpp_core::ns;
@@ -23,7 +24,6 @@ use xmpp_core::stanza::{Kind, RoutedStanza};
 use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::xml::element;
 use xmpp_replication::meter::LARGE_STANZA;
-use xmpp_base::security::sealing::SealingKey;
 
 use super::invitations::with_token;
 

@@ -38,7 +38,7 @@ pub struct Turns {
     left: Arc<Semaphore>,
     lines: Box<[Line]>,
     /// What authors without a session have sent to each room.
-    pub(super) floods: std::sync::Mutex<HashMap<String, Flood>>,
+    pub(super) floods: parking_lot::Mutex<HashMap<String, Flood>>,
 }
 
 #[derive(Debug)]
@@ -56,7 +56,7 @@ impl Default for Turns {
         Self {
             left: Arc::new(Semaphore::new(FAN_OUT)),
             lines: (0..LINES).map(line).collect(),
-            floods: std::sync::Mutex::default(),
+            floods: parking_lot::Mutex::default(),
         }
     }
 }

@@ -8,8 +8,8 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
-use xmpp_core::router::Limits;
 use xmpp_base::runtime::token_bucket::TokenBucket;
+use xmpp_core::router::Limits;
 
 /// From each backlog on, which is a part of the limits of a queue: the time in which one sender may
 /// send as much as these limits. With the defaults, that is 140 kB or 83 stanzas a second, and then

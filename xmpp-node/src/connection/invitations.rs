@@ -11,6 +11,9 @@ use arc_swap::ArcSwapOption;
 use ring::hmac;
 use tokio::time::{Instant, timeout};
 use tracing::info;
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::runtime::workers::Requester;
+use xmpp_base::security::sealing::{self, SealingKey};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::invitations::{self, Command, Invitation, Kind, TokenHash};
 use xmpp_core::router::{ConfigureError, Item, Session};
@@ -19,10 +22,6 @@ use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::client::registration::{Refusal, is_reserved};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::runtime::admission::Source;
-use xmpp_base::runtime::lock;
-use xmpp_base::runtime::workers::Requester;
-use xmpp_base::security::sealing::{self, SealingKey};
 
 use super::StreamContext;
 use crate::auth::passwords;
@@ -46,7 +45,10 @@ impl StreamContext {
         let patience = self.contact.patience(CLUSTER_TIMEOUT);
         let caught_up = timeout(patience, self.contact.caught_up()).await;
         caught_up.map_err(|_| Refusal::Unavailable)?;
-        let allowed = lock(&self.throttle).check(source, &hash.id(), Instant::now());
+        let allowed = self
+            .throttle
+            .lock()
+            .check(source, &hash.id(), Instant::now());
         if let Err(wait) = allowed {
             let detail = "invitations from this address are delayed after too many failures";
             self.refuse(ClientRefusalCause::TooManyFailures, source, detail);
@@ -146,7 +148,9 @@ impl StreamContext {
     }
 
     fn count_failure(&self, source: Source, hash: TokenHash, error: ConfigureError) -> Refusal {
-        lock(&self.throttle).failed(source, &hash.id(), Instant::now());
+        self.throttle
+            .lock()
+            .failed(source, &hash.id(), Instant::now());
         let refusal = match error {
             ConfigureError::Exists => Refusal::NameTaken,
             ConfigureError::Confusable => Refusal::UnusableName,

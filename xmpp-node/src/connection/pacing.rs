@@ -4,11 +4,10 @@
 use std::sync::Arc;
 
 use tokio::time::Instant;
+use xmpp_base::observability::metrics::Paced;
 use xmpp_core::router::{Router, SessionId};
 use xmpp_core::stanza::Stanza;
-use xmpp_base::observability::metrics::Paced;
 use xmpp_replication::meter::{Account, Claim};
-use xmpp_base::runtime::lock;
 
 use super::StreamContext;
 use super::fan_out::{Turn, is_large};
@@ -62,7 +61,7 @@ pub(crate) fn pace(
 pub(crate) fn pace_author(context: &StreamContext, stanza: &Stanza) -> Option<Turn> {
     let router = context.applied.router();
     let account = context.applied.meter().account(&router, SessionId::NONE)?;
-    let mut floods = lock(&context.turns.floods);
+    let mut floods = context.turns.floods.lock();
     if floods.len() > FLOODS {
         floods.retain(|_, it| it.waits_until().is_some());
     }

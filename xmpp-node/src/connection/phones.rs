@@ -5,11 +5,11 @@ use std::sync::Once;
 use std::time::Duration;
 
 use tracing::warn;
+use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::{archive, jitsi, password, pep, push, upload};
 use xmpp_core::router::Router;
 use xmpp_node_api::config::{ClientTiming, Clients, Timing};
-use xmpp_base::runtime::managed;
 
 /// Longer than the five minutes after which phones send their own pings, so that the server rarely
 /// wakes them.

@@ -29,13 +29,13 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until, timeout};
+use xmpp_base::runtime::admission::{ConnectionPermit, Source, Unauthenticated};
 use xmpp_core::error::{StreamCondition, StreamError};
 #[cfg(doc)]
 use xmpp_core::router::Poll;
 use xmpp_core::router::SessionId;
 use xmpp_core::stream::bosh::{self, Arrival, Condition, Creation, Purpose, Request, Requests};
 use xmpp_replication::meter::LARGE_STANZA;
-use xmpp_base::runtime::admission::{ConnectionPermit, Source, Unauthenticated};
 
 use self::preparing::Prepared;
 use super::delivery::has_large_stanza;

@@ -11,8 +11,8 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
-use xmpp_core::router::BridgeLimits;
 use xmpp_base::runtime::token_bucket::TokenBucket;
+use xmpp_core::router::BridgeLimits;
 
 /// How far a stream may be ahead of its rate.
 const BURST: Duration = Duration::from_secs(1);

@@ -3,10 +3,10 @@
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use xmpp_base::runtime::admission::Source;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::{Frame, Framer};
 use xmpp_core::stream::starttls::{StartTls, Step};
-use xmpp_base::runtime::admission::Source;
 
 use xmpp_node_api::status::ClientRefusalCause;
 

@@ -5,11 +5,11 @@ use std::ops::Range;
 use std::time::Duration;
 
 use tokio::time::Instant;
+use xmpp_base::runtime::ticks;
 use xmpp_core::jid::Jid;
 use xmpp_core::router::{Command, Router, Session};
 use xmpp_core::stanza::Kind;
 use xmpp_core::stream::client_state::Next;
-use xmpp_base::runtime::ticks;
 
 use super::bound::Bound;
 use super::outgoing::Outgoing;

@@ -33,12 +33,12 @@ use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncRead, AsyncWrite, split};
 use tokio::time::{Instant, sleep_until, timeout};
 use tracing::debug;
+use xmpp_base::runtime::admission::Unauthenticated;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::Framer;
 use xmpp_core::stream::server::Dropped;
 use xmpp_core::stream::server::incoming::{Action, IncomingStream, Input, Settings};
 use xmpp_replication::meter::LARGE_STANZA;
-use xmpp_base::runtime::admission::Unauthenticated;
 
 pub(crate) use self::handshake::secure;
 use self::intake::Intake;

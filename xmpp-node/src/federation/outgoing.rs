@@ -52,10 +52,10 @@ use self::link::End;
 use self::negotiation::{Credentials, Pair};
 #[cfg(test)]
 pub(crate) use self::network::Socket;
+use xmpp_base::runtime::managed;
 use xmpp_replication::applied_state::AppliedState;
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::proposals::Proposals;
-use xmpp_base::runtime::managed;
 
 pub(crate) use self::network::{Network, SystemNetwork};
 use super::{Federation, trust};

@@ -12,10 +12,10 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
-use xmpp_replication::consensus::recovery::stored_members;
 use xmpp_base::runtime::managed;
 use xmpp_base::runtime::pod_address::PodAddress;
 use xmpp_base::security::identity::write_atomically;
+use xmpp_replication::consensus::recovery::stored_members;
 
 use super::settings::Settings;
 

@@ -3,13 +3,13 @@
 mod shown;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use xmpp_core::modules::events::{Archived, Batch, Entry, Reader, Subject, feeds};
 use xmpp_core::modules::store::{Answer, Failure, Query, Row, RowId, journal};
 use xmpp_node_api::admin::EventPage;
-use xmpp_base::runtime::lock;
 
 use super::Node;
 
@@ -25,7 +25,7 @@ pub(crate) struct Waiting(Mutex<BTreeMap<String, Arc<Semaphore>>>);
 impl Waiting {
     /// Takes a place, if one is free.
     pub(crate) fn enter(&self, application: &str) -> Option<OwnedSemaphorePermit> {
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         all.retain(|_, it| it.available_permits() < MAX_WAITING);
 
         let places = all.entry(application.to_owned());

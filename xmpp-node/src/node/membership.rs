@@ -10,19 +10,19 @@
 
 mod joining;
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use secrecy::ExposeSecret as _;
 use tokio::time::sleep;
 use tracing::warn;
 use xmpp_base::observability::events::Event;
-use xmpp_replication::consensus::membership_check::MembershipState;
-use xmpp_replication::consensus::{ConsensusError, rescue};
 use xmpp_base::runtime::ticks;
 use xmpp_base::security::identity::Identity;
 use xmpp_base::security::sealing::SealingKey;
+use xmpp_replication::consensus::membership_check::MembershipState;
+use xmpp_replication::consensus::{ConsensusError, rescue};
 
 use super::Node;
 use super::parts::differing_limits;
@@ -229,7 +229,7 @@ impl Node {
         cluster_id: &str,
         key: SealingKey,
     ) -> Result<(), ConsensusError> {
-        let mut guard = self.identity.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut guard = self.identity.lock();
         let Some(identity) = guard.as_mut() else {
             return Err(ConsensusError::Timeout);
         };

@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use xmpp_base::runtime::managed;
+use xmpp_base::runtime::ticks;
 use xmpp_core::router::Limits;
 use xmpp_node_api::admin::{DomainStatus, Reloaded};
 use xmpp_node_api::config::Config;
 use xmpp_node_api::status::OverriddenKey;
-use xmpp_base::runtime::managed;
-use xmpp_base::runtime::ticks;
 
 use super::Node;
 use super::parts::differing_limits;

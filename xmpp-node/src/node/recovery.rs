@@ -11,12 +11,15 @@ mod backup;
 mod input;
 
 use std::io::{self, BufRead};
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use secrecy::ExposeSecret as _;
 use tokio::time::{Instant, sleep};
+use xmpp_base::runtime::managed;
+use xmpp_base::security::identity::Identity;
+use xmpp_base::security::sealing;
+use xmpp_base::security::tls::authorities;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
@@ -24,10 +27,6 @@ use xmpp_node_api::backup::{Contents, DomainCa};
 use xmpp_node_api::config::cluster_id_fault;
 use xmpp_node_api::status::{DIFFERS, OUTDATED};
 use xmpp_replication::consensus::recovery;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::identity::Identity;
-use xmpp_base::security::sealing;
-use xmpp_base::security::tls::authorities;
 
 use self::input::{reading, sealing_key};
 use super::Node;
@@ -279,7 +278,7 @@ impl Node {
 
     /// The address through which this node joins, if it does.
     pub(super) fn joins_through(&self) -> Option<String> {
-        let identity = self.identity.lock().unwrap_or_else(PoisonError::into_inner);
+        let identity = self.identity.lock();
         identity.as_ref()?.joining().map(str::to_owned)
     }
 }

@@ -13,12 +13,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use secrecy::SecretBox;
+use xmpp_base::runtime::config_file;
+use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Network, Timing};
 use xmpp_web::{Certificate, CertificateFiles};
 use zeroize::Zeroizing;
-use xmpp_base::runtime::config_file;
-use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 
 pub use self::size_keys::SizeKeys;
 use crate::auth::extdisco::Relays;

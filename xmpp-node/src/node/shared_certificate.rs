@@ -6,9 +6,9 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tokio::task::spawn_blocking;
 use tracing::{info, warn};
-use xmpp_core::modules::shared_certificate::{self, Command};
 use xmpp_base::runtime::ticks;
 use xmpp_base::security::tls::authorities::shared;
+use xmpp_core::modules::shared_certificate::{self, Command};
 
 use super::Node;
 

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tracing::warn;
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::{federation, sizing};
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::config::Limits;
 use xmpp_node_api::status::SizeStatus;
-use xmpp_base::runtime::ticks;
 
 use super::Node;
 use super::open_files::Shares;

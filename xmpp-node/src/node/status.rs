@@ -10,8 +10,8 @@ mod names;
 pub(crate) mod services;
 
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::status::{
@@ -46,7 +46,7 @@ impl Since {
     /// When the role of this node, or the leader, changed last. It is called often enough to notice
     /// each change.
     fn state(&self, state: RoleAndLeader) -> Timestamp {
-        let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut inner = self.inner.lock();
         match inner.state {
             Some((known, since)) if known == state => since,
             _ => inner.state.insert((state, Timestamp::now())).1,
@@ -55,7 +55,7 @@ impl Since {
 
     /// When a member became reachable, or ceased to be.
     pub(crate) fn reachable(&self, id: u64, reachable: bool) -> Timestamp {
-        let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut inner = self.inner.lock();
         let entry = inner
             .reachable
             .entry(id)

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use xmpp_node_api::status::NodeId;
 use xmpp_base::observability::events::Event;
+use xmpp_node_api::status::NodeId;
 
 use super::{Node, WELCOME_PERIOD};
 

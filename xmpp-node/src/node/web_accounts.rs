@@ -7,14 +7,15 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use secrecy::ExposeSecret as _;
 use tracing::warn;
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::web_accounts::{Record, records};
 use xmpp_web::passwords::{self, Account, Change, write_private};
-use xmpp_base::runtime::ticks;
 
 use crate::node::Node;
 
@@ -58,7 +59,7 @@ impl Node {
             return;
         }
         let written = tokio::task::spawn_blocking(move || {
-            let _turn = WRITER.lock().unwrap_or_else(PoisonError::into_inner);
+            let _turn = WRITER.lock();
             if applied(&dir, &owner) >= version {
                 return Ok(());
             }

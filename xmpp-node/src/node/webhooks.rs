@@ -12,11 +12,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio_util::task::AbortOnDropHandle;
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::events::{Feed, feeds};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{WebhookFailure, WebhookStatus};
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::runtime::ticks;
 
 use super::Node;
 

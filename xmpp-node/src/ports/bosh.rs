@@ -21,20 +21,20 @@ pub(crate) mod http;
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
+use xmpp_base::runtime::admission::{Admission, Bounds, Refused, Source};
+use xmpp_base::security::sealing;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::router::{Level, SessionId};
 use xmpp_core::stream::bosh::{self, Condition, Creation, MAX_WAIT, Request, Sid};
 use xmpp_replication::applied_state::Signal;
 use xmpp_replication::peer::Peers;
-use xmpp_base::runtime::admission::{Admission, Bounds, Refused, Source};
-use xmpp_base::runtime::lock;
-use xmpp_base::security::sealing;
 
 use crate::connection::polling::{Exchange, Login, Outcome, PolledStream, Receipt};
 use crate::connection::{StreamContext, Welcome};
@@ -152,7 +152,7 @@ impl Bosh {
         id: SessionId,
         stream: impl Future<Output = Option<PolledStream>> + Send + 'static,
     ) {
-        let mut owned = lock(&self.owned);
+        let mut owned = self.owned.lock();
         if owned.get(&id).is_some_and(|it| !it.is_closed()) {
             return;
         }
@@ -166,7 +166,7 @@ impl Bosh {
                 Some(stream) => stream.serve(inbox).await,
                 None => drop(inbox),
             }
-            if let Entry::Occupied(entry) = lock(&bosh.owned).entry(id)
+            if let Entry::Occupied(entry) = bosh.owned.lock().entry(id)
                 && entry.get().is_closed()
             {
                 entry.remove();
@@ -184,7 +184,7 @@ impl Bosh {
         request: Request,
     ) -> Result<impl Future<Output = (Outcome, Receipt)> + use<>, Outcome> {
         let (reply, outcome) = oneshot::channel();
-        let owned = lock(&self.owned);
+        let owned = self.owned.lock();
         let sent = owned
             .get(&id)
             .ok_or(Outcome::Moved)?
@@ -211,7 +211,7 @@ impl Bosh {
 
     /// Counts a request of a session; `None` if it has too many.
     fn visit(&self, sid: Sid) -> Option<Visit<'_>> {
-        let mut open = lock(&self.open);
+        let mut open = self.open.lock();
         let count = open.entry(sid.session).or_default();
         (*count < REQUESTS).then(|| *count += 1)?;
         Some(Visit {
@@ -338,7 +338,7 @@ impl Drop for Visit<'_> {
     fn drop(&mut self) {
         let id = self.sid.session;
         self.bosh.context.applied.unwatch_session(id, &self.signal);
-        if let Entry::Occupied(mut count) = lock(&self.bosh.open).entry(id) {
+        if let Entry::Occupied(mut count) = self.bosh.open.lock().entry(id) {
             *count.get_mut() -= 1;
             if *count.get() == 0 {
                 count.remove();

@@ -25,20 +25,21 @@ mod routes;
 use std::convert::Infallible;
 use std::net::IpAddr;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
-use xmpp_core::stream::bosh::INACTIVITY;
 use xmpp_base::runtime::admission::{ConnectionPermit, Unauthenticated};
 use xmpp_base::runtime::stream_threads;
+use xmpp_core::stream::bosh::INACTIVITY;
 
 use self::routes::UpgradeRequest;
 use crate::connection::Welcome;
@@ -154,11 +155,7 @@ where
             return None;
         }
     }
-    let asked = conversation
-        .asked
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .take()?;
+    let asked = conversation.asked.lock().take()?;
     let admitted = asked.admitted.or_else(|| Some((permit, waiting?)))?;
     Some((asked.upgrade.await.ok()?, asked.token, admitted))
 }

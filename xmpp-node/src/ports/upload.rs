@@ -28,10 +28,10 @@ use hyper::header::{self, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
 use tokio::sync::{Mutex, Notify};
 use tokio::time::timeout;
+use xmpp_base::runtime::admission::Source;
 use xmpp_core::modules::store::{self, Failure, Page, Query};
 use xmpp_core::modules::upload::{FileId, Head, Keys, uploads};
 use xmpp_replication::consensus::Consensus;
-use xmpp_base::runtime::admission::Source;
 
 use self::bucket::Opened;
 use self::receive::Pace;

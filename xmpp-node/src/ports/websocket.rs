@@ -30,11 +30,11 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use tokio_tungstenite::tungstenite::protocol::{CloseFrame, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
+use xmpp_base::runtime::admission::{ConnectionPermit, Unauthenticated};
 use xmpp_core::framer::{Frame, Framer};
 use xmpp_core::ns;
 use xmpp_core::scram::Channel;
 use xmpp_core::stream::websocket::{from_stream, to_stream};
-use xmpp_base::runtime::admission::{ConnectionPermit, Unauthenticated};
 
 use crate::connection::{self, Identification, StreamContext};
 use gauge::{Gauge, SizeLimit, TooLong};

@@ -12,15 +12,15 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{error, warn};
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_base::security::identity::Identity;
+use xmpp_base::security::tls;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 use xmpp_node_api::status::Readiness;
-use xmpp_base::observability::metrics::Metrics;
 use xmpp_replication::consensus::recovery::stored_members;
 use xmpp_replication::peer::{Hello, Peers, Service, StreamEnds};
 use xmpp_replication::poison::exchange::{KIND, Report, verdict};
 use xmpp_replication::poison::{Fault, Halt, Verdict};
-use xmpp_base::security::identity::Identity;
-use xmpp_base::security::tls;
 
 use crate::admin::health::Health;
 use crate::admin::{self, Control, WriteBackup};

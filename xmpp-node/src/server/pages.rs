@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use tokio_util::task::TaskTracker;
 use tracing::{error, info};
-use xmpp_web::{Passwords, Site};
 use xmpp_base::runtime::workers::OnWorkers;
+use xmpp_web::{Passwords, Site};
 
 use crate::admin;
 use crate::node::Node;

@@ -11,10 +11,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tracing::{info, warn};
+use xmpp_base::security::identity::{STORE, STORE_PREFIX, sync_parent};
 use xmpp_node_api::config;
 use xmpp_node_api::status::NodeId;
 use xmpp_store::{Database, Error, Sqlite};
-use xmpp_base::security::identity::{STORE, STORE_PREFIX, sync_parent};
 
 use super::gap::Gap;
 
@@ -50,7 +50,7 @@ impl Embedded {
     pub(crate) fn open(&self, cluster: &str) -> Result<Arc<dyn Database>, Error> {
         self.prepare()?;
         #[cfg(feature = "simulation")]
- if let Some(host) = crate::simulation::host() {
+        if let Some(host) = crate::simulation::host() {
             return host.open_store(&self.dir);
         }
         Ok(Arc::new(Sqlite::open(&self.dir, cluster)?))

@@ -3,21 +3,22 @@
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use parking_lot::{Mutex, MutexGuard};
 use secrecy::{ExposeSecret as _, SecretSlice};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use tracing::{debug, info, warn};
+use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Budget;
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_store::{Database, Epoch, Error, Shared};
 use zeroize::Zeroizing;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::sealing::{SealingError, SealingKey};
 
 use super::backend::{Backend, Place, Server};
 use super::{CATCH_UP, SLOW, Store, blocking};
@@ -114,7 +115,7 @@ pub(super) struct Seen {
 impl External {
     /// Blocks.
     fn database(&self) -> Result<Arc<dyn Shared>, Error> {
-        let mut known = self.database.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.database.lock();
         if let Some(database) = &*known {
             return Ok(Arc::clone(database));
         }
@@ -160,7 +161,7 @@ impl External {
     }
 
     pub(super) fn seen(&self) -> MutexGuard<'_, Seen> {
-        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+        self.seen.lock()
     }
 
     pub(super) fn cursor(&self) -> u64 {
@@ -264,7 +265,7 @@ impl Store {
             bytes,
         });
         // What was given up for one move is not given up for the next.
-        self.lock().waived = 0;
+        self.shared.lock().waived = 0;
         // All callers must share one view of each database.
         self.plan.compare_and_swap(&known, plan);
         self.plan()

@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::info;
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::store::{Change, Command, journal};
 use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Error, Found};
-use xmpp_base::runtime::ticks;
 
 use super::external::{External, Plan, WAITS};
 use super::gap::Gap;

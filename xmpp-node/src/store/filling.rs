@@ -25,7 +25,7 @@ impl Writer<'_> {
     /// whole files could lose all copies.
     pub(super) async fn mend(&mut self) -> Result<(), Error> {
         let store = self.store;
-        let numbers: Vec<u64> = store.lock().bad_rows.keys().copied().collect();
+        let numbers: Vec<u64> = store.shared.lock().bad_rows.keys().copied().collect();
         'rows: for number in numbers {
             for source in store.others() {
                 if let Some(batch) = store
@@ -39,12 +39,12 @@ impl Writer<'_> {
                         from = source.name,
                         "replacing a damaged row of the store"
                     );
-                    store.lock().bad_rows.remove(&number);
+                    store.shared.lock().bad_rows.remove(&number);
                     self.purge_at.get_or_insert_with(Instant::now);
                     continue 'rows;
                 }
             }
-            store.lock().bad_rows.insert(number, true);
+            store.shared.lock().bad_rows.insert(number, true);
         }
         Ok(())
     }
@@ -64,7 +64,7 @@ impl Writer<'_> {
             )));
             return self.write(batch).await;
         }
-        store.lock().behind_since = None;
+        store.shared.lock().behind_since = None;
         let mut sources = store.others();
         sources.retain(|it| it.cursor() > after);
         for source in &sources {
@@ -84,7 +84,7 @@ impl Writer<'_> {
         let is_lost = sources
             .iter()
             .all(|it| it.store.state == StoreState::Failed);
-        let waived = store.lock().waived;
+        let waived = store.shared.lock().waived;
         if is_lost && waived.min(trimmed) > after {
             let (gap, database) = (
                 Gap::new(&store.applied.router(), waived),

@@ -17,20 +17,21 @@
 
 use std::collections::BTreeSet;
 use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
+use xmpp_base::runtime::ticks;
+use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_core::modules::store::{Answer, Command, Failure, Query, journal, outline};
 use xmpp_core::router::{self, Router, Session, SessionId, Traffic};
 use xmpp_replication::meter::{Account, Cost, sender_of};
-use xmpp_base::runtime::token_bucket::TokenBucket;
-use xmpp_base::runtime::{lock, ticks};
 
 use super::{QUERY_TIMEOUT, Store, pages};
 
@@ -199,7 +200,9 @@ impl Store {
             && let Some(outline) = outline(&router, lookup, page)
         {
             charge(account, &answer);
-            lock(&self.pages).insert(number, lookup.query.clone(), answer);
+            self.pages
+                .lock()
+                .insert(number, lookup.query.clone(), answer);
             return Command::Defer(session, number, outline);
         }
         Command::Answer(session, number, answer)
@@ -207,7 +210,7 @@ impl Store {
 
     /// Takes the query and the page of a lookup, if this node still has them.
     pub(crate) fn take_page(&self, lookup: u64) -> Option<(Query, Answer)> {
-        lock(&self.pages).take(lookup)
+        self.pages.lock().take(lookup)
     }
 
     /// The account that pays for the queries of a session.
@@ -256,7 +259,7 @@ impl Share {
         let now = Instant::now();
         let wait = {
             // An answer waits for the earlier ones only, since it may be larger than a burst.
-            let mut bucket = lock(&self.bucket);
+            let mut bucket = self.bucket.lock();
             let wait = bucket.wait(Duration::ZERO, BURST, now);
             bucket.take(
                 Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND),

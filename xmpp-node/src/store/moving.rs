@@ -11,10 +11,10 @@ use std::time::Duration;
 use futures::future::{OptionFuture, join4};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, info, warn};
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::store::{Command, journal};
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_store::Batch;
-use xmpp_base::runtime::ticks;
 
 use super::backend::Place;
 use super::external::Plan;
@@ -236,7 +236,7 @@ impl Store {
     pub(super) async fn await_embedded(&self) {
         let mut changes = self.applied.store_backend();
         while !self.plan().backend.has_embedded() {
-            let database = self.lock().database.take();
+            let database = self.shared.lock().database.take();
             // A connection that closes later would delete the WAL of the next store.
             while database
                 .as_ref()
@@ -260,7 +260,7 @@ impl Store {
                 sleep(RETRY).await;
                 continue;
             }
-            *self.lock() = super::Shared::default();
+            *self.shared.lock() = super::Shared::default();
             self.written.send_replace(0);
             let embedded = self.embedded.clone();
             if let Err(error) = blocking(move || embedded.delete()).await {

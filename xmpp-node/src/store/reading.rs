@@ -63,7 +63,7 @@ impl Store {
                 }
                 // A long write, such as a step of the index, does not block reading. It was avoided
                 // only because the disk may hang.
-                let is_slow = self.lock().is_slow();
+                let is_slow = self.shared.lock().is_slow();
                 if is_slow && let Some(answer) = self.query_local(cursor, query, true).await {
                     return ("local", answer);
                 }
@@ -131,7 +131,7 @@ impl Store {
 
     /// Whether the store is full, but lacks no record of this collection up to `cursor`.
     fn is_spared(&self, collection: Collection, cursor: u64) -> bool {
-        let (erased, written) = (self.lock().erased_ahead, *self.written.borrow());
+        let (erased, written) = (self.shared.lock().erased_ahead, *self.written.borrow());
         erased.is_some_and(|erased| {
             journal(&self.applied.router()).spares(collection, (written, cursor), erased)
         })
@@ -139,7 +139,7 @@ impl Store {
 
     /// What a full store lacks of this collection, if the journal has it all.
     fn unwritten(&self, collection: Collection, cursor: u64) -> Option<Batch> {
-        let (is_full, after) = (self.lock().is_full(), *self.written.borrow());
+        let (is_full, after) = (self.shared.lock().is_full(), *self.written.borrow());
         let router = self.applied.router();
         let journal = journal(&router);
         (is_full && journal.trimmed() <= after && cursor <= journal.last()).then(|| Batch {
@@ -154,7 +154,7 @@ impl Store {
     pub(super) async fn catch_up(&self, cursor: u64) -> Option<()> {
         let is_behind = *self.written.borrow() < cursor;
         {
-            let shared = self.lock();
+            let shared = self.shared.lock();
             if shared.is_slow() || (is_behind && shared.obstacle.is_some()) {
                 return None;
             }
@@ -192,7 +192,7 @@ impl Store {
                 .read(move |database| (work(database), permit).0)
                 .await;
         }
-        let database = self.lock().database.clone()?;
+        let database = self.shared.lock().database.clone()?;
         // The thread keeps the permit, also if nobody waits for it any more.
         let result = blocking(move || (work(&*database), permit).0).await;
         result.inspect_err(|error| self.note_read_error(error)).ok()
@@ -201,7 +201,7 @@ impl Store {
     pub(super) fn note_read_error(&self, error: &Error) {
         tracing::debug!(%error, "the store cannot be read");
         match error {
-            Error::Row(number) if self.lock().note_bad_row(*number) => {}
+            Error::Row(number) if self.shared.lock().note_bad_row(*number) => {}
             Error::Row(_) | Error::Damaged(_) => self.note_damage(error),
             _ => return,
         }

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::retraction::Search;
 use xmpp_core::modules::store::{Failure, Page, journal};
-use xmpp_base::runtime::ticks;
 
 use super::Store;
 

@@ -3,8 +3,8 @@
 
 use std::time::{Duration, SystemTime};
 
-use xmpp_core::modules::shares::{Disk, disk_report, needs_disk_reports};
 use xmpp_base::runtime::ticks;
+use xmpp_core::modules::shares::{Disk, disk_report, needs_disk_reports};
 
 use super::{Store, blocking};
 
@@ -15,7 +15,7 @@ pub(super) async fn run(store: &Store) {
     let mut end = store.applied.journal_end();
     loop {
         ticks::next(PERIOD).await;
-        let used = store.lock().bytes;
+        let used = store.shared.lock().bytes;
         if !needs_disk_reports(&store.applied.router(), used) {
             // The sender lives as long as the store.
             _ = end.changed().await;
@@ -46,7 +46,7 @@ async fn measure(store: &Store) -> Option<Disk> {
     let snapshot = store.consensus.snapshot_bytes();
     let (free, reserve) = blocking(move || embedded.space(snapshot)).await.ok()?;
     Some(Disk {
-        used: store.lock().bytes,
+        used: store.shared.lock().bytes,
         free: free.saturating_sub(reserve),
     })
 }

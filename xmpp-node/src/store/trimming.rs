@@ -9,9 +9,9 @@
 use std::time::Duration;
 
 use tokio::time::timeout;
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::store::{Settings, budget, journal};
 use xmpp_node_api::status::StoreState;
-use xmpp_base::runtime::ticks;
 
 use super::Store;
 use super::moving::embedded_cursor;

@@ -15,10 +15,10 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{info, warn};
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::store::{Change, journal};
 use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Database, Error};
-use xmpp_base::runtime::ticks;
 
 use self::indexing::Indexing;
 use super::{Store, blocking};
@@ -65,14 +65,14 @@ pub(super) async fn run(store: &Store) {
         } else {
             StoreState::Failed
         };
-        store.lock().behind_since = None;
-        store.lock().erased_ahead = None;
+        store.shared.lock().behind_since = None;
+        store.shared.lock().erased_ahead = None;
         store.set_obstacle(Some((state, error.to_string())));
         if let Error::Damaged(_) | Error::Foreign(_) = error {
             store.note_damage(&error);
         }
         // Closing may wait for the disk.
-        let database = store.lock().database.take();
+        let database = store.shared.lock().database.take();
         let _ = store
             .work(move || {
                 drop(database);
@@ -85,7 +85,7 @@ pub(super) async fn run(store: &Store) {
                 Ok(()) => {
                     warn!("moved the damaged store aside; rebuilding the store");
                     store.written.send_replace(0);
-                    let mut shared = store.lock();
+                    let mut shared = store.shared.lock();
                     (shared.damage, shared.synced) = (None, 0);
                     shared.bad_rows.clear();
                     continue;
@@ -109,7 +109,7 @@ impl<'a> Writer<'a> {
             Ok((database.sync()?, database.bytes()?, database))
         });
         let (written, bytes, database) = opened.await?;
-        let mut shared = store.lock();
+        let mut shared = store.shared.lock();
         (shared.database, shared.synced, shared.bytes) =
             (Some(Arc::clone(&database)), written, bytes);
         store.written.send_replace(written);
@@ -138,7 +138,7 @@ impl<'a> Writer<'a> {
     async fn turn(&mut self) -> Result<(), Error> {
         if self.store.is_replaceable() {
             return Err(Error::Damaged(
-                self.store.lock().damage.clone().unwrap_or_default(),
+                self.store.shared.lock().damage.clone().unwrap_or_default(),
             ));
         }
         let began = Instant::now();
@@ -154,7 +154,7 @@ impl<'a> Writer<'a> {
                 if is_written {
                     self.note_complete().await?;
                 }
-                let mut shared = self.store.lock();
+                let mut shared = self.store.shared.lock();
                 shared.behind_since =
                     (is_written && has_more).then(|| shared.behind_since.unwrap_or(began));
                 is_written && has_more
@@ -212,7 +212,7 @@ impl<'a> Writer<'a> {
             }
             Err(error) => return Err(error),
         }
-        self.store.lock().erased_ahead = None;
+        self.store.shared.lock().erased_ahead = None;
         self.store.written.send_replace(self.written);
         self.indexing.note_change();
         if erases {
@@ -223,8 +223,8 @@ impl<'a> Writer<'a> {
 
     async fn note_complete(&mut self) -> Result<(), Error> {
         self.stuck_since = None;
-        self.store.lock().waived = 0;
-        if self.store.lock().obstacle.is_some() {
+        self.store.shared.lock().waived = 0;
+        if self.store.shared.lock().obstacle.is_some() {
             // A member may be removed as soon as this one says that it is complete.
             self.sync().await?;
             self.store.set_obstacle(None);
@@ -244,7 +244,7 @@ impl<'a> Writer<'a> {
             .work(move || Ok((database.sync()?, database.bytes()?)))
             .await?;
         self.synced = (synced, began);
-        let mut shared = self.store.lock();
+        let mut shared = self.store.shared.lock();
         (shared.synced, shared.bytes) = (synced, bytes);
         Ok(())
     }
@@ -252,13 +252,13 @@ impl<'a> Writer<'a> {
     async fn purge(&mut self) -> Result<(), Error> {
         let database = Arc::clone(&self.database);
         let began = Instant::now();
-        let is_full = self.store.lock().is_full();
+        let is_full = self.store.shared.lock().is_full();
         let purged = self.store.work(move || {
             let has_more = database.purge()? || database.compact(is_full)?;
             Ok((has_more, database.bytes()?))
         });
         let (has_more, bytes) = purged.await?;
-        self.store.lock().bytes = bytes;
+        self.store.shared.lock().bytes = bytes;
         self.purged_at = Instant::now();
         self.indexing.note_change();
         // The log needs the same disk, so a purge takes at most half of the time.
@@ -279,7 +279,7 @@ impl<'a> Writer<'a> {
                 Ok((database.index()?, database.bytes()?))
             });
             let (has_more, bytes) = indexed.await?;
-            store.lock().bytes = bytes;
+            store.shared.lock().bytes = bytes;
             Ok(has_more)
         };
         match self.indexing.run(store, step).await {
@@ -290,7 +290,7 @@ impl<'a> Writer<'a> {
 
     async fn wait(&self) {
         let (is_hindered, is_damaged) = {
-            let shared = self.store.lock();
+            let shared = self.store.shared.lock();
             (
                 shared.obstacle.is_some(),
                 shared.damage.is_some() || !shared.bad_rows.is_empty(),
@@ -354,15 +354,15 @@ impl Store {
         &self,
         work: impl FnOnce() -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {
-        self.lock().busy_since = Some(Instant::now());
+        self.shared.lock().busy_since = Some(Instant::now());
         let result = blocking(work).await;
-        self.lock().busy_since = None;
+        self.shared.lock().busy_since = None;
         result
     }
 
     /// Whether the store is damaged, and another member can fill a new one.
     fn is_replaceable(&self) -> bool {
-        let is_damaged = self.lock().damage.is_some();
+        let is_damaged = self.shared.lock().damage.is_some();
         is_damaged
             && self
                 .others()
@@ -372,7 +372,7 @@ impl Store {
 
     /// Logs each change of the state once.
     pub(super) fn set_obstacle(&self, obstacle: Option<(StoreState, String)>) {
-        let before = std::mem::replace(&mut self.lock().obstacle, obstacle.clone());
+        let before = std::mem::replace(&mut self.shared.lock().obstacle, obstacle.clone());
         match obstacle {
             _ if before.map(|it| it.0) == obstacle.as_ref().map(|it| it.0) => {}
             None => info!("the store is complete"),

@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use maud::{Markup, html};
 use tracing::Level;
+use xmpp_base::runtime::managed;
 use xmpp_doctor::{Finding, Platform, Severity, status::findings};
 use xmpp_node_api::admin::JitsiDetails;
 use xmpp_node_api::status::{
@@ -16,7 +17,6 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_web::log::{Filter, ring};
 use xmpp_web::logs::table;
 use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};
-use xmpp_base::runtime::managed;
 
 use super::overview::{self, Figures};
 use super::picture;

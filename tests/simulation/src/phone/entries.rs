@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use xmpp_node_api::admin::Request;
 use xmpp_node::admin::Control as _;
+use xmpp_node_api::admin::Request;
 
 use super::steady::cluster;
 use crate::world::World;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use xmpp_core::ns;
 use xmpp_core::router::{Command, Level, Limits};
-use xmpp_node_api::config::{Clients, Timing};
 use xmpp_node::connection::Welcome;
+use xmpp_node_api::config::{Clients, Timing};
 
 use super::{Client, DIES, LIVES, OTHER, TIMEOUT_MS, at_desk, plain};
 use crate::host::{DOMAIN, Setup};

@@ -13,7 +13,7 @@ use std::time::Duration;
 use rustix::stdio::{dup2_stderr, dup2_stdout};
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::{warn};
+use crate::warn;
 
 /// The size from which a new file is begun. The last one is kept as `<name>.log.1`.
 pub const MOST_BYTES: u64 = 16 << 20;

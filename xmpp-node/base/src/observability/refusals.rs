@@ -18,17 +18,17 @@
 mod clients;
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use parking_lot::{Mutex, MutexGuard};
 use xmpp_node_api::status::{ClientRefusal, ClientRefusalCause, RefusalReason, RefusalStatus};
 use xmpp_node_api::time::Timestamp;
 
+use crate::info;
 use crate::observability::events::Event;
 use crate::runtime::admission::Source;
 use crate::runtime::token_bucket::TokenBucket;
 use clients::ClientRefusals;
-use crate::{info};
 
 /// Records of bridges: as many as a cluster can have of them.
 pub const BRIDGES: usize = 4096;
@@ -193,7 +193,7 @@ impl Refusals {
     }
 
     fn tables(&self) -> MutexGuard<'_, Tables> {
-        self.tables.lock().unwrap_or_else(PoisonError::into_inner)
+        self.tables.lock()
     }
 }
 

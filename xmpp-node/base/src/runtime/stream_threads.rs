@@ -19,8 +19,8 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
+use crate::debug;
 use crate::runtime::ticks;
-use crate::{debug};
 
 /// The threads belong to the process: a node may begin anew within it.
 static POOL: OnceLock<Pool> = OnceLock::new();

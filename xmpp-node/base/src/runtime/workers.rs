@@ -21,19 +21,20 @@ mod stopwatch;
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::{Arc, Condvar, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Instant;
 
+use parking_lot::{Condvar, Mutex};
 use tokio::sync::{Notify, oneshot};
 use xmpp_web::server::Welcome;
 
 use crate::runtime::source::Source;
+use crate::warn;
 use budget::Budget;
 pub use queue::Rank;
 use queue::{Queue, Ticket};
-use crate::{warn};
 pub use stopwatch::{Paused, Stopwatch};
 
 /// Lets this process use worker threads, which start with the first job. Until then, callers do
@@ -64,10 +65,7 @@ impl Requester {
 
     /// Lets a worker do `work`. If this future is dropped before a worker has begun, the work is
     /// not done.
-    pub async fn run<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> T + Send + 'static,
-    ) -> T {
+    pub async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
         if !IS_ENABLED.load(Ordering::Relaxed) || *THREADS == 0 {
             return work();
         }
@@ -75,7 +73,7 @@ impl Requester {
         let _paused = self.stopwatch.pause();
         let (sender, outcome) = oneshot::channel();
         let job = move || drop(sender.send(catch_unwind(AssertUnwindSafe(work))));
-        let _queued = Queued(jobs().push(self.rank, self.source, Box::new(job)));
+        let _queued = Queued(JOBS.lock().push(self.rank, self.source, Box::new(job)));
         ADDED.notify_one();
         match outcome.await {
             Ok(Ok(value)) => value,
@@ -138,17 +136,13 @@ struct Queued(Ticket);
 
 impl Drop for Queued {
     fn drop(&mut self) {
-        let job = jobs().remove(self.0);
+        let job = JOBS.lock().remove(self.0);
         // The job may own a socket, which is closed without the lock.
         drop(job);
     }
 }
 
 type Job = Box<dyn FnOnce() + Send>;
-
-fn jobs() -> MutexGuard<'static, Queue<Job>> {
-    JOBS.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// Starts the workers, and returns their number. If the system allows none, the callers do their
 /// work themselves.
@@ -180,12 +174,12 @@ fn work(budget: Budget) {
 }
 
 fn next_job() -> Job {
-    let mut jobs = jobs();
+    let mut jobs = JOBS.lock();
     loop {
         if let Some(job) = jobs.pop() {
             return job;
         }
-        jobs = ADDED.wait(jobs).unwrap_or_else(PoisonError::into_inner);
+        ADDED.wait(&mut jobs);
     }
 }
 

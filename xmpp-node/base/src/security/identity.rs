@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 pub use self::private::write_for_owner_alone;
 use crate::runtime::managed;
 use crate::security::sealing::{self, SealingKey};
-use crate::{warn};
+use crate::warn;
 
 /// The identity on the volume. See the module documentation.
 #[derive(Debug)]
@@ -367,11 +367,7 @@ fn parse_id(text: &str) -> Option<u64> {
 }
 
 /// Replaces a file, so that a crash leaves either its old or its new content.
-pub fn write_atomically(
-    dir: &Path,
-    name: &str,
-    content: &[u8],
-) -> Result<(), IdentityError> {
+pub fn write_atomically(dir: &Path, name: &str, content: &[u8]) -> Result<(), IdentityError> {
     let path = dir.join(name);
     let write = || {
         let part = dir.join(format!("{name}.part"));

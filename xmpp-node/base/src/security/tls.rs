@@ -38,10 +38,11 @@ mod swapped;
 mod verify;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::ArcSwap;
+use parking_lot::{Mutex, MutexGuard};
 use rustls::client::danger::ServerCertVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, ResolvesServerCert, WebPkiClientVerifier};
@@ -137,7 +138,7 @@ impl Tls {
     /// The invitations that this node has issued to hosts.
     pub fn invitations(&self) -> MutexGuard<'_, Register> {
         let invitations = self.invitations.lock();
-        invitations.unwrap_or_else(PoisonError::into_inner)
+        invitations
     }
 
     /// The peer port's configuration for invited hosts, which have no certificate yet; `None`: this

@@ -11,12 +11,11 @@
 //! Bounds: one entry for each member that this node sends entries to.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use xmpp_core::router::{ApplyEvent, NodeRecord, Router, SessionId, sessions_of};
 
-use super::lock;
 use crate::proposals::CHUNKS_AT_ONCE;
 
 /// A node that does not know of more commits would soon hold its further commands back.
@@ -48,7 +47,8 @@ struct Watched {
 impl CommitInterest {
     /// The index of the last entry that concerns a node, and changes of it.
     pub(crate) fn of(&self, node: u64) -> watch::Receiver<u64> {
-        lock(&self.watched)
+        self.watched
+            .lock()
             .entry(node)
             .or_default()
             .index
@@ -57,7 +57,7 @@ impl CommitInterest {
 
     /// Records that a node, or every node, waits for the entries up to `index`.
     pub(crate) fn raise(&self, node: Option<u64>, index: u64) {
-        for (id, watched) in lock(&self.watched).iter() {
+        for (id, watched) in self.watched.lock().iter() {
             if node.is_none_or(|node| node == *id) {
                 watched.raise(index);
             }
@@ -67,7 +67,7 @@ impl CommitInterest {
     /// Looks at an entry before it is applied. It has no senders unless it is small, and only of
     /// clients.
     pub(super) fn senders(&self, batch: &[u8], router: &Router) -> Option<Senders> {
-        if self.has_small_windows || batch.len() > SMALL_BYTES || lock(&self.watched).is_empty() {
+        if self.has_small_windows || batch.len() > SMALL_BYTES || self.watched.lock().is_empty() {
             return None;
         }
         let sender = |id| {
@@ -97,7 +97,7 @@ impl CommitInterest {
             };
             at == node && !senders.is_some_and(|it| it.contains(&(*id, end)))
         };
-        lock(&self.watched).retain(|node, watched| {
+        self.watched.lock().retain(|node, watched| {
             let before = std::mem::replace(&mut watched.record, router.node(*node));
             let waits = match (senders, before, watched.record) {
                 (Some(_), Some(before), Some(now)) if before.run == now.run => {

@@ -1,12 +1,10 @@
 //! How the applied state wakes a stream.
 
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use xmpp_core::router::Refusal;
-
-use super::lock;
 
 /// Wakes a stream when its session has changed. The stream reads most changes from the router. A
 /// probe and a refusal are events, which the router does not keep, so they are here.
@@ -32,7 +30,7 @@ impl Signal {
 
     /// Why this node's request for the session was refused, if it was.
     pub fn take_refusal(&self, request: u64) -> Option<Refusal> {
-        let refused = lock(&self.refusal).take_if(|(of, _)| *of == request);
+        let refused = self.refusal.lock().take_if(|(of, _)| *of == request);
         refused.map(|(_, refusal)| refusal)
     }
 

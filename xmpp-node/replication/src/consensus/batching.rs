@@ -20,18 +20,18 @@
 use std::collections::VecDeque;
 use std::ops::Add;
 use std::pin::pin;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::FuturesOrdered;
 use openraft::impls::ProgressResponder;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
-use xmpp_core::router::BatchBuilder;
 use xmpp_base::observability::trace::{self, Step};
-use xmpp_base::{warn};
+use xmpp_base::warn;
+use xmpp_core::router::BatchBuilder;
 
 use super::StateMachine;
 use super::batch_linger::{Amount, Linger};
@@ -72,7 +72,7 @@ impl Proposer {
     /// Queues a chunk, given in pieces of which the first is its header. If there is no room, the
     /// node that sent it sends it again.
     pub(super) fn push(&self, pieces: Vec<Bytes>) {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         if queue.iter().map(|chunk| chunk.bytes).sum::<usize>() >= QUEUE_BYTES {
             return;
         }
@@ -87,7 +87,7 @@ impl Proposer {
 
     /// Forgets all chunks.
     pub(super) fn clear(&self) {
-        self.lock().clear();
+        self.queue.lock().clear();
     }
 
     /// Proposes until the Raft core ends. `pipeline` says how many entries fill a round trip.
@@ -183,7 +183,7 @@ impl Proposer {
 
     /// What waits, and since when.
     fn gathered(&self) -> (Amount, Option<Instant>) {
-        let queue = self.lock();
+        let queue = self.queue.lock();
         let amount = Amount {
             chunks: queue.len(),
             bytes: queue.iter().map(|chunk| chunk.bytes).sum(),
@@ -193,7 +193,7 @@ impl Proposer {
 
     /// Takes the chunks for one entry, which gets this time stamp.
     fn take(&self, stamp: u64) -> (Batch, Amount) {
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         let mut amount = Amount::default();
         for chunk in queue.iter() {
             if amount.chunks > 0 && amount.bytes + chunk.bytes > ENTRY_BYTES {
@@ -208,9 +208,5 @@ impl Proposer {
             pieces.iter().for_each(|piece| batch.encoded(piece));
         }
         (Batch(batch.finish()), amount)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, VecDeque<Chunk>> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

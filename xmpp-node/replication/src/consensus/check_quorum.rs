@@ -16,9 +16,9 @@ use std::time::Duration;
 
 use openraft::raft::VoteRequest;
 use tokio::time::Instant;
+use xmpp_base::warn;
 use xmpp_core::backoff;
 use xmpp_node_api::status::NodeRole;
-use xmpp_base::{warn};
 
 use super::progress::Lasting;
 use super::types::{LogId, Vote};

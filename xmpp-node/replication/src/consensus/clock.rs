@@ -5,8 +5,8 @@
 //! far from the median of all takes that.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use xmpp_node_api::time::Timestamp;
 
@@ -21,27 +21,23 @@ impl Clocks {
     /// Notes the time of a member, or that it tells none.
     pub(super) fn note(&self, id: u64, time: Option<u64>) {
         match time {
-            Some(time) => self.lock().insert(id, (time, Instant::now())),
-            None => self.lock().remove(&id),
+            Some(time) => self.0.lock().insert(id, (time, Instant::now())),
+            None => self.0.lock().remove(&id),
         };
     }
 
     /// Forgets all but these members.
     pub(super) fn retain(&self, members: &[u64]) {
-        self.lock().retain(|id, _| members.contains(id));
+        self.0.lock().retain(|id, _| members.contains(id));
     }
 
     /// In milliseconds since 1970.
     pub(super) fn now(&self) -> u64 {
-        let (told, now) = (self.lock(), Instant::now());
+        let (told, now) = (self.0.lock(), Instant::now());
         let others = told
             .values()
             .map(|(time, at)| time.saturating_add((now - *at).as_millis() as u64));
         agreed(Timestamp::now().unix_ms(), others)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, (u64, Instant)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -4,14 +4,15 @@
 
 mod turn;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
 use openraft::async_runtime::WatchReceiver as _;
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
-use xmpp_base::runtime::{lock, ticks};
+use xmpp_base::runtime::ticks;
 
 use super::lagging::SHARES;
 use super::{Consensus, rpc};
@@ -41,12 +42,12 @@ pub(super) struct Compaction {
 impl Compaction {
     /// Asks for a snapshot that covers this entry, however short the log is.
     pub(super) fn request(&self, index: u64) {
-        *lock(&self.requested) = Some(index);
+        *self.requested.lock() = Some(index);
     }
 
     /// Tells another member how far this one is with its next snapshot.
     pub(super) fn answer(&self) -> Bytes {
-        rpc::encode(&lock(&self.turn).phase)
+        rpc::encode(&self.turn.lock().phase)
     }
 }
 
@@ -92,13 +93,17 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         );
         if at_snapshot.0 != snapshot {
             (at_snapshot, is_next) = ((snapshot, replies), false);
-            *lock(&consensus.compaction.turn) = Turn::default();
+            *consensus.compaction.turn.lock() = Turn::default();
         }
         let work = replies.saturating_sub(at_snapshot.1) * REPLY_BYTES;
         let grown = consensus.log.bytes_since(snapshot) + work;
 
         let need = need(&consensus, snapshot, grown, enough);
-        let phase = lock(&consensus.compaction.turn).advance(need, is_next, Instant::now());
+        let phase = consensus
+            .compaction
+            .turn
+            .lock()
+            .advance(need, is_next, Instant::now());
         let writes = phase == Phase::Writing;
         consensus.lagging.set_replaced(snapshot.filter(|_| writes));
         if writes && consensus.raft.trigger().snapshot().await.is_err() {
@@ -109,7 +114,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
 /// The need for a snapshot after the one that covers the entries up to `snapshot`.
 fn need(consensus: &Consensus, snapshot: Option<u64>, grown: u64, enough: u64) -> Need {
-    let requested = *lock(&consensus.compaction.requested);
+    let requested = *consensus.compaction.requested.lock();
     let is_requested =
         snapshot < requested && requested <= Some(*consensus.applied.index().borrow());
     let is_due = (is_requested || grown > enough)
@@ -126,7 +131,7 @@ fn need(consensus: &Consensus, snapshot: Option<u64>, grown: u64, enough: u64) -
 /// Whether this member waits for its turn, and no other goes first. It has shown for a whole period
 /// that it waits, so two members that ask at once see each other.
 async fn is_next(consensus: &Consensus) -> bool {
-    if lock(&consensus.compaction.turn).phase != Phase::Waiting {
+    if consensus.compaction.turn.lock().phase != Phase::Waiting {
         return false;
     }
 

@@ -26,17 +26,18 @@ mod verdict;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
+use parking_lot::Mutex;
 use tokio::time::Instant;
+use xmpp_base::observability::events::Event;
+use xmpp_base::{info, warn};
 use xmpp_core::router::Router;
 use xmpp_node_api::status::Divergence;
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::observability::events::Event;
-use xmpp_base::{info, warn};
 
 pub(super) use self::samples::Samples;
 use self::verdict::{Answer, Point, Question, Relation, Verdict};
@@ -99,7 +100,7 @@ impl Comparison {
 
     /// Whether this node must not begin to take part.
     pub(super) fn holds_back(&self) -> bool {
-        let known = self.lock();
+        let known = self.known.lock();
         known.record.is_some() || known.undecided.is_some()
     }
 
@@ -107,7 +108,7 @@ impl Comparison {
     /// [`rescue`].
     pub(super) fn may_compact(&self) -> bool {
         let applied = self.samples.index();
-        let known = self.lock();
+        let known = self.known.lock();
         // What an isolated node has applied since its last comparison may belong to another log.
         let uncompared = known.isolated && applied > known.intact;
         drop(known);
@@ -116,12 +117,12 @@ impl Comparison {
 
     /// This leader lacks entries that this node knows to be committed.
     pub(super) fn refuse(&self, leader: u64) {
-        self.lock().refused.insert(leader);
+        self.known.lock().refused.insert(leader);
     }
 
     fn question(&self) -> Question {
         let applied = self.samples.index();
-        let mut known = self.lock();
+        let mut known = self.known.lock();
         // Under traffic, the others have had the time since the last comparison to reach a point
         // before it.
         let before = known.asked_at.replace(applied).filter(|at| *at < applied);
@@ -136,17 +137,13 @@ impl Comparison {
             applied,
         }
     }
-
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Consensus {
     /// Why this node has stopped, if its state differs from that of other members.
     #[must_use]
     pub fn divergence(&self) -> Option<Divergence> {
-        let known = self.comparison.lock();
+        let known = self.comparison.known.lock();
         known.record.as_ref().map(|it| it.divergence.clone())
     }
 
@@ -154,7 +151,7 @@ impl Consensus {
     /// has stopped for a difference.
     #[must_use]
     pub fn differs(&self, id: u64) -> bool {
-        self.comparison.lock().missing.contains(&id)
+        self.comparison.known.lock().missing.contains(&id)
     }
 
     /// Compares this node's state with those of all other members, and stops the node or lets it go
@@ -181,11 +178,11 @@ impl Consensus {
     /// the two had differed.
     pub(super) async fn admits_snapshot(&self, leader: u64) -> bool {
         let offer = Some((leader, self.comparison.samples.index()));
-        if self.comparison.lock().snapshot != offer {
+        if self.comparison.known.lock().snapshot != offer {
             if self.compare().await.contains(&leader) {
                 return false;
             }
-            self.comparison.lock().snapshot = offer;
+            self.comparison.known.lock().snapshot = offer;
         }
         !self.comparison.holds_back()
     }
@@ -206,7 +203,7 @@ impl Consensus {
             let answer = rpc::decode("comparison", &answer.await.ok()?).unwrap_or_default();
             let term_at = |index| samples.term_at(index);
             let relation = match Relation::of(question, digest.as_deref(), term_at, &answer) {
-                Relation::Unknown if self.comparison.lock().refused.contains(&id) => {
+                Relation::Unknown if self.comparison.known.lock().refused.contains(&id) => {
                     Relation::OtherLog
                 }
                 relation => relation,
@@ -224,7 +221,7 @@ impl Consensus {
 
     fn note_replies(&self, replies: &[Reply]) {
         let members: BTreeSet<u64> = self.members().into_iter().map(|(id, _)| id).collect();
-        let mut known = self.comparison.lock();
+        let mut known = self.comparison.known.lock();
         known.isolated = replies.is_empty() && members.len() > 1 && !self.contact.is_open();
         for reply in replies {
             match reply.relation.differs() || reply.answer.stopped {
@@ -238,7 +235,7 @@ impl Consensus {
 
     fn stop(&self, verdict: Verdict, question: &Question, replies: &[Reply]) {
         let decided = verdict == Verdict::Outvoted;
-        let mut known = self.comparison.lock();
+        let mut known = self.comparison.known.lock();
         let (_, since) = *known
             .undecided
             .get_or_insert_with(|| (question.point, Instant::now()));
@@ -272,7 +269,7 @@ impl Consensus {
     async fn go_on(&self, verdict: Verdict, question: &Question) {
         let undecided = |known: &Known| known.record.as_ref().map(|it| !it.divergence.decided);
         {
-            let mut known = self.comparison.lock();
+            let mut known = self.comparison.known.lock();
             known.undecided = None;
             match undecided(&known) {
                 None => return known.intact = question.applied,
@@ -288,7 +285,7 @@ impl Consensus {
             let node = self.local.id;
             ended = run_blocking(move || rescue::keep(&dir, node).map(drop)).await;
         }
-        let mut known = self.comparison.lock();
+        let mut known = self.comparison.known.lock();
         if undecided(&known) != Some(true) {
             return;
         }

@@ -6,14 +6,14 @@
 //! the disk waits for it.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join;
+use parking_lot::Mutex;
 use tokio::time::sleep;
-use xmpp_node_api::status::{DiskFile, PendingWrite};
-use xmpp_base::runtime::lock;
 use xmpp_base::runtime::ticks;
+use xmpp_node_api::status::{DiskFile, PendingWrite};
 
 use super::Consensus;
 use super::state_machine::run_blocking;
@@ -43,7 +43,7 @@ impl Space {
         let _reading = self.reading.begin();
         let disk = rustix::fs::statvfs(&self.dir).ok();
         let free = disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
-        *lock(&self.free_bytes) = free;
+        *self.free_bytes.lock() = free;
     }
 }
 
@@ -66,7 +66,7 @@ impl Consensus {
     #[must_use]
     pub fn free_bytes(&self) -> Option<u64> {
         let free = self.space.free_bytes.lock();
-        *free.unwrap_or_else(PoisonError::into_inner)
+        *free
     }
 
     /// The write that is under way; of several, one that hangs.

@@ -11,8 +11,8 @@ use std::path::Path;
 
 use openraft::raft::AppendEntriesRequest;
 use serde::{Deserialize, Serialize};
-use xmpp_node_api::status::Divergence;
 use xmpp_base::security::identity::{self, DIVERGENCE, IdentityError};
+use xmpp_node_api::status::Divergence;
 
 use super::Consensus;
 use super::types::{LogId, TypeConfig};

@@ -7,10 +7,11 @@
 
 mod backing;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::raft::{TransferLeaderRequest, VoteRequest, VoteResponse};
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 use xmpp_node_api::status::NodeRole;
 
@@ -38,16 +39,12 @@ struct Remembered {
 impl Election {
     /// The leader of this term needs its lease no more.
     pub(super) fn release(&self, term: u64) {
-        self.lock().released = Some((term, Instant::now()));
+        self.0.lock().released = Some((term, Instant::now()));
     }
 
     /// Whether this is the candidate that this node has backed last.
     pub(super) fn backs(&self, id: u64) -> bool {
-        self.lock().backing.backs(id)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Remembered> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().backing.backs(id)
     }
 }
 
@@ -102,7 +99,7 @@ impl Consensus {
     /// A heartbeat with this vote has arrived.
     pub(super) fn renew_lease(&self, vote: &Vote) {
         if self.log.vote().is_none_or(|own| *vote >= own) {
-            let mut remembered = self.election.lock();
+            let mut remembered = self.election.0.lock();
             (remembered.heartbeat, remembered.released) = (Some(Instant::now()), None);
             remembered.backing.reset_chances();
         }
@@ -112,7 +109,7 @@ impl Consensus {
     /// lease.
     fn lease_end(&self) -> Option<Instant> {
         self.leader()?;
-        let remembered = self.election.lock();
+        let remembered = self.election.0.lock();
         let heard = remembered.heartbeat.max(self.contact.heard_at())?;
         match remembered.released {
             Some((term, at)) if term == self.term() => Some(at),
@@ -123,7 +120,7 @@ impl Consensus {
     /// Until when this node leaves the election to a rival; `None` if it backs none.
     pub(super) fn end_of_rivals_turn(&self) -> Option<Instant> {
         let round_trip = self.times().round_trip;
-        let (backed, end) = self.election.lock().backing.turn(round_trip)?;
+        let (backed, end) = self.election.0.lock().backing.turn(round_trip)?;
         (backed.id() != self.local.id).then_some(end)
     }
 
@@ -131,7 +128,7 @@ impl Consensus {
     /// has ended.
     pub(super) async fn campaign(&self) -> Option<()> {
         let own = Rank::new(self.local.id, self.last_log());
-        self.election.lock().backing.back(own, Instant::now());
+        self.election.0.lock().backing.back(own, Instant::now());
 
         // openraft's own lease lasts until the ceiling, and it has no call that only ends it. A
         // transfer to the present leader does, and starts no election, as this node is not
@@ -156,7 +153,7 @@ impl Consensus {
 
         // The candidate has a quorum of pre-votes, so it can win even if this node refuses it.
         if request.vote > self.own_vote() {
-            let backing = &mut self.election.lock().backing;
+            let backing = &mut self.election.0.lock().backing;
             backing.back(rank(&request), Instant::now());
         }
         self.vote_despite_lease(request).await
@@ -180,7 +177,7 @@ impl Consensus {
     pub(super) fn pre_vote(&self, request: &VoteRequest<TypeConfig>) -> VoteResponse<TypeConfig> {
         let now = Instant::now();
         let round_trip = self.times().round_trip;
-        let turn = self.election.lock().backing.turn(round_trip);
+        let turn = self.election.0.lock().backing.turn(round_trip);
         let voter = Voter {
             vote: self.own_vote(),
             last: self.last_log(),
@@ -192,7 +189,7 @@ impl Consensus {
         if is_granted {
             let rival = rank(request);
             let term = request.vote.leader_id().term;
-            self.election.lock().backing.granted(rival, term, now);
+            self.election.0.lock().backing.granted(rival, term, now);
         }
         VoteResponse::new(voter.vote, voter.last, is_granted)
     }

@@ -19,8 +19,8 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
+use xmpp_base::info;
 use xmpp_node_api::status::NodeId;
-use xmpp_base::{info};
 
 use super::member_reports::LogPosition;
 use super::{Consensus, rpc};

@@ -8,10 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
+use xmpp_base::debug;
+use xmpp_base::runtime::ticks;
 use xmpp_node_api::config::MOST_STANZA_BYTES;
 use xmpp_node_api::status::NodeRole;
-use xmpp_base::runtime::ticks;
-use xmpp_base::{debug};
 
 use super::times::PIPELINE_PERIOD;
 use super::{Consensus, rpc};

@@ -12,16 +12,17 @@
 //! Bounds: one answer for each member, of at most [`MAX_BYTES`].
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{join, join_all};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
+use xmpp_base::runtime::ticks;
 use xmpp_node_api::status::{Health, Readiness};
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::runtime::ticks;
 
 use super::Consensus;
 
@@ -38,12 +39,6 @@ struct Report {
 #[derive(Debug, Default)]
 pub(super) struct Reports(Mutex<BTreeMap<u64, Health>>);
 
-impl Reports {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Health>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 /// Asks the other members, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     loop {
@@ -57,7 +52,7 @@ impl Consensus {
     pub async fn ask_all(&self) {
         let members = self.members().into_iter().map(|(id, _)| id);
         let others: Vec<u64> = members.filter(|id| *id != self.local.id).collect();
-        self.reports.lock().retain(|id, _| others.contains(id));
+        self.reports.0.lock().retain(|id, _| others.contains(id));
         self.clocks.retain(&others);
         join_all(others.iter().map(|id| self.ask_health(*id, ASK))).await;
     }
@@ -65,7 +60,7 @@ impl Consensus {
     /// What a reachable member said last; none if it does not tell.
     #[must_use]
     pub fn health(&self, id: u64) -> Option<Health> {
-        let told = self.reports.lock().get(&id).cloned();
+        let told = self.reports.0.lock().get(&id).cloned();
         told.filter(|_| self.peers.connected(id))
     }
 
@@ -138,7 +133,7 @@ impl Consensus {
         let report = report.await;
         self.clocks.note(id, report.as_ref().and_then(|it| it.time));
         let health = report.map(|it| it.health);
-        let mut reports = self.reports.lock();
+        let mut reports = self.reports.0.lock();
         match &health {
             Some(health) => reports.insert(id, health.clone()),
             None => reports.remove(&id),

@@ -15,9 +15,10 @@
 //! next. So within the same bound the leader takes no new snapshot while it sends one, which would
 //! purge them, and does not begin to send one that it is replacing.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
 use super::log::LogReader;
@@ -72,14 +73,14 @@ impl Lagging {
     /// only if that is being replaced, and then at once. openraft tries again with the newest
     /// snapshot.
     pub(super) async fn sending(&self, covered: Option<u64>, to_voter: bool) {
-        if covered.is_some() && self.lock().replaced == covered {
+        if covered.is_some() && self.sending.lock().replaced == covered {
             return;
         }
-        let _running = Arc::clone(&self.lock().running);
+        let _running = Arc::clone(&self.sending.lock().running);
         loop {
             // An attempt to reach a member that is away is over before this.
             sleep(FOLLOWS / 2).await;
-            let mut sending = self.lock();
+            let mut sending = self.sending.lock();
             sending.to_member = Some(Instant::now());
             if to_voter {
                 sending.to_voter = sending.to_member;
@@ -90,8 +91,8 @@ impl Lagging {
     /// Whether a member is about to need the entries after the snapshot, which covers those up to
     /// `covered`.
     pub(super) fn needs_log(&self, covered: Option<u64>) -> bool {
-        let is_sending = Arc::strong_count(&self.lock().running) > 1;
-        (is_sending || is_recent(self.lock().to_member))
+        let is_sending = Arc::strong_count(&self.sending.lock().running) > 1;
+        (is_sending || is_recent(self.sending.lock().to_member))
             && self.log.bytes_since(covered) <= self.bound(self.snapshots.len())
     }
 
@@ -102,16 +103,12 @@ impl Lagging {
 
     /// Records the last index of the snapshot that is being replaced, if one is.
     pub(super) fn set_replaced(&self, covered: Option<u64>) {
-        self.lock().replaced = covered;
+        self.sending.lock().replaced = covered;
     }
 
     /// Whether a snapshot is on its way to a voter, or has just arrived.
     pub(super) fn is_sending_to_voter(&self) -> bool {
-        is_recent(self.lock().to_voter)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Sending> {
-        self.sending.lock().unwrap_or_else(PoisonError::into_inner)
+        is_recent(self.sending.lock().to_voter)
     }
 
     fn bound(&self, snapshot_bytes: u64) -> u64 {

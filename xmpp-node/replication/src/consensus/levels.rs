@@ -12,18 +12,19 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
+use xmpp_base::runtime::ticks;
+use xmpp_base::{info, warn};
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::status::{BuildStatus, LevelStatus};
 use xmpp_node_api::version::VERSION;
-use xmpp_base::runtime::ticks;
-use xmpp_base::{info, warn};
 
 use super::types::Member;
 use super::{Consensus, ConsensusError, rpc};
@@ -111,7 +112,7 @@ pub(super) struct Builds(Mutex<BTreeMap<u64, Bytes>>);
 
 impl Builds {
     fn answer(&self, id: u64) -> Option<Bytes> {
-        let answers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let answers = self.0.lock();
         answers.get(&id).cloned()
     }
 
@@ -183,7 +184,7 @@ impl Consensus {
         let others = members.filter(|(id, _)| *id != self.local.id);
         let asked = others.map(async |(id, _)| Some((id, ask_build(&self.peers.link(id)?).await?)));
         let builds = join_all(asked).await.into_iter().flatten().collect();
-        *self.builds.0.lock().unwrap_or_else(PoisonError::into_inner) = builds;
+        *self.builds.0.lock() = builds;
     }
 
     /// The build of a member; none if it could not be asked.

@@ -92,7 +92,7 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use xmpp_base::{error};
+use xmpp_base::error;
 
 pub use error::{Damage, LogError};
 pub use reader::LogReader;

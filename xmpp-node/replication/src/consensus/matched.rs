@@ -7,7 +7,8 @@
 //! [`super::membership_check`].
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use parking_lot::Mutex;
 
 use super::members::MAX_MEMBERS;
 
@@ -31,13 +32,13 @@ struct Confirmed {
 
 impl Matched {
     pub(super) fn set_voters(&self, voters: BTreeSet<u64>) {
-        self.lock().voters = voters;
+        self.0.lock().voters = voters;
     }
 
     /// A member confirms the entries up to `index` to the leader of `term`, which may not have
     /// synced them itself yet.
     pub(super) fn note(&self, target: u64, term: u64, index: u64, leader_has: bool) {
-        let Known { voters, members } = &mut *self.lock();
+        let Known { voters, members } = &mut *self.0.lock();
         if members.len() > MAX_MEMBERS {
             // Ids are never used again, so those of former members stay behind.
             members.retain(|_, member| member.last.0 == term);
@@ -52,7 +53,7 @@ impl Matched {
     }
 
     pub(super) fn votes(&self, target: u64) -> bool {
-        self.lock().voters.contains(&target)
+        self.0.lock().voters.contains(&target)
     }
 
     /// The last entry that the member has confirmed, if it has confirmed any.
@@ -72,11 +73,7 @@ impl Matched {
     }
 
     fn of(&self, target: u64) -> Option<Confirmed> {
-        self.lock().members.get(&target).copied()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().members.get(&target).copied()
     }
 }
 

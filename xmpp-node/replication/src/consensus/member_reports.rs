@@ -14,13 +14,13 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
-use xmpp_node_api::address::HostPort;
 use xmpp_base::security::identity::MEMBERS;
-use xmpp_base::{warn};
+use xmpp_base::warn;
+use xmpp_node_api::address::HostPort;
 
 use super::types::LogId;
 use super::underway::Underway;
@@ -120,19 +120,19 @@ impl MemberReports {
 
     /// The last report of a member.
     pub(super) fn of(&self, id: u64) -> Option<MemberReport> {
-        self.lock().members.get(&id).cloned()
+        self.known.lock().members.get(&id).cloned()
     }
 
     /// All reports except that of `id`.
     pub(super) fn others(&self, id: u64) -> Vec<(u64, MemberReport)> {
-        let known = self.lock();
+        let known = self.known.lock();
         let others = known.members.iter().filter(|(other, _)| **other != id);
         others.map(|(id, said)| (*id, said.clone())).collect()
     }
 
     /// Records a member's report.
     pub(super) fn take(&self, id: u64, said: MemberReport) {
-        let mut known = self.lock();
+        let mut known = self.known.lock();
         let before = known.members.get(&id).cloned();
         let now = match before.clone() {
             Some(mut now) => {
@@ -155,7 +155,7 @@ impl MemberReports {
 
     /// Forgets nodes that are no members.
     pub(super) fn retain(&self, is_member: impl Fn(u64) -> bool) {
-        let mut known = self.lock();
+        let mut known = self.known.lock();
         let before = known.members.len();
         known.members.retain(|id, _| is_member(*id));
         known.unsaved |= known.members.len() < before;
@@ -168,13 +168,13 @@ impl MemberReports {
 
     /// Whether something has changed since the file was written.
     pub(super) fn is_unsaved(&self) -> bool {
-        self.lock().unsaved
+        self.known.lock().unsaved
     }
 
     /// Writes the file, if something has changed.
     pub(super) fn save(&self) -> io::Result<()> {
         let text = {
-            let mut known = self.lock();
+            let mut known = self.known.lock();
             if !std::mem::take(&mut known.unsaved) {
                 return Ok(());
             }
@@ -184,10 +184,6 @@ impl MemberReports {
         let part = self.file.with_extension("part");
         fs::write(&part, text)?;
         fs::rename(&part, &self.file)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -17,10 +17,10 @@ use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use tokio::time::{sleep, timeout};
+use xmpp_base::info;
+use xmpp_base::runtime::managed;
 use xmpp_core::router::{Command, Limits};
 use xmpp_node_api::status::{NodeId, NodeRole};
-use xmpp_base::runtime::managed;
-use xmpp_base::{info};
 
 use super::levels::Build;
 use super::types::{LogId, Member, TypeConfig};

@@ -8,8 +8,8 @@ mod hint;
 use std::collections::VecDeque;
 use std::future::Future;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,12 +24,13 @@ use openraft::raft::{
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::task::AbortOnDropHandle;
+use xmpp_base::info;
+use xmpp_base::runtime::ticks;
 use xmpp_node_api::status::NodeId;
-use xmpp_base::runtime::{lock, ticks};
-use xmpp_base::{info};
 
 use super::election::Election;
 use super::lagging::Lagging;
@@ -171,7 +172,7 @@ impl Client {
         let bytes = bytes.min(self.network.lagging.window_bytes());
         let permit = Arc::clone(&sent.window).acquire_many_owned(bytes).await;
         // Recorded before it is sent, so an answer always finds it.
-        lock(&sent.unanswered).push_back(permit.ok()?);
+        sent.unanswered.lock().push_back(permit.ok()?);
         sender.send(parts).await.ok()
     }
 
@@ -319,10 +320,10 @@ impl RaftNetworkV2<TypeConfig> for Client {
                     };
                     let Some(answer) = answer else {
                         // The end is in order if everything that was sent has been answered.
-                        let orderly = lock(&sent.unanswered).is_empty();
+                        let orderly = sent.unanswered.lock().is_empty();
                         return (!orderly).then(|| (Err(unreachable(LinkError::Closed)), None));
                     };
-                    lock(&sent.unanswered).pop_front();
+                    sent.unanswered.lock().pop_front();
                     let term = sent.term.load(Ordering::Acquire);
                     let mut answer = rpc::decode_raft(ANSWER, &answer)
                         .map_err(unreadable)

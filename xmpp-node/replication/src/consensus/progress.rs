@@ -5,12 +5,11 @@
 //! that stay uncommitted, by which a node without traffic learns what the others suffer. At rest,
 //! its own disk shows a hang by the sync of [`super::disk`].
 
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use xmpp_node_api::status::reason;
-use xmpp_base::runtime::lock;
 
 use super::{Consensus, Times};
 
@@ -103,7 +102,7 @@ impl Consensus {
             request: (self.proposals.waiting().0 > 0).then(|| self.applied.last_request()),
             index: behind.then_some(applied),
         };
-        let mut watched = lock(&self.progress.0);
+        let mut watched = self.progress.0.lock();
         watched.observe(look, Instant::now());
     }
 
@@ -119,7 +118,7 @@ impl Consensus {
         // address.
         let obstacle = match self.contact.is_open() && self.is_confirmed_member() {
             true => {
-                let watched = lock(&self.progress.0);
+                let watched = self.progress.0.lock();
                 watched.obstacle(&times)?
             }
             false => reason::NO_CONTACT,

@@ -17,9 +17,9 @@ use std::path::Path;
 use anyhow::ensure;
 use openraft::RaftLogReader as _;
 use openraft::type_config::alias::StoredMembershipOf;
+use xmpp_base::info;
 use xmpp_core::router::Router;
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::{info};
 
 use super::Local;
 use super::divergence::Record;

@@ -19,6 +19,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::Serialize;
+use xmpp_base::security::identity::{STORE, sync_parent};
+use xmpp_base::warn;
 use xmpp_core::modules::offline::Backlog;
 use xmpp_core::modules::store::{Change, Query, journal};
 use xmpp_core::router::{Item, Router};
@@ -26,8 +28,6 @@ use xmpp_core::stanza::Kind;
 use xmpp_node_api::status::NodeId;
 use xmpp_node_api::time::Timestamp;
 use xmpp_store::Sqlite;
-use xmpp_base::security::identity::{STORE, sync_parent};
-use xmpp_base::{warn};
 
 use super::divergence::Record;
 use super::log::{self, LogError};

@@ -10,11 +10,11 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use xmpp_base::security::identity::{IdentityError, RUNS, write_atomically};
-use xmpp_base::{warn};
+use xmpp_base::warn;
 
 /// The runs of this node. See the module documentation.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ impl Runs {
 
     /// Keeps the process of the run that begins.
     pub(super) fn begin(&self, run: u64, process: u64) -> Result<(), IdentityError> {
-        let mut stored = self.lock();
+        let mut stored = self.stored.lock();
         stored.processes.retain(|earlier, _| *earlier < run);
         stored.processes.insert(run, process);
         while stored.processes.len() > KEPT {
@@ -58,18 +58,18 @@ impl Runs {
 
     /// The process that had this run, if it is known.
     pub(super) fn process(&self, run: u64) -> Option<u64> {
-        self.lock().processes.get(&run).copied()
+        self.stored.lock().processes.get(&run).copied()
     }
 
     /// How it showed that the node's memory is outdated, in this run or an earlier one.
     pub(super) fn outdated(&self) -> Option<String> {
-        self.lock().outdated.clone()
+        self.stored.lock().outdated.clone()
     }
 
     /// The node's memory is outdated, and stays so until it has a new id or [`Self::acquit`] is
     /// called.
     pub(super) fn condemn(&self, why: &str) {
-        let mut stored = self.lock();
+        let mut stored = self.stored.lock();
         if stored.outdated.is_none() {
             stored.outdated = Some(why.to_owned());
             if let Err(error) = self.save(&stored) {
@@ -80,7 +80,7 @@ impl Runs {
 
     /// An administrator has decided that the cluster goes on with what this node remembers.
     pub(super) fn acquit(&self) -> Result<(), IdentityError> {
-        let mut stored = self.lock();
+        let mut stored = self.stored.lock();
         stored.outdated = None;
         self.save(&stored)
     }
@@ -88,10 +88,6 @@ impl Runs {
     fn save(&self, stored: &Stored) -> Result<(), IdentityError> {
         let text = serde_json::to_vec(stored).unwrap_or_default();
         write_atomically(&self.dir, RUNS, &text)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Stored> {
-        self.stored.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -22,11 +22,11 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver as _;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
+use xmpp_base::runtime::ticks;
+use xmpp_base::{debug, warn};
 use xmpp_core::modules::incarnation;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::{Level, Router};
-use xmpp_base::runtime::ticks;
-use xmpp_base::{debug, warn};
 
 use super::Consensus;
 use super::state_machine::run_blocking;

@@ -12,9 +12,9 @@ use futures::future::BoxFuture;
 use openraft::raft::{TransferLeaderRequest, VoteRequest};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
+use xmpp_base::warn;
 use xmpp_core::router::check_chunk;
 use xmpp_node_api::status::NodeId;
-use xmpp_base::{warn};
 
 use super::membership_check::Participation;
 use super::types::TypeConfig;

@@ -14,9 +14,10 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use xmpp_base::security::identity::sync_parent;
 
 use super::encoding::encode_value;
@@ -197,23 +198,19 @@ impl SnapshotStore {
     /// The snapshot, if there is one. This does not read the file.
     #[must_use]
     pub fn kept(&self) -> Option<(SnapshotMeta, SnapshotData)> {
-        self.lock().clone()
+        self.kept.lock().clone()
     }
 
     /// Bytes of the snapshot; 0 if there is none.
     #[must_use]
     pub fn len(&self) -> u64 {
-        self.lock().as_ref().map_or(0, |(_, data)| data.len())
+        self.kept.lock().as_ref().map_or(0, |(_, data)| data.len())
     }
 
     /// Whether there is no snapshot.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.lock().is_none()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<(SnapshotMeta, SnapshotData)>> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+        self.kept.lock().is_none()
     }
 
     /// Replaces the snapshot by the one that `write` writes, and returns it. It is durable then;
@@ -250,7 +247,7 @@ impl SnapshotStore {
         })?;
 
         // A save that panicked left at most a file that the next one overwrites.
-        let _one = self.saving.lock().unwrap_or_else(PoisonError::into_inner);
+        let _one = self.saving.lock();
         if let Some(newer) = self.kept()
             && newer.0.last_log_id > meta.last_log_id
         {
@@ -292,7 +289,7 @@ impl SnapshotStore {
             at: CRC_END as u64 + before,
             len,
         };
-        let replaced = self.lock().replace((meta.clone(), data.clone()));
+        let replaced = self.kept.lock().replace((meta.clone(), data.clone()));
         if let Some((_, replaced)) = replaced {
             replaced.file.set_deleted();
         }
@@ -354,7 +351,7 @@ impl SnapshotStore {
             Ok((form, [])) => {
                 let meta = SnapshotMeta::of(form).ok_or_else(damaged)?;
                 let whole = Some((meta, part(data_at)));
-                *self.lock() = whole.clone();
+                *self.kept.lock() = whole.clone();
                 Ok(whole)
             }
             Ok(_) | Err(_) => Err(damaged()),

@@ -5,17 +5,17 @@
 //! the receiver, of at most [`SNAPSHOT_BYTES`].
 
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::raft::SnapshotResponse;
 use openraft::type_config::alias::SnapshotOf;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
+use xmpp_base::warn;
 use xmpp_node_api::status::IncomingSnapshot;
-use xmpp_base::runtime::lock;
-use xmpp_base::{warn};
 
 use super::rpc::{self, Unreadable};
 use super::snapshot::{Incoming, SnapshotData, SnapshotStore};
@@ -120,7 +120,7 @@ impl Consensus {
     /// The snapshot that this node is receiving or installing.
     #[must_use]
     pub fn incoming_snapshot(&self) -> Option<IncomingSnapshot> {
-        let (progress, at) = (*lock(&self.receiver.progress))?;
+        let (progress, at) = (*self.receiver.progress.lock())?;
         // After its timeout, the sender has abandoned the transfer.
         (at.elapsed() < timeout(progress.received_bytes, progress.total_bytes)).then_some(progress)
     }
@@ -154,7 +154,7 @@ impl Receiver {
         let partial = Arc::clone(&self.partial);
         // The sender waits for the answer, so there is one piece at a time.
         let collected = run_blocking(move || {
-            let mut partial = partial.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut partial = partial.lock();
             let _writing = store.receiving.begin();
             collect(&store, &mut partial, from, &body)
         });
@@ -163,7 +163,7 @@ impl Receiver {
                 received_bytes,
                 total_bytes,
             };
-            *lock(&self.progress) = Some((progress, Instant::now()));
+            *self.progress.lock() = Some((progress, Instant::now()));
         };
         let taken = match collected.await {
             Ok(Collected::More { received, total }) => {
@@ -181,7 +181,7 @@ impl Receiver {
                 Taken::Refused
             }
         };
-        *lock(&self.progress) = None;
+        *self.progress.lock() = None;
         rpc::encode(&taken)
     }
 }

@@ -7,17 +7,17 @@
 //! out of them, one queue at a time.
 
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::type_config::alias::{SnapshotOf, StoredMembershipOf};
 use openraft::{OptionalSend, RaftSnapshotBuilder};
+use parking_lot::Mutex;
 use tokio::time::Instant;
+use xmpp_base::info;
 use xmpp_core::router::{Router, SessionId};
-use xmpp_base::runtime::lock;
-use xmpp_base::{info};
 
 use super::comparison::Samples;
 use super::snapshot::{SnapshotData, SnapshotStore};
@@ -77,11 +77,11 @@ impl StateMachine {
     }
 
     fn last(&self) -> Last {
-        lock(&self.last).clone()
+        self.last.lock().clone()
     }
 
     fn set_last(&self, change: impl FnOnce(&mut Last)) {
-        change(&mut lock(&self.last));
+        change(&mut self.last.lock());
     }
 }
 

@@ -16,11 +16,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
+use xmpp_base::info;
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::sleep::is_asleep;
 use xmpp_core::router::{Command, NodeRun, SessionId};
 use xmpp_node_api::status::{NodeId, NodeRole};
-use xmpp_base::runtime::ticks;
-use xmpp_base::{info};
 
 use super::Consensus;
 use super::failure_detector::{CLOSED, FailureDetector};

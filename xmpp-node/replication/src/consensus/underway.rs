@@ -3,9 +3,9 @@
 
 use std::fs::File;
 use std::io::{self, Write};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// The log's syncs can wait for all unsynced data of the file system, so a long write leaves no
@@ -24,17 +24,13 @@ pub(super) struct Begun<'a>(&'a Underway);
 impl Underway {
     /// An operation begins.
     pub(super) fn begin(&self) -> Begun<'_> {
-        *self.lock() = Some(Instant::now());
+        *self.0.lock() = Some(Instant::now());
         Begun(self)
     }
 
     /// For how long the present operation has run, if there is one.
     pub(super) fn age(&self) -> Option<Duration> {
-        self.lock().map(|began| began.elapsed())
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().map(|began| began.elapsed())
     }
 }
 

@@ -1,19 +1,20 @@
 //! The window and the bucket of one sender.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep_until};
+use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_core::router::Router;
 use xmpp_core::stanza::{Kind, Stanza};
-use xmpp_base::runtime::token_bucket::TokenBucket;
 
+use super::Shared;
 use super::claim::{Claim, Standing};
 use super::cost::{Cost, Estimate, WIDE_WINDOW, WINDOW, is_for_server};
 use super::rate::{Rate, next_round};
-use super::{Shared, lock};
 
 /// See the module documentation.
 #[derive(Debug)]
@@ -109,12 +110,7 @@ impl Account {
     }
 
     /// What a stanza of this sender may cost; `None` if it never waits.
-    pub fn estimate(
-        &self,
-        router: &Router,
-        stanza: &Stanza,
-        fan_out: usize,
-    ) -> Option<Estimate> {
+    pub fn estimate(&self, router: &Router, stanza: &Stanza, fan_out: usize) -> Option<Estimate> {
         let is_free = self.is_program()
             && !self.in_debt.load(Ordering::Relaxed)
             && !(stanza.kind == Kind::Iq && is_for_server(router, stanza));
@@ -137,7 +133,7 @@ impl Account {
         if self.wait(estimate).is_zero() {
             return Standing::WithinShare;
         }
-        let measured = lock(&self.usage).per_stanza;
+        let measured = self.usage.lock().per_stanza;
         if !self.may_borrow() || !self.shared.demand.lends(measured, Instant::now()) {
             return Standing::Throttled;
         }
@@ -246,12 +242,12 @@ impl Account {
     }
 
     pub(super) fn used(&self) -> Duration {
-        lock(&self.usage).used
+        self.usage.lock().used
     }
 
     /// Reduces the recorded time. Returns whether the account is still worth keeping.
     pub(super) fn decay(&self, factor: f64, now: Instant) -> bool {
-        let mut usage = lock(&self.usage);
+        let mut usage = self.usage.lock();
         usage.used = usage.used.mul_f64(factor);
         usage.used > NOTABLE || usage.bucket.full_at() > now
     }
@@ -262,7 +258,7 @@ impl Account {
             Class::Guest(_) | Class::AllRemote => (cost.total(), Duration::ZERO),
             Class::Program => (cost.excess(), cost.time),
         };
-        let (mut usage, rate) = (lock(&self.usage), self.class.rate());
+        let (mut usage, rate) = (self.usage.lock(), self.class.rate());
         usage.used += shown;
         rate.charge(&mut usage.bucket, work, now);
 
@@ -283,7 +279,7 @@ impl Account {
     /// How long it takes until the sender can afford a stanza.
     pub(super) fn wait(&self, estimate: Estimate) -> Duration {
         let work = Duration::from_micros(estimate.micros.into());
-        let bucket = lock(&self.usage).bucket;
+        let bucket = self.usage.lock().bucket;
         let own = self.class.rate().wait(&bucket, work, Instant::now());
         self.origin
             .as_ref()

@@ -4,12 +4,10 @@
 //! add up, so occasional traffic costs a borrower little, and steady traffic ends the lending.
 //! Every node applies all commands, so a sender at one node reclaims capacity from all lanes.
 
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
-
-use super::lock;
 
 /// The time that a command reserves, besides a multiple of its work.
 const PER_COMMAND: Duration = Duration::from_millis(10);
@@ -33,7 +31,7 @@ impl Demand {
 
     /// Records a command of a sender that does not borrow.
     pub(super) fn reserve(&self, work: Duration, now: Instant) {
-        let mut until = lock(&self.0);
+        let mut until = self.0.lock();
         let ahead = until.saturating_duration_since(now) + PER_COMMAND + work * PER_WORK;
         *until = now + ahead.min(HORIZON);
     }
@@ -45,7 +43,7 @@ impl Demand {
 
     /// Whether stanzas that cost this much work each may use idle capacity.
     pub(super) fn lends(&self, work: Duration, now: Instant) -> bool {
-        let idle = now.checked_duration_since(*lock(&self.0));
+        let idle = now.checked_duration_since(*self.0.lock());
         idle.is_some_and(|idle| work < EXPENSIVE || idle >= QUIET)
     }
 }

@@ -4,15 +4,15 @@
 //! themselves. Work on [idle capacity](super::demand) needs the lane's window, but is not charged.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep_until};
 use xmpp_base::runtime::token_bucket::TokenBucket;
 
 use super::cost::WINDOW;
-use super::lock;
 use super::rate::{Rate, next_round};
 
 const RATE: Rate = Rate {
@@ -67,7 +67,7 @@ impl Lane {
 
     /// A part of the window, if nobody has to wait.
     pub(super) fn try_enter(&self, micros: u32) -> Option<OwnedSemaphorePermit> {
-        let schedule = lock(&self.schedule);
+        let schedule = self.schedule.lock();
         if schedule.opens.max(schedule.yields_until) > Instant::now() {
             return None;
         }
@@ -101,7 +101,7 @@ impl Lane {
     }
 
     async fn pause(&self, end: fn(&Schedule) -> Instant) {
-        let end = end(&lock(&self.schedule));
+        let end = end(&self.schedule.lock());
         if end > Instant::now() {
             sleep_until(end).await;
         }
@@ -109,7 +109,7 @@ impl Lane {
 
     /// Records the work of a throttled sender at this node, or at `other_node`.
     pub(super) fn charge(&self, work: Duration, other_node: Option<u64>, now: Instant) {
-        let mut schedule = lock(&self.schedule);
+        let mut schedule = self.schedule.lock();
         if let Some(node) = other_node {
             schedule.others.insert(node, now);
             if work >= LONG {

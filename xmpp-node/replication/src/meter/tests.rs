@@ -112,7 +112,7 @@ async fn only_who_has_caused_the_work_is_throttled_and_only_for_a_while() {
     );
     assert!(!spend("eve@a", Class::User, MS, 0));
     sleep(20 * HALF_LIFE).await;
-    assert!(meter.top(1).is_empty() && lock(&meter.accounts).senders.is_empty());
+    assert!(meter.top(1).is_empty() && meter.accounts.lock().senders.is_empty());
 }
 
 #[tokio::test(start_paused = true)]

@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tokio_rustls::TlsStream;
 use tokio_util::sync::CancellationToken;
 use xmpp_base::runtime::ticks;
-use xmpp_base::{warn};
+use xmpp_base::warn;
 
 use super::Settings;
 use super::event::DownReason;

@@ -4,13 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
 use tokio::net::lookup_host;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use xmpp_core::backoff;
 use xmpp_base::runtime::pod_address::PodAddress;
 use xmpp_base::{debug, info, warn};
+use xmpp_core::backoff;
 
 use super::Settings;
 use super::client::ClientSide;

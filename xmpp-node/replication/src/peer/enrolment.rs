@@ -11,9 +11,9 @@ use rustls::server::Acceptor;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
-use zeroize::Zeroizing;
 use xmpp_base::runtime::workers::{Rank, Requester};
 use xmpp_base::security::tls::ENROLMENT;
+use zeroize::Zeroizing;
 
 use super::identity::PeerTls;
 use super::service::Service;

@@ -3,9 +3,9 @@
 //! lock.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use super::round_trip::{RoundTrip, Samples};
@@ -34,7 +34,7 @@ impl Heard {
 
     /// The times of the last probes.
     pub(super) fn probes(&self) -> MutexGuard<'_, Samples> {
-        self.probes.lock().unwrap_or_else(PoisonError::into_inner)
+        self.probes.lock()
     }
 
     /// The round trip; `None` if the peer was never reached.

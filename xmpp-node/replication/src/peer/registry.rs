@@ -6,10 +6,11 @@
 //! the lock, so they come in the order of the changes.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{Notify, broadcast};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -94,7 +95,7 @@ impl Registry {
 
     /// A link to `id` exists from now on; returns what it shares with the peer's other connections.
     pub(super) fn add_link(&self, id: u64, name: &str) -> (Arc<Heard>, Arc<Notify>) {
-        let mut peers = self.lock();
+        let mut peers = self.peers.lock();
         let peer = peers.entry(id).or_insert_with(|| Peer::new(name));
         peer.name = name.into();
         peer.links += 1;
@@ -103,7 +104,7 @@ impl Registry {
 
     /// The link to `id` has ended for good.
     pub(super) fn remove_link(&self, id: u64) {
-        let mut peers = self.lock();
+        let mut peers = self.peers.lock();
         if let Some(peer) = peers.get_mut(&id) {
             peer.links = peer.links.saturating_sub(1);
         }
@@ -116,7 +117,7 @@ impl Registry {
         let serial = self.serials.fetch_add(1, Ordering::Relaxed);
         let id = hello.node_id;
         let run = hello.run;
-        if let Some(peer) = self.lock().get_mut(&id) {
+        if let Some(peer) = self.peers.lock().get_mut(&id) {
             peer.failure = None;
             peer.down = None;
             if peer.outgoing.replace(Outgoing { serial, run }).is_some() {
@@ -137,7 +138,7 @@ impl Registry {
 
     /// The link to `id` that was up as `serial` went down.
     pub(super) fn outgoing_down(&self, id: u64, serial: u64, reason: DownReason) {
-        if let Some(peer) = self.lock().get_mut(&id)
+        if let Some(peer) = self.peers.lock().get_mut(&id)
             && peer.outgoing.take_if(|one| one.serial == serial).is_some()
         {
             peer.down = Some(reason.clone());
@@ -152,21 +153,21 @@ impl Registry {
 
     /// An attempt to reach `id` failed.
     pub(super) fn failed(&self, id: u64, failure: LinkFailure) {
-        if let Some(peer) = self.lock().get_mut(&id) {
+        if let Some(peer) = self.peers.lock().get_mut(&id) {
             peer.failure = Some(failure);
         }
     }
 
     /// Nothing listens at the address of `id`. So if it was silent, it has not merely paused.
     pub(super) fn port_closed(&self, id: u64) {
-        if let Some(peer) = self.lock().get_mut(&id) {
+        if let Some(peer) = self.peers.lock().get_mut(&id) {
             peer.down = Some(DownReason::Closed);
         }
     }
 
     /// The link to `id` was refused, by either side, before it was up.
     pub(super) fn refused(&self, id: u64, reason: String) {
-        if let Some(peer) = self.lock().get(&id) {
+        if let Some(peer) = self.peers.lock().get(&id) {
             let reason = DownReason::Refused(reason);
             self.emit(
                 id,
@@ -187,7 +188,7 @@ impl Registry {
         hello: &Hello,
         stop: CancellationToken,
     ) -> Result<Admission, Refusal> {
-        let mut peers = self.lock();
+        let mut peers = self.peers.lock();
         let total: usize = peers.values().map(|peer| peer.incoming.len()).sum();
         let id = hello.node_id;
         let run = hello.run;
@@ -243,7 +244,7 @@ impl Registry {
     /// one never does.
     pub(super) fn incoming_down(&self, admission: &Admission, reason: DownReason) {
         let id = admission.peer;
-        let mut peers = self.lock();
+        let mut peers = self.peers.lock();
         if let Some(peer) = peers.get_mut(&id)
             && let Some(place) = peer
                 .incoming
@@ -264,25 +265,28 @@ impl Registry {
     }
 
     pub(super) fn connected(&self, id: u64) -> bool {
-        self.lock()
+        self.peers
+            .lock()
             .get(&id)
             .is_some_and(|peer| peer.outgoing.is_some())
     }
 
     pub(super) fn fell_silent(&self, id: u64) -> bool {
-        self.lock()
+        self.peers
+            .lock()
             .get(&id)
             .is_some_and(|peer| peer.down == Some(DownReason::Silent))
     }
 
     pub(super) fn dials(&self, id: u64) -> bool {
-        self.lock()
+        self.peers
+            .lock()
             .get(&id)
             .is_some_and(|peer| !peer.incoming.is_empty())
     }
 
     pub(super) fn status(&self, id: u64) -> Option<PeerStatus> {
-        self.lock().get(&id).map(|peer| PeerStatus {
+        self.peers.lock().get(&id).map(|peer| PeerStatus {
             name: peer.name.clone(),
             outgoing: peer.outgoing.as_ref().map(|one| one.run),
             incoming: peer.incoming.last().map(|one| one.run),
@@ -292,7 +296,7 @@ impl Registry {
     }
 
     pub(super) fn last_heard(&self, id: u64) -> Option<Duration> {
-        self.lock().get(&id)?.heard.age(Instant::now())
+        self.peers.lock().get(&id)?.heard.age(Instant::now())
     }
 
     fn emit(&self, peer: u64, name: &Arc<str>, direction: Direction, state: LinkState) {
@@ -303,10 +307,6 @@ impl Registry {
             direction,
             state,
         });
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<u64, Peer>> {
-        self.peers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

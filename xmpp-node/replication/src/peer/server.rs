@@ -6,19 +6,19 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use xmpp_base::{debug, warn};
 use xmpp_core::backoff;
 use xmpp_web::log::Repeats;
-use xmpp_base::runtime::lock;
-use xmpp_base::{debug, warn};
 
 use super::connection::{Opened, Shared, drive};
 use super::dialer::Dialer;
@@ -189,7 +189,7 @@ impl RejectionLog {
             return debug!(%from, %error, "a connection to the peer port ended without a certificate");
         }
         let text = error.to_string();
-        let mut last = lock(&self.0);
+        let mut last = self.0.lock();
         if last.get(&from) == Some(&text) {
             debug!(%from, %error, "another peer connection was rejected for the same reason");
             return;
@@ -202,7 +202,7 @@ impl RejectionLog {
     }
 
     fn forget(&self, from: IpAddr) {
-        lock(&self.0).remove(&from);
+        self.0.lock().remove(&from);
     }
 }
 

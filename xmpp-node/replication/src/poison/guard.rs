@@ -7,16 +7,16 @@ use std::io;
 use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, Once, OnceLock, Weak, mpsc};
+use std::sync::{Arc, Once, OnceLock, Weak, mpsc};
 use std::time::Duration;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
+use xmpp_base::warn;
 use xmpp_core::router::{
     ApplyEvent, Command, Observer, Router, Step, Traffic, Unreadable, stamp_of,
 };
 use xmpp_node_api::version::VERSION;
-use xmpp_base::runtime::lock;
-use xmpp_base::{warn};
 
 use super::{Fault, StepId, skipped, supervision};
 
@@ -87,7 +87,9 @@ impl Guard {
             step: 0,
             stamp: stamp_of(batch).unwrap_or_default(),
         };
-        let skipped = lock(&self.skipped)
+        let skipped = self
+            .skipped
+            .lock()
             .iter()
             .filter(|it| it.id.index == index)
             .cloned()
@@ -119,12 +121,13 @@ impl Guard {
 
     /// Skips a further step from now on.
     pub fn skip(&self, fault: Fault) {
-        lock(&self.skipped).push(fault);
+        self.skipped.lock().push(fault);
     }
 
     /// The index of the last entry with a skipped step, or 0.
     pub(crate) fn last_skipped(&self) -> u64 {
-        lock(&self.skipped)
+        self.skipped
+            .lock()
             .iter()
             .map(|it| it.id.index)
             .max()
@@ -137,7 +140,7 @@ impl Guard {
         let same = |it: &Fault| {
             it.build == VERSION && (&*it.command, &*it.sender) == names(router, command)
         };
-        lock(&self.skipped).iter().any(same)
+        self.skipped.lock().iter().any(same)
     }
 
     /// Starts a thread that reports a step which runs for `timeout`, and ends with the guard. It
@@ -182,7 +185,7 @@ impl Guard {
     }
 
     fn fault(&self, id: StepId, cause: String) -> Fault {
-        let running = lock(&self.running);
+        let running = self.running.lock();
         Fault {
             id,
             command: running.command.to_owned(),
@@ -203,7 +206,7 @@ struct Steps<'a> {
 
 impl Steps<'_> {
     fn name(&self, (command, sender): (&'static str, &str)) {
-        let mut running = lock(&self.guard.running);
+        let mut running = self.guard.running.lock();
         (running.entry, running.command) = (self.id, command);
         sender.clone_into(&mut running.sender);
     }

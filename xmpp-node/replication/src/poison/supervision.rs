@@ -11,8 +11,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use std::{env, io};
 
-
-use xmpp_base::{error};
+use xmpp_base::error;
 
 use super::{Fault, Guard};
 

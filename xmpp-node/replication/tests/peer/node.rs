@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 use tokio::sync::{Semaphore, broadcast, mpsc};
@@ -53,18 +54,14 @@ pub(crate) struct Works {
 impl Works {
     /// Admits nobody from now on, for this reason; `None`: everybody.
     pub(crate) fn close_to_all(&self, reason: Option<&str>) {
-        *self.closed_to.lock().expect("not poisoned") = reason.map(Into::into);
+        *self.closed_to.lock() = reason.map(Into::into);
     }
 }
 
 impl Service for Works {
     fn admit(&self, _from: &Hello) -> Result<(), String> {
         self.admissions.fetch_add(1, Ordering::Relaxed);
-        self.closed_to
-            .lock()
-            .expect("not poisoned")
-            .clone()
-            .map_or(Ok(()), Err)
+        self.closed_to.lock().clone().map_or(Ok(()), Err)
     }
 
     fn request(&self, _from: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes> {

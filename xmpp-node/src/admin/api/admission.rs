@@ -5,16 +5,17 @@
 //! with an old token does not delay the users at its address.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
+use xmpp_base::runtime::managed;
+use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_core::modules::applications::{self, APPLICATIONS, Application, TokenHash};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, DEFAULT_REQUESTS_PER_SECOND, ErrorCode};
-use xmpp_base::runtime::token_bucket::TokenBucket;
-use xmpp_base::runtime::{lock, managed};
 
 use super::Api;
 use crate::auth::throttle::{Policy, Throttle};
@@ -53,7 +54,11 @@ impl Api {
 
         let mut found = find();
         if found.is_none() && !token.is_empty() {
-            let allowed = lock(&self.limits.failures).check(client.source, token, Instant::now());
+            let allowed = self
+                .limits
+                .failures
+                .lock()
+                .check(client.source, token, Instant::now());
             allowed.map_err(|_| too_many_failures())?;
 
             // The token may just have been created through another node.
@@ -65,7 +70,10 @@ impl Api {
             if !self.is_enabled() {
                 return Err(disabled());
             }
-            lock(&self.limits.failures).failed(client.source, token, Instant::now());
+            self.limits
+                .failures
+                .lock()
+                .failed(client.source, token, Instant::now());
             return Err(unauthorized());
         };
 
@@ -105,7 +113,7 @@ impl Limits {
         token: TokenHash,
         now: Instant,
     ) -> Result<Admitted, AdminError> {
-        let mut all = lock(&self.usage);
+        let mut all = self.usage.lock();
         if all.len() > APPLICATIONS {
             // Some were removed, and an idle one loses nothing.
             all.retain(|_, it| it.rate.full_at() > now || it.places.available_permits() < OPEN);

@@ -3,10 +3,10 @@
 use axum::body::Body;
 use axum::http::{Method, Request as HttpRequest, StatusCode};
 use axum::response::{IntoResponse as _, Response as HttpResponse};
+use xmpp_base::runtime::managed;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode, NewMessage, Request};
-use xmpp_base::runtime::managed;
 
 use super::wire::{read_body, respond, wrong_method};
 use super::{Api, admission, slack};

@@ -1,11 +1,11 @@
 //! The request `set_acme`.
 
+use xmpp_base::runtime::managed;
 use xmpp_core::modules::acme::{self, Command, Settings};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{Acme, AdminError, ErrorCode};
 use xmpp_node_api::dns_name;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
 
 use super::bridges::not_initialized;
 use crate::node::Node;

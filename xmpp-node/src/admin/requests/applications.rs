@@ -1,5 +1,6 @@
 //! Requests that change and list applications. Any member fulfils them.
 
+use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::{
     self, APPLICATIONS, Application, Command, Scope, TokenHash,
@@ -11,7 +12,6 @@ use xmpp_node_api::admin::{self, AdminError, ApplicationState, ErrorCode, Secret
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
 
 use super::rooms::normalised;
 use crate::auth::domains::address;

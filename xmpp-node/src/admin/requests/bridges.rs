@@ -4,13 +4,13 @@ use std::fmt::Display;
 
 use secrecy::ExposeSecret as _;
 use subtle::ConstantTimeEq as _;
+use xmpp_base::runtime::managed;
 use xmpp_core::modules::gateways::{self, is_gateway};
 use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, Bridge, BridgeLimits, BridgeSecret, ErrorCode, Secret};
 use xmpp_node_api::config::domain_fault;
 use xmpp_node_client::secret::new_secret;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
 
 use super::failure;
 use crate::node::Node;

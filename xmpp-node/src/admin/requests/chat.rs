@@ -1,11 +1,11 @@
 //! Requests about the services for chat. Any member fulfils them, by one command for each service;
 //! one that was interrupted can be repeated.
 
+use xmpp_base::security::sealing;
 use xmpp_core::modules::store::disabled_chat::{self, Selection};
 use xmpp_core::modules::{archive, erasure, password, pep, push, sleep, store, web_client};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, Chat, ErrorCode};
-use xmpp_base::security::sealing;
 
 use crate::node::Node;
 

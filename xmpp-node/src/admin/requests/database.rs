@@ -1,12 +1,12 @@
 //! The request that chooses the database of the store. It checks a server and names it in the log;
 //! [`crate::store`] does the moving.
 
+use xmpp_base::security::sealing::{self, SealingError};
 use xmpp_core::modules::store::{Command, journal};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
-use xmpp_store::{Epoch, Error, Owner};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::security::sealing::{self, SealingError};
+use xmpp_store::{Epoch, Error, Owner};
 
 use crate::node::Node;
 use crate::store::backend::{Backend, Foreign, Server};

@@ -1,7 +1,7 @@
 //! The request `try_directory`. Any member fulfils it, for itself.
 
-use xmpp_node_api::admin::{AdminError, DirectoryReport, ErrorCode, TryDirectory};
 use xmpp_base::runtime::managed;
+use xmpp_node_api::admin::{AdminError, DirectoryReport, ErrorCode, TryDirectory};
 
 use crate::auth::directory::Directory;
 use crate::node::Node;

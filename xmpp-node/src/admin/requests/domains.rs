@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use xmpp_base::runtime::managed;
 use xmpp_core::modules::jitsi;
 use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS};
 use xmpp_node_api::admin::{AdminError, Directory, Domain, DomainPart, ErrorCode};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
 
 use super::bridges::not_initialized;
 use crate::auth::domains::Served;

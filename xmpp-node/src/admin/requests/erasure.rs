@@ -2,13 +2,13 @@
 //! target; one that was interrupted can be repeated.
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::erasure::{self, Command, Target};
 use xmpp_core::modules::store::Content;
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, PendingErasure};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
 
 use crate::auth::domains::address;
 use crate::node::Node;

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use tokio::time::timeout;
+use xmpp_base::runtime::managed;
 use xmpp_core::modules::applications::{self, Application, Scope};
 use xmpp_core::modules::events::{Batch, Command, feeds};
 use xmpp_core::modules::store::{Failure, RowId};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, EventPage, MAX_EVENTS};
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::runtime::managed;
 
 use crate::node::Node;
 use crate::node::events::MAX_WAITING;

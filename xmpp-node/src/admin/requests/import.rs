@@ -13,6 +13,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
+use xmpp_base::security::sealing::{self, SealingKey};
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::store::{self, Failure, PAGE_ROWS, Query};
 use xmpp_core::modules::transfer::{self, Command, Message, Part, Progress};
@@ -21,9 +22,8 @@ use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::transfer::{Import, Imported, LeftOut, Record};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::time::Timestamp;
-use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::security::sealing::{self, SealingKey};
+use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
 
 use super::bridges::not_initialized;
 use crate::auth::passwords;

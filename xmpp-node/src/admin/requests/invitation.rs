@@ -9,14 +9,14 @@ use bytes::Bytes;
 use futures::future::join_all;
 use tokio::task::spawn_blocking;
 use tracing::{info, warn};
+use xmpp_base::security::tls::authorities::Authorities;
+use xmpp_base::security::tls::invitation::enrolment::{Enrolled, Request};
+use xmpp_base::security::tls::invitation::{Invitation, InvitationError};
 use xmpp_node_api::admin::{self, AdminError, ErrorCode, Invite, Secret};
 use xmpp_node_api::config::name_fault;
 use xmpp_node_api::status::PeerStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::secret::new_secret;
-use xmpp_base::security::tls::authorities::Authorities;
-use xmpp_base::security::tls::invitation::enrolment::{Enrolled, Request};
-use xmpp_base::security::tls::invitation::{Invitation, InvitationError};
 
 use super::bridges::not_initialized;
 use crate::node::Node;

@@ -11,12 +11,12 @@ mod overview;
 mod parts;
 mod settings;
 
+use xmpp_base::runtime::managed;
 use xmpp_core::modules::jitsi::rules::{self, Rules};
 use xmpp_core::modules::jitsi::{self, Site};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, Domain, DomainPart, ErrorCode, Jitsi, JitsiLogin};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
 
 use self::parts::{domains, services, site};
 use super::domains::taken;

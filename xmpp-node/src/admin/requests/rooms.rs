@@ -3,6 +3,7 @@
 pub(super) mod changes;
 mod services;
 
+use xmpp_base::security::sealing;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::{erasure, groups, muc};
@@ -14,7 +15,6 @@ use xmpp_node_api::admin::{
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::security::sealing;
 
 use super::bridges::not_initialized;
 use super::failure;

@@ -6,6 +6,7 @@
 mod errors;
 
 use tokio::time::timeout;
+use xmpp_base::security::sealing;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::{Application, Scope};
 use xmpp_core::modules::sending::{self, Command, Draft, Key, Verdict};
@@ -14,7 +15,6 @@ use xmpp_core::router::{Author, ConfigureError, Level};
 use xmpp_core::stanza::Stanza;
 use xmpp_node_api::admin::{AdminError, ErrorCode, NewMessage, Secret, SentMessage};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::security::sealing;
 
 use self::errors::invalid;
 use crate::connection::{Welcome, pace_author};

@@ -1,10 +1,10 @@
 //! The request `set_size`.
 
+use xmpp_base::runtime::cgroup;
 use xmpp_core::modules::sizing::{ExpectedUsers, Size};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ClusterLimits, ErrorCode};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::cgroup;
 
 use crate::node::Node;
 

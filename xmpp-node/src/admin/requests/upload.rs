@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use tokio::time::timeout;
+use xmpp_base::security::sealing;
 use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Upload, UploadBucket};
-use zeroize::Zeroizing;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::security::sealing;
+use zeroize::Zeroizing;
 
 use super::bridges::not_initialized;
 use crate::node::Node;

@@ -15,14 +15,14 @@ mod roster;
 
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::task::spawn_blocking;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing::{self, SealingError};
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts;
 use xmpp_core::router::{self, Command, ConfigureError};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Secret};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::sealing::{self, SealingError};
 
 use super::bridges::not_initialized;
 use super::failure;

@@ -3,9 +3,9 @@
 use xmpp_core::modules::web_accounts::{ACCOUNTS, Command, records};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, WebAccount, WebRole};
+use xmpp_replication::consensus::ConsensusError;
 use xmpp_web::Role;
 use xmpp_web::passwords::{self, Account, PasswordError};
-use xmpp_replication::consensus::ConsensusError;
 
 use super::bridges::not_initialized;
 use crate::node::Node;

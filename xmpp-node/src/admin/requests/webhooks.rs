@@ -2,11 +2,11 @@
 //! state.
 
 use reqwest::Url;
+use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_core::modules::events::{Format, MAX_FEEDS, Settings, Webhook, feeds};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{self, AdminError, ErrorCode, Secret, WebhookFormat};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::security::sealing::{SealingError, SealingKey};
 
 use super::bridges::not_initialized;
 use crate::node::Node;

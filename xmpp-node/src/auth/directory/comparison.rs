@@ -6,10 +6,10 @@
 //! changes for [`MISSING_GRACE_PERIOD`].
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::Mutex;
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
+use parking_lot::Mutex;
 use tokio::task::coop::consume_budget;
 use tokio::time::Instant;
 use xmpp_core::modules::accounts::Account;
@@ -21,7 +21,7 @@ use super::conflicts::Applicant;
 use super::identity::{former_name, has_id, id_of};
 use super::ldap::{Entry, Found, Session};
 use super::users::{Departure, UpdateError, Users};
-use super::{Directory, Person, fault, lock};
+use super::{Directory, Person, fault};
 
 /// The names that are changed at the same time.
 const CONCURRENCY: usize = 8;
@@ -157,7 +157,13 @@ impl Comparison<'_> {
                 "check base, filter, login_groups and the read permissions of the bind account",
             ));
         }
-        let waited = || lock(doubt).since.get_or_insert_with(Instant::now).elapsed();
+        let waited = || {
+            doubt
+                .lock()
+                .since
+                .get_or_insert_with(Instant::now)
+                .elapsed()
+        };
         if count > tolerated && waited() < MISSING_GRACE_PERIOD {
             return Err(fault(
                 "ldap.filter",
@@ -176,7 +182,7 @@ impl Comparison<'_> {
     /// users are not.
     fn is_search_due(&self, doubt: &Mutex<Doubt>) -> bool {
         let period = self.directory.kind.sync_period().unwrap_or_default();
-        let mut doubt = lock(doubt);
+        let mut doubt = doubt.lock();
         let is_due = doubt.searched.is_none_or(|it| it.elapsed() >= period);
         if is_due {
             doubt.searched = Some(Instant::now());

@@ -8,15 +8,14 @@
 //! [`OVERFLOW_INTERVAL`].
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::warn;
 use xmpp_core::modules::accounts::{self, local_accounts};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{DirectoryConflict, DirectoryConflictKind};
-use xmpp_base::runtime::lock;
 
 use super::Person;
 use super::identity::{Match, id_of};
@@ -92,13 +91,13 @@ impl Conflicts {
         applicant: &Applicant,
     ) -> Option<DirectoryConflict> {
         let conflict = applicant.conflict(router, domain)?;
-        let (mut seen, local) = (lock(&self.seen), &applicant.person.local);
+        let (mut seen, local) = (self.seen.lock(), &applicant.person.local);
         let known = seen.get(local).map(|(it, _)| it.conflict(router, domain));
         let is_new = if known.is_some() || seen.len() < MAX_CONFLICTS {
             seen.insert(local.clone(), (applicant.clone(), Instant::now()));
             known.flatten().as_ref() != Some(&conflict)
         } else {
-            let mut overflowed = lock(&self.overflowed);
+            let mut overflowed = self.overflowed.lock();
             let is_due = overflowed.is_none_or(|it| it.elapsed() >= OVERFLOW_INTERVAL);
             if is_due {
                 *overflowed = Some(Instant::now());
@@ -118,7 +117,7 @@ impl Conflicts {
         domain: &str,
         person: &Person,
     ) -> Option<Applicant> {
-        let seen = lock(&self.seen);
+        let seen = self.seen.lock();
         let (known, _) = seen.get(&person.local)?;
         let applicant = Applicant {
             person: person.clone(),
@@ -130,17 +129,19 @@ impl Conflicts {
 
     /// Forgets that the owner of an account was seen under other names.
     pub(super) fn forget_renames_of(&self, local: &str) {
-        lock(&self.seen).retain(|_, (it, _)| it.former_name.as_deref() != Some(local));
+        self.seen
+            .lock()
+            .retain(|_, (it, _)| it.former_name.as_deref() != Some(local));
     }
 
     pub(super) fn forget_before(&self, time: Instant) {
-        lock(&self.seen).retain(|_, (_, seen)| *seen >= time);
+        self.seen.lock().retain(|_, (_, seen)| *seen >= time);
     }
 
     /// The conflicts that still exist. Forgets the others.
     pub(super) fn current(&self, router: &Router, domain: &str) -> Vec<DirectoryConflict> {
         let mut all: Vec<DirectoryConflict> = Vec::new();
-        lock(&self.seen).retain(|_, (applicant, seen)| {
+        self.seen.lock().retain(|_, (applicant, seen)| {
             let is_recent = seen.elapsed() < self.lifetime;
             let conflict = applicant.conflict(router, domain).filter(|_| is_recent);
             let exists = conflict.is_some();

@@ -4,11 +4,11 @@
 use reqwest::StatusCode;
 use reqwest::header::CONTENT_TYPE;
 use serde::Deserialize;
+use xmpp_base::security::sealing;
 use xmpp_core::jid::Jid;
 use xmpp_core::scram::Password;
 use xmpp_node_api::admin::{self, DirectoryFault};
 use xmpp_node_api::config::Fault;
-use xmpp_base::security::sealing;
 
 use super::{Answer, Person, authorities, fault, membership};
 use crate::auth::http_client::{HttpClient, body, causes};

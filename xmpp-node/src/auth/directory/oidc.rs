@@ -13,13 +13,13 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::{Map, Value};
 use tokio::time::sleep;
+use xmpp_base::runtime::workers::Requester;
 use xmpp_core::backoff;
 use xmpp_core::scram::Password;
 use xmpp_core::stream::Login;
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport};
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::ClientRefusalCause;
-use xmpp_base::runtime::workers::Requester;
 
 use self::claims::{Claims, GOOGLE, Mismatch};
 use self::issuer::Issuer;

@@ -1,9 +1,9 @@
 //! The periodic work for directories: the leader compares LDAP with the users, and each node tries
 //! a directory again that has failed.
 
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::sleep;
 use tracing::warn;
 use xmpp_node_api::admin::DirectoryFault;
@@ -14,7 +14,7 @@ use xmpp_replication::consensus::Consensus;
 use super::comparison::{Doubt, compare};
 use super::ldap::Ldap;
 use super::users::Users;
-use super::{Directory, Kind, lock};
+use super::{Directory, Kind};
 
 /// The longest time until a call that has failed is repeated.
 const RETRY: Duration = Duration::from_secs(30);
@@ -31,7 +31,7 @@ impl Directory {
         }
         loop {
             sleep(RETRY).await;
-            if lock(&self.fault).is_some() {
+            if self.fault.lock().is_some() {
                 self.try_out_in_use().await;
             }
         }
@@ -50,7 +50,7 @@ impl Directory {
                 () = self.keep_comparing(ldap, &users) => {}
                 () = async { drop(leadership.wait_for(|it| it.role != NodeRole::Leader).await) } => {}
             }
-            let mut status = lock(&self.status);
+            let mut status = self.status.lock();
             (status.fault, status.compared, status.skipped) = (None, None, Vec::new());
         }
     }
@@ -62,7 +62,7 @@ impl Directory {
                 .at_any_server(|session| compare(self, session, users, &doubt))
                 .await;
             let pause = if outcome.is_ok() {
-                *lock(&doubt) = Doubt::default();
+                *doubt.lock() = Doubt::default();
                 ldap.period()
             } else {
                 ldap.period().min(RETRY)
@@ -73,7 +73,7 @@ impl Directory {
     }
 
     fn compared(&self, outcome: Result<Vec<String>, DirectoryFault>) {
-        let mut status = lock(&self.status);
+        let mut status = self.status.lock();
         match outcome {
             Ok(skipped) => {
                 (status.fault, status.compared, status.skipped) =

@@ -2,17 +2,17 @@
 //! ACME.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
 use secrecy::ExposeSecret as _;
+use xmpp_base::security::sealing::SealingKey;
+use xmpp_base::security::tls::Shown;
 use xmpp_core::modules::{acme, shared_certificate};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Certificate, Secret};
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::runtime::lock;
-use xmpp_base::security::sealing::SealingKey;
-use xmpp_base::security::tls::Shown;
 
 use super::Domains;
 
@@ -69,7 +69,7 @@ impl Domains {
     ) -> Option<Arc<Shown>> {
         let state = acme::state(router);
         let issued = state.certificate(name, now.unix_ms())?;
-        let mut opened = lock(&self.certificates.0);
+        let mut opened = self.certificates.0.lock();
         if let Some((_, shown)) = opened.get(name).filter(|(key, _)| *key == issued.key) {
             return Some(Arc::clone(shown));
         }

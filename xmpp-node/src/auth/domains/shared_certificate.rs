@@ -6,12 +6,11 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use xmpp_base::security::tls::Shown;
+use xmpp_base::security::tls::authorities::shared;
 use xmpp_core::modules::shared_certificate;
 use xmpp_core::router::Router;
 use xmpp_node_client::issue::Facts;
-use xmpp_base::runtime::lock;
-use xmpp_base::security::tls::Shown;
-use xmpp_base::security::tls::authorities::shared;
 
 use super::Domains;
 
@@ -27,7 +26,7 @@ impl Domains {
     /// The shared certificate, if it replaces the node's own now.
     pub(crate) fn shared_certificate(&self, router: &Router) -> Option<Arc<Shown>> {
         let stored = shared_certificate::get(router)?;
-        let (own, mut known) = (self.own.in_force(), lock(&self.shared));
+        let (own, mut known) = (self.own.in_force(), self.shared.lock());
 
         let is_current = |it: &Opened| it.chain == stored.chain && Arc::ptr_eq(&it.own, &own);
         if !known.as_ref().is_some_and(is_current) {

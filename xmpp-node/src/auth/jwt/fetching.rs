@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use xmpp_core::router::TokenClaims;
 use xmpp_base::runtime::workers::Requester;
+use xmpp_core::router::TokenClaims;
 
 use super::remote::Cached;
 use super::signed::Signed;

@@ -14,14 +14,14 @@
 
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use reqwest::header::CACHE_CONTROL;
 use reqwest::{Response, StatusCode};
 use ring::digest::{SHA256, digest};
 use tokio::time::Instant;
-use xmpp_base::runtime::lock;
 
 use super::keys::{self, Keys};
 use crate::auth::http_client::{HttpClient, body, causes};
@@ -88,13 +88,14 @@ impl Remote {
     }
 
     pub(super) fn fault(&self) -> Option<String> {
-        lock(&self.fault).clone()
+        self.fault.lock().clone()
     }
 
     /// The keys at hand for a token with this `kid`.
     pub(super) fn cached(&self, kid: Option<&str>) -> Option<Arc<Keys>> {
-        let file = Arc::clone(lock(&self.files).get(&self.url_for(kid)?)?);
-        lock(&file.known)
+        let file = Arc::clone(self.files.lock().get(&self.url_for(kid)?)?);
+        file.known
+            .lock()
             .keys
             .as_ref()
             .map(|(keys, _)| Arc::clone(keys))
@@ -108,16 +109,16 @@ impl Remote {
         else {
             return;
         };
-        if !lock(&file.known).is_due(kid, cached) {
+        if !file.known.lock().is_due(kid, cached) {
             return;
         }
         let _turn = file.turn.lock().await;
-        if !lock(&file.known).is_due(kid, cached) {
+        if !file.known.lock().is_due(kid, cached) {
             return;
         }
         let fetched = self.fetch(&url).await;
-        *lock(&self.fault) = fetched.as_ref().err().cloned();
-        let mut known = lock(&file.known);
+        *self.fault.lock() = fetched.as_ref().err().cloned();
+        let mut known = file.known.lock();
         known.next = Some(Instant::now() + PAUSE);
         match fetched {
             Ok(keys) => known.keys = keys,
@@ -141,13 +142,13 @@ impl Remote {
     }
 
     fn file(&self, url: &str) -> Option<Arc<File>> {
-        let mut files = lock(&self.files);
+        let mut files = self.files.lock();
         if !files.contains_key(url) {
-            let until = |file: &Arc<File>| lock(&file.known).keys.as_ref().map(|(_, until)| *until);
+            let until = |file: &Arc<File>| file.known.lock().keys.as_ref().map(|(_, until)| *until);
             files.retain(|_, file| {
                 until(file).is_some()
                     || Arc::strong_count(file) > 1
-                    || !lock(&file.known).is_due(None, Cached::Trusted)
+                    || !file.known.lock().is_due(None, Cached::Trusted)
             });
             let good: Vec<(Instant, &String)> = files
                 .iter()

@@ -4,21 +4,20 @@
 //! node, so neither the answers nor their time show whether a user exists. Failures count like
 //! those of bridges, see [`crate::auth::throttle`], by the user's bare address.
 
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use ring::hmac;
 use secrecy::ExposeSecret as _;
 use tokio::time::Instant;
 use tracing::info;
+use xmpp_base::observability::metrics::Outcome;
+use xmpp_base::runtime::admission::Source;
 use xmpp_core::modules::accounts::{self, Account};
 use xmpp_core::modules::jitsi;
 use xmpp_core::scram::Credentials;
 use xmpp_core::stream::{FoundUser, Input};
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::observability::metrics::Outcome;
-use xmpp_base::runtime::admission::Source;
 
 use crate::connection::StreamContext;
 
@@ -63,10 +62,7 @@ pub(super) enum Attempt {
 /// # Errors
 /// How long to wait, after too many failures.
 pub(super) fn allowed(context: &StreamContext, source: Source, user: &str) -> Result<(), Duration> {
-    let throttle = context
-        .throttle
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner);
+    let throttle = context.throttle.lock();
     let allowed = throttle.check(source, &address(context, user), Instant::now());
     drop(throttle);
     allowed.inspect_err(|_| context.metrics.handshake(Outcome::Throttled))
@@ -134,10 +130,7 @@ pub(super) fn count_attempt(
 ) -> Result<(), Duration> {
     let address = address(context, user);
     let now = Instant::now();
-    let mut throttle = context
-        .throttle
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner);
+    let mut throttle = context.throttle.lock();
     let outcome = throttle.check(source, &address, now).map(|()| {
         if attempt == Attempt::Succeeded {
             throttle.proved(source, &address, now);

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use xmpp_base::security::sealing::{self, SealingError};
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::hashed_token::Mechanism;
 use xmpp_core::jid::Jid;
@@ -18,7 +19,6 @@ use xmpp_core::stream::Input;
 use xmpp_core::stream::device::{Answer, KnownToken, NewToken, Request, Step, TokenChange};
 use xmpp_core::user_agent::{DeviceId, UserAgent};
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::security::sealing::{self, SealingError};
 
 use super::credentials::{allowed, derived};
 use super::{Done, Pending, Question};

@@ -5,19 +5,18 @@
 //! bridge has. It always opens and compares as many secrets as a bridge may have, with dummies in
 //! place of missing ones.
 
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use rustls::pki_types::CertificateDer;
 use secrecy::ExposeSecret as _;
 use tokio::time::Instant;
-use xmpp_core::handshake;
-use xmpp_core::router::SealedSecret;
-use xmpp_node_api::status::RefusalReason;
 use xmpp_base::observability::metrics::Outcome;
 use xmpp_base::runtime::admission::Source;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_base::security::tls::is_valid_for;
+use xmpp_core::handshake;
+use xmpp_core::router::SealedSecret;
+use xmpp_node_api::status::RefusalReason;
 
 use crate::connection::StreamContext;
 
@@ -77,10 +76,7 @@ impl Handshake<'_> {
 fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) -> Option<Proof> {
     let Handshake { source, domain, .. } = *handshake;
     // One lock from the check to the count, or each thread would allow a further guess.
-    let mut throttle = context
-        .throttle
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner);
+    let mut throttle = context.throttle.lock();
     let now = Instant::now();
     let allowed = match caught_up {
         true => Ok(()),

@@ -1,6 +1,6 @@
 //! Checks a password that a client sent as it is (PLAIN), or a bearer token: against the user's own
-//! credentials, which costs a PBKDF2 and so is a job for [`xmpp_base::runtime::workers`], and at the
-//! directory of the domain.
+//! credentials, which costs a PBKDF2 and so is a job for [`xmpp_base::runtime::workers`], and at
+//! the directory of the domain.
 
 use std::sync::Arc;
 

@@ -14,8 +14,8 @@ use std::time::Duration;
 
 use secrecy::ExposeSecret as _;
 use tokio::task::spawn_blocking;
-use xmpp_core::handshake;
 use xmpp_base::runtime::admission::Source;
+use xmpp_core::handshake;
 
 use crate::connection::StreamContext;
 

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 
 use tokio::time::Instant;
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::runtime::workers::{Rank, Requester};
+use xmpp_base::security::sealing;
 use xmpp_core::ns;
 use xmpp_core::router::SessionId;
 use xmpp_core::scram::Channel;
 use xmpp_core::stream::Server;
 use xmpp_core::stream::client::ClientStream;
 use xmpp_core::xml::stream_header;
-use xmpp_base::runtime::admission::Source;
-use xmpp_base::runtime::workers::{Rank, Requester};
-use xmpp_base::security::sealing;
 
 use crate::connection::machine::Machine;
 use crate::connection::session::ServedSession;

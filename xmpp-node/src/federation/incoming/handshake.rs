@@ -12,12 +12,12 @@ use rustls::sign::CertifiedKey;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
+use xmpp_base::runtime::admission::Unauthenticated;
+use xmpp_base::security::tls::{provider, without_resumption};
 use xmpp_core::framer::Framer;
 use xmpp_core::modules::federation::policy;
 use xmpp_core::stream::server::incoming::{Action, Input};
 use xmpp_core::stream::server::{ALPN, domain};
-use xmpp_base::runtime::admission::Unauthenticated;
-use xmpp_base::security::tls::{provider, without_resumption};
 
 use super::peer::Peer;
 use crate::federation::{Federation, trust};

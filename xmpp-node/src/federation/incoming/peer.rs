@@ -7,14 +7,14 @@ use std::time::Duration;
 use rustls::pki_types::CertificateDer;
 use tokio::time::{Instant, timeout};
 use tracing::debug;
+use xmpp_base::runtime::admission::{Source, Unauthenticated};
+use xmpp_base::runtime::workers::Requester;
+use xmpp_base::security::tls::validity;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::modules::federation;
 use xmpp_core::router::Inadmissible;
 use xmpp_core::stream::server::incoming::{Authority, Pair, Refusal};
 use xmpp_node_api::status::ClientRefusalCause;
-use xmpp_base::runtime::admission::{Source, Unauthenticated};
-use xmpp_base::runtime::workers::Requester;
-use xmpp_base::security::tls::validity;
 
 use crate::federation::Federation;
 use crate::federation::trust::{CertificateFault, Side, Trust, Verified};

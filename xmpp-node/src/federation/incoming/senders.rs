@@ -14,13 +14,13 @@
 use std::cmp::Reverse;
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use xmpp_node_api::config;
-use xmpp_base::runtime::lock;
 
 use crate::connection::{RateLimit, Rates};
 
@@ -134,7 +134,7 @@ impl Senders {
 
     /// Sets the maximum number of connections, and evicts the streams that no longer fit.
     pub(crate) fn set_connections(&self, connections: usize) {
-        let mut table = lock(&self.table);
+        let mut table = self.table.lock();
         table.capacity = Capacity::of(connections);
         table.evict_excess();
     }
@@ -143,7 +143,7 @@ impl Senders {
     pub(super) fn join(&self, name: &str, stream: &Arc<Slot>, is_first: bool) {
         self.streams
             .fetch_add(usize::from(is_first), Ordering::AcqRel);
-        let (mut table, now) = (lock(&self.table), Instant::now());
+        let (mut table, now) = (self.table.lock(), Instant::now());
         if stream.eviction.get().is_some() {
             return;
         }
@@ -179,7 +179,7 @@ impl Senders {
 
     /// Removes a stream from all its senders.
     pub(super) fn leave<'a>(&self, names: impl Iterator<Item = &'a str>, stream: &Arc<Slot>) {
-        let mut table = lock(&self.table);
+        let mut table = self.table.lock();
         match stream.eviction.get() {
             Some(_) => table.closing.retain(|it| !Arc::ptr_eq(it, stream)),
             None => table.open -= 1,
@@ -194,7 +194,7 @@ impl Senders {
 
     /// Counts what a sender has sent, and returns when it may send more; `None`: now.
     pub(super) fn charge(&self, name: &str, stanzas: u32, bytes: usize) -> Option<Instant> {
-        let (mut table, now) = (lock(&self.table), Instant::now());
+        let (mut table, now) = (self.table.lock(), Instant::now());
         let Table { total, senders, .. } = &mut *table;
         let Sender {
             own,
@@ -286,7 +286,7 @@ mod tests {
         tokio::time::advance(Duration::from_secs(8)).await;
         assert_eq!(wait("flood", 1000), None);
         assert_eq!(
-            (lock(&senders.table).senders.len(), senders.streams()),
+            (senders.table.lock().senders.len(), senders.streams()),
             (1, 0)
         );
     }
@@ -325,7 +325,7 @@ mod tests {
         for (name, stream) in names.into_iter().zip(&streams) {
             senders.leave([name].into_iter(), stream);
         }
-        let table = lock(&senders.table);
+        let table = senders.table.lock();
         assert_eq!(
             (table.open, table.closing.len(), senders.streams()),
             (0, 0, 0)

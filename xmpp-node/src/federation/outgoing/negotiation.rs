@@ -13,13 +13,13 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, timeout_at};
 use tokio_rustls::TlsConnector;
+use xmpp_base::runtime::workers::{Rank, Requester};
+use xmpp_base::security::tls::provider;
 use xmpp_core::framer::{Framer, Limits};
 use xmpp_core::router::LinkFault;
 use xmpp_core::stream::server::outgoing::{Fault, Negotiated, OutgoingStream, Step};
 use xmpp_core::stream::server::{ALPN, DialbackSecret, ascii_name, domain};
 use xmpp_node_api::admin::TrialStep;
-use xmpp_base::runtime::workers::{Rank, Requester};
-use xmpp_base::security::tls::provider;
 
 use super::discovery::{Candidate, literal};
 use super::failure::Failure;

@@ -4,17 +4,16 @@
 use std::fmt::Debug;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Mutex;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
+use parking_lot::Mutex;
 use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use xmpp_core::srv::Target;
 use xmpp_node_client::dns::{self, Resolver};
-use xmpp_base::runtime::lock;
 
 /// A connection.
 pub(crate) trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -49,12 +48,12 @@ impl SystemNetwork {
         let Ok(name) = Name::from_ascii(name) else {
             return Ok(Vec::new());
         };
-        let cached = lock(&self.resolver).clone();
+        let cached = self.resolver.lock().clone();
         let resolver = match cached {
             Some(resolver) => resolver,
             None => {
                 let resolver = dns::resolver(None, QUERY_TIMEOUT).map_err(io::Error::other)?;
-                lock(&self.resolver).insert(resolver).clone()
+                self.resolver.lock().insert(resolver).clone()
             }
         };
         match resolver.lookup(name, kind).await {
@@ -62,7 +61,7 @@ impl SystemNetwork {
             Err(error) if error.is_no_records_found() => Ok(Vec::new()),
             Err(error) => {
                 // The DNS servers of the system may have changed.
-                *lock(&self.resolver) = None;
+                *self.resolver.lock() = None;
                 Err(io::Error::other(error))
             }
         }

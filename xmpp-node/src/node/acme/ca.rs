@@ -15,9 +15,9 @@ use instant_acme::{Account, BodyWrapper, BytesResponse, Error, Key, Problem};
 use jiff::fmt::rfc2822::DateTimeParser;
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use secrecy::ExposeSecret as _;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::acme::Settings;
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::security::sealing::SealingKey;
 
 use super::plan::DAY;
 use crate::auth::http_client::{HttpClient, body, causes};

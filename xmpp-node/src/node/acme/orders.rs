@@ -14,9 +14,9 @@ use std::time::Duration;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::debug;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::acme::{self, Record, Settings, State};
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::security::sealing::SealingKey;
 
 use super::ca::Ca;
 use super::plan::{self, Situation, Step};

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -14,13 +14,13 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::routing::get;
 use futures::future::join_all;
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
 use xmpp_core::modules::acme;
 use xmpp_node_api::config::floating_listeners;
 use xmpp_web::server::{self, Plain};
-use xmpp_base::runtime::lock;
 
 use super::check;
 use crate::node::Node;
@@ -38,7 +38,7 @@ pub(crate) struct PortErrors(Mutex<BTreeMap<SocketAddr, String>>);
 
 impl PortErrors {
     pub(super) fn of(&self, port: u16) -> Vec<String> {
-        let all = lock(&self.0);
+        let all = self.0.lock();
         let current = all.iter().filter(|(address, _)| address.port() == port);
         current
             .map(|(address, error)| format!("cannot listen on {address}: {error}"))
@@ -47,7 +47,7 @@ impl PortErrors {
 
     /// Returns whether that is a change.
     fn set(&self, address: SocketAddr, error: Option<String>) -> bool {
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         let former = all.remove(&address);
         all.extend(error.clone().map(|it| (address, it)));
         former != error

@@ -1,15 +1,15 @@
 //! How a node finds the members of a cluster, and asks to join them.
 
 use std::convert::Infallible;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
+use xmpp_base::runtime::managed;
+use xmpp_base::runtime::ticks;
 use xmpp_node_api::admin::KnownBridge;
 use xmpp_replication::consensus::ConsensusError;
 use xmpp_replication::consensus::membership_check::MembershipState;
-use xmpp_base::runtime::managed;
-use xmpp_base::runtime::ticks;
 
 use super::{JOIN_PERIOD, LOOKING_PERIOD, REFUSALS, STAYING_PERIOD};
 use crate::node::Node;
@@ -105,7 +105,7 @@ impl Node {
     }
 
     fn keep_joining(&self, through: Option<&str>) {
-        let mut identity = self.identity.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut identity = self.identity.lock();
         if let Some(identity) = identity.as_mut()
             && let Err(error) = identity.set_joining(through)
         {

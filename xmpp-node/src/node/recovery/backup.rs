@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use tokio::runtime::Handle;
 use tokio::time::timeout;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::tls::authorities;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::backup::{Contents, DomainCa, Label};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::tls::authorities;
 
 use super::LEADER_TIMEOUT;
 use crate::node::{Node, WriteBackup};

@@ -2,11 +2,11 @@
 
 use std::io::{self, BufRead, Read};
 
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::{Level, Newer, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::backup::{Contents, MAX_DATABASE_LINE_BYTES, MAX_LINE_BYTES, RestoreDatabase};
-use xmpp_base::security::sealing::SealingKey;
 
 use crate::store::backup::Destination;
 

@@ -1,11 +1,11 @@
 //! The status of what chat apps depend on: a trusted certificate, and push.
 
 use rustls::pki_types::CertificateDer;
+use xmpp_base::security::tls::fingerprint;
 use xmpp_core::modules::push::{self, Obstacle};
 use xmpp_core::router::Level;
 use xmpp_node_api::status::{PrivateCertificate, PushObstacle, PushRefusal, PushStatus};
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::security::tls::fingerprint;
 
 use crate::node::Node;
 

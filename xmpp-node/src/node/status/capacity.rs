@@ -9,10 +9,13 @@ mod history;
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
+use xmpp_base::runtime::{cgroup, ticks};
+use xmpp_base::security::identity::{CAPACITY, STORE, write_atomically};
 use xmpp_core::modules::federation;
 use xmpp_core::modules::upload::{total_bytes, uploads};
 use xmpp_core::router::{Budget, Router};
@@ -20,8 +23,6 @@ use xmpp_node_api::status::{
     BackupResults, BackupVolume, Capacity, NODE_RESERVE_BYTES, Resource, StoreBackend, StoreStatus,
 };
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::runtime::{cgroup, ticks};
-use xmpp_base::security::identity::{CAPACITY, STORE, write_atomically};
 
 use self::history::History;
 use crate::node::Node;
@@ -40,33 +41,29 @@ struct Known {
 }
 
 impl Capacities {
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The time of this node's last backup, as read within the last [`PERIOD`].
     pub(crate) fn last_backup(&self) -> Option<Timestamp> {
-        self.lock().last_backup
+        self.0.lock().last_backup
     }
 
     /// The memory that is available to this node, as read within the last [`PERIOD`].
     pub(crate) fn memory_bytes(&self) -> Option<u64> {
-        self.lock().memory_bytes
+        self.0.lock().memory_bytes
     }
 
     /// The newest report on the backup volume, unless it has expired.
     pub(crate) fn backup_volume(&self) -> Option<BackupVolume> {
-        self.lock().history.backup_volume(Timestamp::now())
+        self.0.lock().history.backup_volume(Timestamp::now())
     }
 
     /// The newest results of backups.
     pub(crate) fn backups(&self) -> Option<BackupResults> {
-        self.lock().history.backups
+        self.0.lock().history.backups
     }
 
     /// Takes a report of the backup command.
     pub(crate) fn report_backup_volume(&self, needed_bytes: u64, available_bytes: u64) {
-        let history = &mut self.lock().history;
+        let history = &mut self.0.lock().history;
         history.report(Timestamp::now(), needed_bytes, available_bytes);
     }
 }
@@ -82,7 +79,7 @@ impl Node {
         }
         let file_days = uploads(&router).settings().map(|it| it.days);
         drop(router);
-        let (history, now) = (&self.capacities.lock().history, Timestamp::now());
+        let (history, now) = (&self.capacities.0.lock().history, Timestamp::now());
         let backups = history.backup_volume(now);
         all.extend(
             backups.map(|it| Capacity::new(Resource::Backups, it.needed_bytes, it.available_bytes)),
@@ -101,7 +98,7 @@ impl Node {
         let mut disks = Vec::new();
         if let Some(store) = store.filter(|it| it.backend == StoreBackend::Sqlite) {
             let kept_free = self.settings.store.reserve(snapshot);
-            match self.capacities.lock().store_free {
+            match self.capacities.0.lock().store_free {
                 Some(free) => {
                     let resource = Resource::StoreDisk;
                     disks.push(Capacity::of_disk(resource, store.bytes, free, kept_free));
@@ -120,15 +117,15 @@ impl Node {
         // A history that is absent or damaged starts again.
         let stored = tokio::fs::read(&file).await.unwrap_or_default();
         let mut saved: History = serde_json::from_slice(&stored).unwrap_or_default();
-        self.capacities.lock().history.resume(saved.clone());
+        self.capacities.0.lock().history.resume(saved.clone());
         let mut has_failed = false;
         loop {
-            self.capacities.lock().memory_bytes = cgroup::available_memory();
+            self.capacities.0.lock().memory_bytes = cgroup::available_memory();
             let dir = self.settings.dir.clone();
             let free = spawn_blocking(move || free_on_store_disk(&dir)).await;
-            self.capacities.lock().store_free = free.ok().flatten();
+            self.capacities.0.lock().store_free = free.ok().flatten();
             let backup = self.read_last_backup().await;
-            self.capacities.lock().last_backup = backup;
+            self.capacities.0.lock().last_backup = backup;
             ticks::next(PERIOD).await;
             let history = self.updated_history();
             if history == saved {
@@ -155,9 +152,9 @@ impl Node {
         let told = members.filter_map(|(id, _)| self.consensus.health(id)?.backup_volume);
         let told: Vec<BackupVolume> = told.collect();
         // A node that is not ready may have an old state, or none.
-        let is_due = self.capacities.lock().history.is_due(now) && self.readiness().is_ok();
+        let is_due = self.capacities.0.lock().history.is_due(now) && self.readiness().is_ok();
         let sample = is_due.then(|| self.capacities(self.streams.store.status().as_ref()));
-        let history = &mut self.capacities.lock().history;
+        let history = &mut self.capacities.0.lock().history;
         told.into_iter().for_each(|it| history.adopt(it, now));
         if let Some(sample) = sample {
             history.record(now, &sample);

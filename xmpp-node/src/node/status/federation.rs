@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use rustls::pki_types::CertificateDer;
 use xmpp_core::modules::federation::{self, Mode};
 use xmpp_core::modules::{contact_addresses, shares, spam_reports};
@@ -30,7 +30,7 @@ pub(crate) struct PrivateIssuers(Mutex<HashMap<CertificateDer<'static>, bool>>);
 
 impl PrivateIssuers {
     pub(super) fn known(&self) -> MutexGuard<'_, HashMap<CertificateDer<'static>, bool>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

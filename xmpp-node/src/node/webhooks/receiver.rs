@@ -10,10 +10,10 @@ use reqwest::header::{AUTHORIZATION, CONTENT_TYPE};
 use reqwest::redirect::Policy;
 use reqwest::{Certificate, Client, StatusCode, Url};
 use ring::hmac;
+use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_core::modules::events::Webhook;
 use xmpp_node_api::admin::Secret;
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::security::sealing::{SealingError, SealingKey};
 
 use super::addresses::{self, Lookup, Resolver};
 use super::secrets;
@@ -112,9 +112,8 @@ fn client(url: &Url, ca: Option<&str>, lookup: Lookup) -> reqwest::Result<Client
 #[cfg(test)]
 mod tests {
     use std::io;
-    use std::sync::Mutex;
 
-    use xmpp_base::runtime::lock;
+    use parking_lot::Mutex;
 
     use super::*;
 
@@ -122,7 +121,7 @@ mod tests {
     async fn each_attempt_asks_the_resolver_and_a_failure_hides_the_url() {
         static ASKED: Mutex<Vec<String>> = Mutex::new(Vec::new());
         let record: Lookup = |name| {
-            lock(&ASKED).push(name);
+            ASKED.lock().push(name);
             Box::pin(async { Err(io::Error::other("only recorded")) })
         };
 
@@ -148,6 +147,6 @@ mod tests {
                 "{cause}"
             );
         }
-        assert_eq!(*lock(&ASKED), ["localhost"; 2]);
+        assert_eq!(*ASKED.lock(), ["localhost"; 2]);
     }
 }

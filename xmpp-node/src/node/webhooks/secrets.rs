@@ -4,8 +4,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::hmac;
 use secrecy::ExposeSecret as _;
-use xmpp_node_api::admin::Secret;
 use xmpp_base::security::sealing::{self, SealingError, SealingKey};
+use xmpp_node_api::admin::Secret;
 
 const PREFIX: &str = "whsec_";
 

@@ -10,10 +10,11 @@
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, broadcast, oneshot};
 use tokio::time::timeout;
@@ -21,7 +22,7 @@ use xmpp_core::router::{NodeRun, SessionId};
 use xmpp_core::stream::bosh::Request;
 use xmpp_replication::peer::{LinkEvent, Peers};
 
-use super::{Bosh, lock};
+use super::Bosh;
 use crate::connection::polling::Outcome;
 
 /// The requests that this node has forwarded.
@@ -81,7 +82,7 @@ impl Forwarding {
             number: self.tickets.fetch_add(1, Ordering::Relaxed),
         };
         let (sender, outcome) = oneshot::channel();
-        lock(&self.waiting).insert(ticket, (sender, String::new()));
+        self.waiting.lock().insert(ticket, (sender, String::new()));
         let _waiting = Waiting(self, ticket);
         let mut events = self.peers.events();
         let failure = async {
@@ -132,7 +133,7 @@ impl Forwarding {
     }
 
     fn budget(&self, node: u64) -> Arc<Semaphore> {
-        let mut budgets = lock(&self.budgets);
+        let mut budgets = self.budgets.lock();
         if let Some(budget) = budgets.get(&node).and_then(Weak::upgrade) {
             return budget;
         }
@@ -145,7 +146,7 @@ impl Forwarding {
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
-        lock(&self.0.waiting).remove(&self.1);
+        self.0.waiting.lock().remove(&self.1);
     }
 }
 
@@ -160,7 +161,7 @@ impl Bosh {
         let taken = match postcard::from_bytes(message) {
             Ok(Message::Request(ticket, id, request)) => self.serve_for(ticket, id, request),
             Ok(Message::Outcome(ticket, outcome)) => {
-                let waiting = lock(&self.forwarding.waiting).remove(&ticket);
+                let waiting = self.forwarding.waiting.lock().remove(&ticket);
                 waiting
                     .and_then(|(sender, parts)| match outcome {
                         Outcome::Body(last) if !parts.is_empty() => {
@@ -170,7 +171,10 @@ impl Bosh {
                     })
                     .ok_or(Outcome::Moved)
             }
-            Ok(Message::Part(ticket, part)) => lock(&self.forwarding.waiting)
+            Ok(Message::Part(ticket, part)) => self
+                .forwarding
+                .waiting
+                .lock()
                 .get_mut(&ticket)
                 .map(|(_, parts)| parts.push_str(&part))
                 .ok_or(Outcome::Moved),

@@ -18,8 +18,8 @@ use hyper::header::{self, HeaderValue};
 use hyper::{Response, StatusCode};
 use tokio::sync::Notify;
 use tokio::time::timeout;
-use xmpp_core::stream::bosh::{Condition, Head, INACTIVITY, Purpose};
 use xmpp_base::runtime::admission::Source;
+use xmpp_core::stream::bosh::{Condition, Head, INACTIVITY, Purpose};
 
 use super::{Bosh, Place};
 use crate::connection::polling::Outcome;

@@ -24,12 +24,12 @@ use http_body_util::Limited;
 use hyper::body::Incoming;
 use hyper::{Method, Request, Response, StatusCode};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use xmpp_base::runtime::admission::Source;
+use xmpp_base::runtime::workers::{Rank, Requester};
 use xmpp_core::modules::invitations::{PAGE_PATH, TokenHash, leading_token};
 use xmpp_core::scram::Password;
 use xmpp_core::stream::client::registration::Refusal;
 use xmpp_web::page::STYLE;
-use xmpp_base::runtime::admission::Source;
-use xmpp_base::runtime::workers::{Rank, Requester};
 
 use self::form::{Fault, Form};
 use self::pages::Pages;

@@ -1,8 +1,8 @@
 //! Answers the requests at a port for browsers. Every answer but the upgrade and those of BOSH ends
 //! its connection, which would otherwise keep a permit among those that have not logged in.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 
 use axum::body::Body;
 use hyper::body::Incoming;
@@ -10,9 +10,9 @@ use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::upgrade::OnUpgrade;
 use hyper::{Method, Request, Response, StatusCode};
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
+use xmpp_base::runtime::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
 use xmpp_core::modules::invitations::PAGE_PATH;
 use xmpp_node_api::status::ClientRefusalCause;
-use xmpp_base::runtime::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
 
 use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
 use super::{BOSH_PATH, HttpConnection, WEBSOCKET_PATH, invitation};
@@ -94,10 +94,7 @@ async fn answer_for_streams(
         }
         WEBSOCKET_PATH => match upgrade(request, conversation) {
             Ok((response, asked)) => {
-                *conversation
-                    .asked
-                    .lock()
-                    .unwrap_or_else(PoisonError::into_inner) = Some(asked);
+                *conversation.asked.lock() = Some(asked);
                 return response;
             }
             Err((status, reason)) => plain(status, &format!("{reason}\n")),

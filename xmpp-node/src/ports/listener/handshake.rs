@@ -13,12 +13,12 @@ use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tokio_rustls::{LazyConfigAcceptor, TlsAcceptor};
 use tracing::debug;
-use xmpp_core::jid::Jid;
-use xmpp_core::scram::Channel;
-use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_base::runtime::admission::{ConnectionPermit, Source, Unauthenticated};
 use xmpp_base::runtime::stream_threads;
 use xmpp_base::security::tls::Shown;
+use xmpp_core::jid::Jid;
+use xmpp_core::scram::Channel;
+use xmpp_node_api::status::ClientRefusalCause;
 
 use super::{Listening, Port, Shared, protocols};
 use crate::auth::domains::Domains;

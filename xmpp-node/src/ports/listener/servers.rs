@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use tokio::net::TcpStream;
 use tracing::debug;
-use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_base::runtime::stream_threads;
+use xmpp_node_api::status::ClientRefusalCause;
 
 use super::Listening;
 use super::handshake::{Accepted, wait_for_place};

@@ -9,19 +9,20 @@
 
 pub(crate) mod style;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use object_store::path::Path;
+use parking_lot::Mutex;
 use reqwest::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use reqwest::{RequestBuilder, StatusCode, Url};
 use secrecy::ExposeSecret as _;
 use tokio::time::timeout;
+use xmpp_base::runtime::managed;
 use xmpp_core::modules::upload::{Head, SLOT_SECONDS, uploads};
 use xmpp_files::pem;
 use xmpp_node_api::admin::{Upload, UploadBucket};
-use xmpp_base::runtime::managed;
 
 use self::style::Style;
 use super::headers;
@@ -68,7 +69,7 @@ pub(crate) fn unseal_with_style(
 impl Opened {
     pub(super) fn get(&self, context: &StreamContext) -> Option<Arc<Bucket>> {
         let sealed = uploads(&context.applied.router()).bucket()?.to_vec();
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         if known.as_ref().is_none_or(|(of, _)| *of != sealed) {
             let (settings, style) = unseal_with_style(context, &sealed)?;
             let bucket = Bucket::new(&settings.bucket?, style).ok()?;

@@ -3,12 +3,12 @@
 
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use bytes::{Buf as _, BytesMut};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use xmpp_base::runtime::lock;
 
 /// One end of a pipe. When it is dropped, the other end can read the rest, but cannot write.
 pub(super) struct Pipe {
@@ -48,7 +48,7 @@ impl AsyncRead for Pipe {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let mut input = lock(&self.input);
+        let mut input = self.input.lock();
         if input.bytes.is_empty() && !input.is_closed {
             input.bytes = BytesMut::new();
             input.waiting = Some(cx.waker().clone());
@@ -69,7 +69,7 @@ impl AsyncWrite for Pipe {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let mut output = lock(&self.output);
+        let mut output = self.output.lock();
         if output.is_closed {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
         }
@@ -90,15 +90,15 @@ impl AsyncWrite for Pipe {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        lock(&self.output).close();
+        self.output.lock().close();
         Poll::Ready(Ok(()))
     }
 }
 
 impl Drop for Pipe {
     fn drop(&mut self) {
-        lock(&self.input).close();
-        lock(&self.output).close();
+        self.input.lock().close();
+        self.output.lock().close();
     }
 }
 
@@ -130,7 +130,7 @@ mod tests {
 
         far.read_u32().await?;
         assert!(far.read_u8().now_or_never().is_none());
-        assert!(!lock(&far.input).bytes.try_reclaim(1));
+        assert!(!far.input.lock().bytes.try_reclaim(1));
         Ok(())
     }
 

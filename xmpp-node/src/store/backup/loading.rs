@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
+use xmpp_base::security::sealing::{self, SealingError, SealingKey};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::backup::RestoreDatabase;
 use xmpp_store::{Batch, Database, Epoch, Error, Shared};
-use xmpp_base::security::sealing::{self, SealingError, SealingKey};
 
 use super::FRAME_BYTES;
 use crate::store::backend::{Backend, Place, Server};

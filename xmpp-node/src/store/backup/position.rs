@@ -14,10 +14,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::store::{Record, journal};
 use xmpp_core::router::Router;
 use xmpp_node_api::backup::Increment;
-use xmpp_base::security::sealing::SealingKey;
 
 use self::erased::LastRow;
 use crate::store::Store;

@@ -2,13 +2,13 @@
 
 use axum::routing::get;
 use maud::{Markup, html};
+use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::{
     Federation, FederationMember, FederationMode, Request, SpamReport, call,
 };
 use xmpp_node_api::status::FederationLink;
 use xmpp_web::page::{card, rows, when};
-use xmpp_base::runtime::managed;
 
 use super::form::{Form, Kind, invalid};
 use super::parts::{ACTION, done, number, report, table, text, url};

@@ -5,9 +5,9 @@ mod settings;
 
 use axum::routing::get;
 use maud::{Markup, html};
+use xmpp_base::runtime::managed;
 use xmpp_node_api::admin::{Room, RoomDetails, call};
 use xmpp_web::page::{Mood, badge, card, when};
-use xmpp_base::runtime::managed;
 
 use super::form::Form;
 use super::parts::{

@@ -3,9 +3,9 @@
 use axum::routing::get;
 use bytesize::ByteSize;
 use maud::{Markup, html};
+use xmpp_base::runtime::managed;
 use xmpp_node_api::admin::{Storage, call};
 use xmpp_web::page::{Mood, badge, card, rows, with_commands};
-use xmpp_base::runtime::managed;
 
 use super::parts::{number, table};
 use super::{Admin, Page, Routes, Trouble};

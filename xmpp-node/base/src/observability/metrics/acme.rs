@@ -1,8 +1,9 @@
 //! The metrics of certificates from ACME. They exist only while it is enabled.
 
 use std::fmt;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
@@ -10,7 +11,6 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use xmpp_node_api::admin::{AcmeName, AcmeStatus};
 
 use super::signed;
-use crate::runtime::lock;
 
 /// See the module documentation.
 #[derive(Clone, Debug, Default)]
@@ -19,13 +19,13 @@ pub(super) struct AcmeMetrics(Arc<Mutex<Vec<AcmeName>>>);
 impl AcmeMetrics {
     /// Sets all of them.
     pub(super) fn observe(&self, status: Option<&AcmeStatus>) {
-        *lock(&self.0) = status.map(|it| it.names.clone()).unwrap_or_default();
+        *self.0.lock() = status.map(|it| it.names.clone()).unwrap_or_default();
     }
 }
 
 impl Collector for AcmeMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let names = lock(&self.0);
+        let names = self.0.lock();
         if names.is_empty() {
             return Ok(());
         }

@@ -1,8 +1,9 @@
 //! The metrics of backups. They are absent until `xmpp backup` has reported a result.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
@@ -38,13 +39,13 @@ const GAUGES: [(&str, &str, Value); 3] = [
 impl BackupMetrics {
     /// Sets the gauges.
     pub(super) fn observe(&self, results: Option<BackupResults>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = results;
+        *self.0.lock() = results;
     }
 }
 
 impl Collector for BackupMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let results = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let results = *self.0.lock();
         for (name, help, value) in GAUGES {
             if let Some(value) = results.and_then(value) {
                 let gauge = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;

@@ -1,8 +1,9 @@
 //! The metrics of the resources that fill up: one series for each capacity in the status.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
@@ -48,13 +49,13 @@ const GAUGES: [(&str, &str, Value); 5] = [
 impl CapacityMetrics {
     /// Sets the gauges.
     pub(super) fn observe(&self, capacities: &[Capacity]) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = capacities.to_vec();
+        *self.0.lock() = capacities.to_vec();
     }
 }
 
 impl Collector for CapacityMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let capacities = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let capacities = self.0.lock();
         for (name, help, value) in GAUGES {
             let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
             for (capacity, value) in capacities.iter().filter_map(|it| Some((it, value(it)?))) {

@@ -2,8 +2,9 @@
 //! certificate.
 
 use std::fmt;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
@@ -11,7 +12,6 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use xmpp_node_api::admin::DomainStatus;
 
 use super::signed;
-use crate::runtime::lock;
 
 /// See the module documentation.
 #[derive(Clone, Debug, Default)]
@@ -19,13 +19,13 @@ pub(super) struct DomainMetrics(Arc<Mutex<Vec<DomainStatus>>>);
 
 impl DomainMetrics {
     pub(super) fn observe(&self, domains: &[DomainStatus]) {
-        *lock(&self.0) = domains.to_vec();
+        *self.0.lock() = domains.to_vec();
     }
 }
 
 impl Collector for DomainMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let domains = lock(&self.0);
+        let domains = self.0.lock();
         let mut gauge = |metric, help, value: fn(&DomainStatus) -> Option<i64>| {
             if domains.iter().all(|it| value(it).is_none()) {
                 return Ok(());

@@ -2,8 +2,9 @@
 //! since their number has no limit.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
@@ -20,13 +21,13 @@ pub(super) struct FederationMetrics(Arc<Mutex<Option<FederationStatus>>>);
 impl FederationMetrics {
     /// Sets all of them.
     pub(super) fn observe(&self, status: Option<&FederationStatus>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = status.cloned();
+        *self.0.lock() = status.cloned();
     }
 }
 
 impl Collector for FederationMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let Some(status) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner) else {
+        let Some(status) = &*self.0.lock() else {
             return Ok(());
         };
         let closed = status

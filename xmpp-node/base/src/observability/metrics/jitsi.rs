@@ -2,8 +2,9 @@
 //! there.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::gauge::ConstGauge;
@@ -18,13 +19,13 @@ pub(super) struct JitsiMetrics(Arc<Mutex<Option<JitsiStatus>>>);
 impl JitsiMetrics {
     /// Sets all of them.
     pub(super) fn observe(&self, status: Option<&JitsiStatus>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = status.cloned();
+        *self.0.lock() = status.cloned();
     }
 }
 
 impl Collector for JitsiMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let Some(status) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner) else {
+        let Some(status) = &*self.0.lock() else {
             return Ok(());
         };
         let connected = || status.videobridges.iter().filter(|it| it.connected);

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
@@ -59,7 +60,7 @@ impl StoreMetrics {
     /// Sets the gauges.
     pub(super) fn observe(&self, status: &NodeStatus) {
         let journal = status.budgets.iter().find(|it| it.name == "store");
-        self.lock().gauges = status.store.as_ref().map(|store| {
+        self.0.lock().gauges = status.store.as_ref().map(|store| {
             [
                 matches!(store.state, StoreState::Complete | StoreState::Filling).into(),
                 (store.state == StoreState::Complete).into(),
@@ -73,22 +74,18 @@ impl StoreMetrics {
 
     /// Sets the number of users and rooms whose data has yet to move to the store.
     pub fn set_unmigrated(&self, owners: u64) {
-        self.lock().unmigrated = owners;
+        self.0.lock().unmigrated = owners;
     }
 
     /// Counts a query of this node: `local`, `remote` or `unavailable`.
     pub fn count_lookup(&self, outcome: &'static str) {
-        *self.lock().lookups.entry(outcome).or_default() += 1;
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Values> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.lock().lookups.entry(outcome).or_default() += 1;
     }
 }
 
 impl Collector for StoreMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let values = self.lock();
+        let values = self.0.lock();
         let Some(gauges) = values.gauges else {
             return Ok(());
         };

@@ -3,9 +3,9 @@
 //! Bound: the last [`KEPT`] syncs, four bytes each.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use xmpp_node_api::status::DiskStatus;
 
 /// Number of syncs that are kept.
@@ -18,7 +18,7 @@ pub struct Syncs(Mutex<VecDeque<u32>>);
 impl Syncs {
     /// Notes a sync.
     pub fn note(&self, took: Duration) {
-        let mut syncs = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut syncs = self.0.lock();
         if syncs.len() >= KEPT {
             syncs.pop_front();
         }
@@ -28,7 +28,7 @@ impl Syncs {
     /// The status of the disk, as far as the syncs tell it.
     #[must_use]
     pub fn status(&self, heartbeat: Duration) -> DiskStatus {
-        let syncs = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let syncs = self.0.lock();
         let mut sorted: Vec<u32> = syncs.iter().copied().collect();
         drop(syncs);
         sorted.sort_unstable();

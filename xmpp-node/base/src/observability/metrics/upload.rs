@@ -1,8 +1,9 @@
 //! The metrics of uploaded files. A cluster that never had upload has none of them.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, EncodeMetric};
 use prometheus_client::metrics::counter::Counter;
@@ -54,7 +55,7 @@ impl UploadMetrics {
     pub fn observe(&self, router: &Router) {
         let state = uploads(router);
         let settings = state.settings();
-        *self.gauges.lock().unwrap_or_else(PoisonError::into_inner) = state.keys().map(|_| {
+        *self.gauges.lock() = state.keys().map(|_| {
             [
                 state.bytes(settings.is_some_and(|it| it.has_bucket)),
                 settings
@@ -90,7 +91,7 @@ impl UploadMetrics {
 
 impl Collector for UploadMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let Some(values) = *self.gauges.lock().unwrap_or_else(PoisonError::into_inner) else {
+        let Some(values) = *self.gauges.lock() else {
             return Ok(());
         };
         let mut add = |name, help, metric: &dyn EncodeMetric| {

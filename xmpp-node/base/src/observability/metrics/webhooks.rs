@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
@@ -13,7 +14,6 @@ use xmpp_node_api::admin::WebhookStatus;
 use xmpp_node_api::time::Timestamp;
 
 use super::signed;
-use crate::runtime::lock;
 
 /// See the module documentation.
 #[derive(Clone, Debug, Default)]
@@ -30,7 +30,7 @@ struct Values {
 impl WebhookMetrics {
     /// Counts a request.
     pub fn count(&self, application: &str, is_ok: bool) {
-        let mut all = lock(&self.0);
+        let mut all = self.0.lock();
         let values = all.entry(application.to_owned()).or_default();
 
         values.ok += u64::from(is_ok);
@@ -39,7 +39,7 @@ impl WebhookMetrics {
 
     /// Sets the gauges, and forgets removed webhooks.
     pub(super) fn observe(&self, webhooks: &[WebhookStatus]) {
-        let (mut all, now) = (lock(&self.0), Timestamp::now());
+        let (mut all, now) = (self.0.lock(), Timestamp::now());
         all.retain(|name, _| webhooks.iter().any(|it| it.application == *name));
 
         for status in webhooks {
@@ -53,7 +53,7 @@ impl WebhookMetrics {
 
 impl Collector for WebhookMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let all = lock(&self.0);
+        let all = self.0.lock();
         if all.is_empty() {
             return Ok(());
         }

@@ -1,9 +1,10 @@
 //! The time that a peer has used since it connected. The time in which it waits for this node does
 //! not count: else a crowd would use up its time in our queues, and begin again.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep};
 
 /// See the module documentation. Clones show the same time.
@@ -57,7 +58,7 @@ impl Stopwatch {
     }
 
     fn reading(&self) -> MutexGuard<'_, Reading> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -134,10 +134,7 @@ impl ComponentMaterial {
 impl super::Shown {
     /// The certificate of a domain, and when it expires. One that has expired is still shown: the
     /// clients know best what that means.
-    pub fn of_domain(
-        domain: &str,
-        files: &admin::Certificate,
-    ) -> Result<(Self, Timestamp), Fault> {
+    pub fn of_domain(domain: &str, files: &admin::Certificate) -> Result<(Self, Timestamp), Fault> {
         let keys = ("certificate.chain", "certificate.key");
         let chain = pem::certificates(files.chain.as_bytes())
             .map_err(|it| Fault::new(keys.0, it.to_string()))?;

@@ -14,14 +14,15 @@
 use std::collections::VecDeque;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use tokio::time::Instant;
-use xmpp_core::router::{Router, Unreadable, stamp_of};
 use xmpp_base::security::identity::TERMS;
-use xmpp_base::{warn};
+use xmpp_base::warn;
+use xmpp_core::router::{Router, Unreadable, stamp_of};
 
 use super::terms::{Term, Terms};
 use super::verdict::Point;
@@ -75,7 +76,7 @@ impl Samples {
         &self,
         mut entries: impl Iterator<Item = &'a Entry>,
     ) -> Result<u64, Unreadable> {
-        let mut noted = self.lock();
+        let mut noted = self.noted.lock();
         loop {
             let mut due = None;
             let until_due = std::iter::from_fn(|| {
@@ -96,19 +97,15 @@ impl Samples {
     }
 
     /// As [`AppliedState::install`].
-    pub(in crate::consensus) fn install(
-        &self,
-        router: Router,
-        last: Option<LogPosition>,
-    ) -> u64 {
-        let mut noted = self.lock();
+    pub(in crate::consensus) fn install(&self, router: Router, last: Option<LogPosition>) -> u64 {
+        let mut noted = self.noted.lock();
         noted.last = last;
         self.applied.install(router, noted.index())
     }
 
     /// Writes the terms. It blocks on the disk.
     pub(in crate::consensus) fn save(&self) {
-        let kept = (self.applied.run().node, self.lock().terms.clone());
+        let kept = (self.applied.run().node, self.noted.lock().terms.clone());
         let part = self.file.with_extension("part");
         let text = serde_json::to_vec(&kept).unwrap_or_default();
         if let Err(error) = fs::write(&part, text).and_then(|()| fs::rename(&part, &self.file)) {
@@ -118,31 +115,27 @@ impl Samples {
 
     /// The index of the last applied entry.
     pub(super) fn index(&self) -> u64 {
-        self.lock().index()
+        self.noted.lock().index()
     }
 
     /// The term of an applied entry, if it is known.
     pub(super) fn term_at(&self, index: u64) -> Option<Term> {
-        self.lock().terms.at(index)
+        self.noted.lock().terms.at(index)
     }
 
     /// The newest point up to this index at which all members have taken a digest.
     pub(super) fn point_upto(&self, index: u64) -> Option<Point> {
-        let mut began = self.lock().began.into_iter().flatten();
+        let mut began = self.noted.lock().began.into_iter().flatten();
         began.find(|point| point.index <= index)
     }
 
     /// The digest at a point, if it was taken or the state is still there.
     pub(super) fn digest(&self, point: Point) -> Option<String> {
-        let mut noted = self.lock();
+        let mut noted = self.noted.lock();
         if noted.digest(point).is_none() && noted.index() == point.index {
             noted.take(point, &self.applied.router());
         }
         noted.digest(point).cloned()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Noted> {
-        self.noted.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -183,9 +176,9 @@ const PAUSE: Duration = Duration::from_millis(100);
 #[cfg(test)]
 mod tests {
     use openraft::entry::RaftEntry as _;
+    use xmpp_base::observability::metrics::Metrics;
     use xmpp_core::router::{BatchBuilder, ChunkHeader, Command, NodeRun};
     use xmpp_node_api::config::{Clients, Limits};
-    use xmpp_base::observability::metrics::Metrics;
 
     use super::*;
     use crate::consensus::types::{Batch, LogId};

@@ -4,11 +4,12 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use openraft::storage::IOFlushed;
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
 use super::super::types::{Entry, LogId, TypeConfig, Vote};
@@ -110,7 +111,7 @@ impl Shared {
 
     /// Reads the log as it is in memory.
     pub(super) fn read<T>(&self, read: impl FnOnce(&Memory) -> T) -> T {
-        read(&self.lock().memory)
+        read(&self.inner.lock().memory)
     }
 
     pub(super) fn append(
@@ -137,28 +138,28 @@ impl Shared {
     }
 
     pub(super) fn defer_upto(&self, index: u64) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let is_awaited = Arc::strong_count(&self.awaited) > 1;
         (inner.deferred, inner.copied) = ((!is_awaited).then_some(index), None);
         answer(inner);
     }
 
     pub(super) fn copied_upto(&self, index: u64) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.copied = inner.copied.max(Some(index));
         answer(inner);
     }
 
     /// These operations are on disk.
     pub(super) fn synced(&self, operations: Vec<Operation>) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.synced.extend(operations);
         answer(inner);
     }
 
     /// No answer is put off any longer.
     pub(super) fn answer_all(&self) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if !inner.synced.is_empty() {
             inner.copied = None;
         }
@@ -166,7 +167,7 @@ impl Shared {
     }
 
     pub(super) fn hurry(&self) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         (inner.deferred, inner.copied) = (None, None);
         self.wake(inner);
         self.answer_all();
@@ -214,14 +215,14 @@ impl Shared {
 
     /// Tells the writer to finish what is queued and to end.
     pub(super) fn close(&self) {
-        self.lock().closing = true;
+        self.inner.lock().closing = true;
         self.work.notify_one();
     }
 
     /// Refuses everything from now on, and answers what is queued.
     pub(super) fn fail(&self, why: &str) {
         self.answer_all();
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.failed = Some(why.to_owned());
         let queue = std::mem::take(&mut inner.queue);
         drop(inner);
@@ -232,7 +233,7 @@ impl Shared {
 
     /// Waits for work, and if something is `unsettled` for no longer than `idle`.
     pub(super) fn next_work(&self, unsettled: bool, idle: Duration) -> Work {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let mut timed_out = false;
         loop {
             let may_wait = unsettled && !timed_out && !inner.closing && !inner.is_urgent();
@@ -250,16 +251,10 @@ impl Shared {
             }
             if unsettled || inner.committed_changed {
                 inner.waiting = Waiting::Briefly;
-                let woken = self.work.wait_timeout(inner, idle);
-                let (guard, timeout) = woken.unwrap_or_else(PoisonError::into_inner);
-                inner = guard;
-                timed_out = timeout.timed_out();
+                timed_out = self.work.wait_for(&mut inner, idle).timed_out();
             } else {
                 inner.waiting = Waiting::Long;
-                inner = self
-                    .work
-                    .wait(inner)
-                    .unwrap_or_else(PoisonError::into_inner);
+                self.work.wait(&mut inner);
             }
             inner.waiting = Waiting::No;
             if timed_out && inner.queue.is_empty() && !inner.closing {
@@ -273,7 +268,7 @@ impl Shared {
     /// Whether the entry is on disk.
     #[cfg(feature = "simulation")]
     pub(super) fn would_keep(&self, index: u64) -> bool {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         let mut queued = inner.queue.iter().flat_map(Operation::entries);
         let last = inner.memory.state.last;
         last.is_some_and(|last| last.index >= index)
@@ -283,13 +278,13 @@ impl Shared {
     /// Whether the writer has nothing to do before its idle time is over.
     #[cfg(feature = "simulation")]
     pub(super) fn is_quiet(&self) -> bool {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         !inner.is_urgent() && !inner.closing
     }
 
     /// The inner state, unless the writer has failed.
     fn open(&self) -> io::Result<MutexGuard<'_, Inner>> {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         match &inner.failed {
             None => Ok(inner),
             Some(why) => Err(io::Error::other(why.clone())),
@@ -311,11 +306,6 @@ impl Shared {
         if needed {
             self.work.notify_one();
         }
-    }
-
-    /// Nothing under the lock panics half-way, so a poisoned lock still guards a whole state.
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -7,9 +7,9 @@
 //! Bounds: [`MAX_MEMBERS`] nodes, each for [`KEPT`] after its last question.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::consensus::members::MAX_MEMBERS;
@@ -24,7 +24,7 @@ pub(in crate::consensus) struct Witnesses(Mutex<BTreeMap<u64, (String, Instant)>
 impl Witnesses {
     /// Records a request of a witness.
     pub(super) fn note(&self, id: u64, address: &str) {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         if known.len() < MAX_MEMBERS || known.contains_key(&id) {
             known.insert(id, (address.to_owned(), Instant::now()));
         }
@@ -32,7 +32,7 @@ impl Witnesses {
 
     /// The ids and addresses of the recent witnesses.
     pub(super) fn recent(&self) -> Vec<(u64, String)> {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         known.retain(|_, (_, asked)| asked.elapsed() < KEPT);
         known
             .iter()

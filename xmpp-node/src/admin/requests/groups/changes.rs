@@ -8,13 +8,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
+use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::groups::{self, Change, Command, MAX_GROUPS, MAX_ROOMS};
 use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, GroupChange};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
 
 use super::of_field;
 use crate::admin::requests::rooms::normalised;

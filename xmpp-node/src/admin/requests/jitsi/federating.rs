@@ -1,9 +1,9 @@
 //! Jitsi's domains and room services must not be open to other servers.
 
+use xmpp_base::runtime::managed;
 use xmpp_core::modules::federation;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
-use xmpp_base::runtime::managed;
 
 use super::Names;
 

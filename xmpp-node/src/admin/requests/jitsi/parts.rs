@@ -1,11 +1,11 @@
 //! The site, the domains and the room services that the settings of Jitsi stand for.
 
+use xmpp_base::security::sealing;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::jitsi::Site;
 use xmpp_node_api::admin::{
     AdminError, Domain, ErrorCode, Jitsi, JitsiLogin, JitsiProgram, RoomService, RoomSettings,
 };
-use xmpp_base::security::sealing;
 
 use super::{Names, RESOURCES, features};
 use crate::admin::requests::rooms;

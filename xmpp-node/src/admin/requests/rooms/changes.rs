@@ -1,11 +1,11 @@
 //! Requests that create or change a chat room.
 
+use xmpp_base::runtime::managed;
 use xmpp_core::modules::muc::{self, Affiliation, RoomChange, RoomExtras};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, ErrorCode, RoomSettings};
-pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
+pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 
 use super::any_address;
 use crate::node::Node;

@@ -1,13 +1,13 @@
 //! Requests about room services.
 
+use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing;
 use xmpp_core::modules::erasure;
 use xmpp_core::modules::muc::{self, MAX_SERVICES, ServicePolicy};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, RoomService};
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::sealing;
 
 use super::{changes, normalised};
 use crate::admin::requests::domains::taken;

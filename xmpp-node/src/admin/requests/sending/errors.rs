@@ -2,12 +2,12 @@
 
 use std::fmt::Display;
 
+use xmpp_base::runtime::managed;
 use xmpp_core::error::{ErrorType, StanzaCondition};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::sending::{KEYS_OF_ONE, Receipt, Verdict};
 use xmpp_core::router::Bounce;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
-use xmpp_base::runtime::managed;
 
 pub(super) fn receipt(verdict: Verdict, from: &Jid, to: &Jid) -> Result<Receipt, AdminError> {
     let (code, text, fix) = match verdict {

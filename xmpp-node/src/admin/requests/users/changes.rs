@@ -1,13 +1,13 @@
 //! Requests that disable and enable a user, end a session, or change a user's display name and
 //! groups.
 
+use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::accounts::{self, DisabledBy};
 use xmpp_core::modules::shared_roster::{self, MEMBERS, Membership};
 use xmpp_core::router::{Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
 
 use crate::node::Node;
 

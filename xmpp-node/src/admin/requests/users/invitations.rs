@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use xmpp_base::security::sealing;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::invitations::{
     self, Command, DEFAULT_SECONDS, Invitation, Kind, OF_ADMINISTRATORS, TokenHash,
@@ -14,7 +15,6 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::security::sealing;
 
 use super::changes::membership;
 use super::{exists, internal};

@@ -1,7 +1,7 @@
 //! Requests for a domain with a directory, and the protection of its local users.
 
-use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_base::runtime::managed;
+use xmpp_node_api::admin::{AdminError, ErrorCode};
 
 use crate::node::Node;
 

@@ -1,12 +1,12 @@
 //! The request `rename_user`.
 
 use secrecy::ExposeSecret as _;
+use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::incarnation::{Command, RenameObstacle, rename_obstacle};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::runtime::managed;
 
 use super::{confusable, internal, not_initialized};
 use crate::admin::requests::rooms::normalised;

@@ -8,13 +8,12 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Mutex;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::net::lookup_host;
 use tokio::time::{Instant, timeout};
 use xmpp_node_api::admin::DirectoryFault;
-use xmpp_base::runtime::lock;
 
 use super::faults;
 
@@ -48,7 +47,7 @@ impl Server {
     /// failed.
     pub(super) fn in_order(all: &[Self]) -> Vec<&Self> {
         let mut all: Vec<_> = all.iter().collect();
-        all.sort_by_cached_key(|it| lock(&it.history).given_up);
+        all.sort_by_cached_key(|it| it.history.lock().given_up);
         all
     }
 
@@ -65,14 +64,14 @@ impl Server {
         &self,
         lookup: impl Future<Output = io::Result<Vec<SocketAddr>>>,
     ) -> Result<Vec<SocketAddr>, DirectoryFault> {
-        let works = lock(&self.history).preferred.is_some();
+        let works = self.history.lock().preferred.is_some();
         let found = match timeout(if works { QUICK_LOOKUP } else { LOOKUP }, lookup).await {
             Ok(Ok(found)) => {
-                lock(&self.history).resolved.clone_from(&found);
+                self.history.lock().resolved.clone_from(&found);
                 found
             }
             Ok(Err(error)) => return Err(faults::unresolved(&self.url, &error.to_string())),
-            Err(_) => lock(&self.history).resolved.clone(),
+            Err(_) => self.history.lock().resolved.clone(),
         };
         if found.is_empty() {
             return Err(faults::unresolved(&self.url, "no name server has answered"));
@@ -81,7 +80,7 @@ impl Server {
     }
 
     fn order(&self, mut addresses: Vec<SocketAddr>) -> Vec<SocketAddr> {
-        let mut history = lock(&self.history);
+        let mut history = self.history.lock();
         history.failed.retain(|it, _| addresses.contains(it));
         history.preferred.take_if(|it| !addresses.contains(it));
         addresses.sort_by_key(|it| {
@@ -102,7 +101,7 @@ impl Server {
         all: &[SocketAddr],
         outcome: Result<T, DirectoryFault>,
     ) -> Result<T, DirectoryFault> {
-        let mut history = lock(&self.history);
+        let mut history = self.history.lock();
         if outcome.is_ok() {
             history.preferred.get_or_insert(address);
         } else {
@@ -119,7 +118,7 @@ impl Server {
 
     /// Lets later calls begin with the other servers.
     pub(super) fn give_up(&self) {
-        lock(&self.history).given_up = Some(Instant::now());
+        self.history.lock().given_up = Some(Instant::now());
     }
 }
 

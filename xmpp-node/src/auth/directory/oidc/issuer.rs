@@ -5,16 +5,16 @@
 //! share one fetch, and at most one begins in each [`MIN_INTERVAL`]. Wrong signatures cause at most
 //! one in each [`DOUBT_INTERVAL`].
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use reqwest::StatusCode;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep_until};
 use xmpp_node_api::admin::{self, DirectoryFault};
 use xmpp_node_api::config::Fault;
-use xmpp_base::runtime::lock;
 
 use crate::auth::directory::{authorities, fault};
 use crate::auth::http_client::{HttpClient, body, causes};
@@ -72,16 +72,16 @@ impl Issuer {
     }
 
     pub(super) fn cached(&self) -> Option<Arc<Tokens>> {
-        lock(&self.keys).clone()
+        self.keys.lock().clone()
     }
 
     pub(super) fn fault(&self) -> Option<DirectoryFault> {
-        lock(&self.fault).clone()
+        self.fault.lock().clone()
     }
 
     pub(super) fn inherit_keys(&self, former: &Self) {
-        *lock(&self.keys) = former.cached();
-        lock(&self.published).clone_from(&lock(&former.published));
+        *self.keys.lock() = former.cached();
+        self.published.lock().clone_from(&former.published.lock());
     }
 
     /// The keys with which to verify a token.
@@ -122,13 +122,13 @@ impl Issuer {
             ended: None,
         });
         let outcome = self.download().await.and_then(|it| self.adopt(it));
-        *lock(&self.fault) = outcome.as_ref().err().cloned();
+        *self.fault.lock() = outcome.as_ref().err().cloned();
         attempt.ended = Some((Instant::now(), outcome.clone()));
         outcome
     }
 
     fn adopt(&self, set: Vec<u8>) -> Result<Arc<Tokens>, DirectoryFault> {
-        if let Some(keys) = self.cached().filter(|_| *lock(&self.published) == set) {
+        if let Some(keys) = self.cached().filter(|_| *self.published.lock() == set) {
             return Ok(keys);
         }
         let keys = Tokens::of_key_set(&set).map(Arc::new);
@@ -137,8 +137,8 @@ impl Issuer {
         if keys.is_ok()
             || serde_json::from_slice::<Value>(&set).is_ok_and(|it| it["keys"].is_array())
         {
-            *lock(&self.keys) = keys.clone().ok();
-            *lock(&self.published) = set;
+            *self.keys.lock() = keys.clone().ok();
+            *self.published.lock() = set;
         }
         keys.map_err(|it| without_keys(&it))
     }

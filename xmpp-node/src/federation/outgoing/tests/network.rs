@@ -3,10 +3,11 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use parking_lot::{Mutex, MutexGuard};
 use rustls::ServerConfig;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex};
 use tokio::time::sleep;
@@ -16,7 +17,6 @@ use xmpp_core::ns;
 use xmpp_core::srv::Target;
 use xmpp_core::stream::server::header;
 use xmpp_replication::proposals::Proposals;
-use xmpp_base::runtime::lock;
 
 use super::super::network::{Network, Socket};
 use super::cluster::{LOCAL, REMOTE, dialback, packed};
@@ -62,7 +62,7 @@ pub(super) struct MockNetwork(Arc<Mutex<World>>);
 
 impl MockNetwork {
     pub(super) fn world(&self) -> MutexGuard<'_, World> {
-        lock(&self.0)
+        self.0.lock()
     }
 
     fn look_up<T>(&self, name: &str, find: impl FnOnce(&World) -> Option<T>) -> io::Result<T>

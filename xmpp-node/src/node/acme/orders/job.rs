@@ -14,13 +14,13 @@ use rcgen::{CertificateParams, DistinguishedName, KeyPair};
 use secrecy::ExposeSecret as _;
 use tracing::{debug, info, warn};
 use x509_parser::parse_x509_certificate;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::acme::{self, Certificate, Command, Record};
 use xmpp_core::router::Command as RouterCommand;
 use xmpp_files::pem;
 use xmpp_node_api::time::Timestamp;
-use zeroize::Zeroizing;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_base::security::sealing::SealingKey;
+use zeroize::Zeroizing;
 
 use super::{Leader, now};
 use crate::auth::domains::certificates::{self, key_label};

@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::store::{Change, Content, Record, journal};
 use xmpp_node_api::time::Timestamp;
-use xmpp_base::security::sealing::SealingKey;
 
 use super::{COMPARED, Position, checksum};
 use crate::store::Store;

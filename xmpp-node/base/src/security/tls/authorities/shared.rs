@@ -15,11 +15,7 @@ use crate::security::sealing::SealingKey;
 use crate::security::tls::Shown;
 
 /// The node's certificate from the domain CA; `None` if the node presents another one, `own`.
-pub fn of_node(
-    dir: &Path,
-    own: &Shown,
-    sealing: &SealingKey,
-) -> Result<Option<Certificate>> {
+pub fn of_node(dir: &Path, own: &Shown, sealing: &SealingKey) -> Result<Option<Certificate>> {
     let chain = read(dir, DOMAIN_NODE.certificate)?;
     if !own.is_like(&first(&chain)?) || !Authority::read(dir, DOMAIN_CA)?.has_issued(&chain)? {
         return Ok(None);
@@ -31,11 +27,7 @@ pub fn of_node(
 }
 
 /// The certificate for handshakes, and its dates.
-pub fn open(
-    shared: &Certificate,
-    domain: &str,
-    sealing: &SealingKey,
-) -> Result<(Shown, Facts)> {
+pub fn open(shared: &Certificate, domain: &str, sealing: &SealingKey) -> Result<(Shown, Facts)> {
     let facts = Facts::read(&shared.chain).context("the certificate is malformed")?;
     let pair = admin::Certificate {
         chain: shared.chain.clone(),

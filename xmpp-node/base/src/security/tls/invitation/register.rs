@@ -58,8 +58,9 @@ pub enum InvitationError {
     /// The address has sent too many wrong secrets.
     #[error("too many invalid invitations from this address")]
     Throttled {
-/// How long it must wait.
-seconds: u64 },
+        /// How long it must wait.
+        seconds: u64,
+    },
 }
 
 impl Register {

@@ -1,7 +1,7 @@
 //! openraft's own tests of a log store.
 
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::{Stream, TryStreamExt as _};
@@ -10,6 +10,7 @@ use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::testing::log::{StoreBuilder, Suite};
 use openraft::type_config::alias::{SnapshotOf, StoredMembershipOf};
 use openraft::{OptionalSend, StorageError};
+use parking_lot::Mutex;
 use tempfile::TempDir;
 
 use super::super::super::types::{LogId, SnapshotMeta, TypeConfig};
@@ -32,7 +33,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Machine {
     type SnapshotData = Bytes;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
-        let mut progress = self.0.lock().expect("not poisoned");
+        let mut progress = self.0.lock();
         let meta = SnapshotMeta {
             last_log_id: progress.applied,
             last_membership: progress.membership.clone(),
@@ -53,7 +54,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
     async fn applied_state(
         &mut self,
     ) -> Result<(Option<LogId>, StoredMembershipOf<TypeConfig>), io::Error> {
-        let progress = self.0.lock().expect("not poisoned");
+        let progress = self.0.lock();
         Ok((progress.applied, progress.membership.clone()))
     }
 
@@ -62,7 +63,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
         S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
         while let Some((entry, responder)) = entries.try_next().await? {
-            let mut progress = self.0.lock().expect("not poisoned");
+            let mut progress = self.0.lock();
             progress.applied = Some(entry.log_id);
             if let Some(membership) = entry.get_membership() {
                 progress.membership =
@@ -84,7 +85,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
         meta: &SnapshotMeta,
         snapshot: Bytes,
     ) -> Result<(), io::Error> {
-        let mut progress = self.0.lock().expect("not poisoned");
+        let mut progress = self.0.lock();
         progress.applied = meta.last_log_id;
         progress.membership = meta.last_membership.clone();
         progress.snapshot = Some(Snapshot {
@@ -95,7 +96,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, io::Error> {
-        Ok(self.0.lock().expect("not poisoned").snapshot.clone())
+        Ok(self.0.lock().snapshot.clone())
     }
 }
 
