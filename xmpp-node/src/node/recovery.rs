@@ -16,16 +16,17 @@ use std::time::Duration;
 use anyhow::Context as _;
 use secrecy::ExposeSecret as _;
 use tokio::time::{Instant, sleep};
-use xmpp_base::runtime::managed;
-use xmpp_base::security::identity::Identity;
-use xmpp_base::security::sealing;
-use xmpp_base::security::tls::authorities;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::backup::{Contents, DomainCa};
 use xmpp_node_api::config::cluster_id_fault;
 use xmpp_node_api::status::{DIFFERS, OUTDATED};
+use data_encoding::HEXLOWER;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::identity::Identity;
+use xmpp_base::security::sealing;
+use xmpp_base::security::tls::authorities;
 use xmpp_replication::consensus::recovery;
 
 use self::input::{reading, sealing_key};
@@ -35,7 +36,6 @@ use crate::node::settings::Settings;
 use crate::store::backup::Destination;
 use crate::store::embedded::Embedded;
 use crate::store::gap::Gap;
-use crate::store::s3::presign::hex;
 
 /// How long a node waits for a leader before a backup or a recovery.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -147,7 +147,7 @@ impl Node {
         self.fits(&contents, id.as_deref())?;
         let cluster = match id.or_else(|| self.settings.cluster_id.clone()) {
             Some(id) => id,
-            None => hex(&sealing::random::<8>()
+            None => HEXLOWER.encode(&sealing::random::<8>()
                 .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?),
         };
         let settings = &self.settings;
@@ -265,7 +265,7 @@ impl Node {
         let own = settings
             .sealing_key
             .as_ref()
-            .map(|key| hex(key.expose_secret()));
+            .map(|key| HEXLOWER.encode(key.expose_secret()));
         if own.is_some_and(|own| own != contents.sealing_key.expose()) {
             return conflict(
                 "cluster.sealing_key: the secrets in the backup are encrypted with another key"

@@ -13,12 +13,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use secrecy::SecretBox;
-use xmpp_base::runtime::config_file;
-use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Network, Timing};
 use xmpp_web::{Certificate, CertificateFiles};
 use zeroize::Zeroizing;
+use data_encoding::HEXLOWER_PERMISSIVE;
+use xmpp_base::runtime::config_file;
+use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 
 pub use self::size_keys::SizeKeys;
 use crate::auth::extdisco::Relays;
@@ -411,12 +412,7 @@ fn sealing_key(path: &Path) -> Result<SealingKey, Fault> {
     if digits.len() != 2 * key.len() {
         return Err(wrong());
     }
-    for (byte, pair) in key.iter_mut().zip(digits.chunks_exact(2)) {
-        let digit = |b: u8| char::from(b).to_digit(16);
-        let (high, low) = digit(pair[0]).zip(digit(pair[1])).ok_or_else(wrong)?;
-        // Both are below 16.
-        *byte = (high << 4 | low) as u8;
-    }
+HEXLOWER_PERMISSIVE.decode_mut(digits, &mut *key).map_err(|_| wrong())?;
     Ok(SealingKey::new(key))
 }
 

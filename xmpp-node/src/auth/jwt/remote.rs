@@ -17,11 +17,12 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use reqwest::header::CACHE_CONTROL;
 use reqwest::{Response, StatusCode};
 use ring::digest::{SHA256, digest};
 use tokio::time::Instant;
+use data_encoding::HEXLOWER;
+use parking_lot::Mutex;
 
 use super::keys::{self, Keys};
 use crate::auth::http_client::{HttpClient, body, causes};
@@ -133,11 +134,7 @@ impl Remote {
         if !self.is_key_server {
             return Some(self.url.clone());
         }
-        let hash: String = digest(&SHA256, kid?.as_bytes())
-            .as_ref()
-            .iter()
-            .map(|byte| format!("{byte:02x}"))
-            .collect();
+        let hash = HEXLOWER.encode(digest(&SHA256, kid?.as_bytes()).as_ref());
         Some(format!("{}/{hash}.pem", self.url.trim_end_matches('/')))
     }
 

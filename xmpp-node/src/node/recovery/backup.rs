@@ -5,19 +5,19 @@ use std::sync::Arc;
 
 use tokio::runtime::Handle;
 use tokio::time::timeout;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::tls::authorities;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::backup::{Contents, DomainCa, Label};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
+use data_encoding::HEXLOWER;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::tls::authorities;
 
 use super::LEADER_TIMEOUT;
 use crate::node::{Node, WriteBackup};
 use crate::store::backup::Position;
-use crate::store::s3::presign::hex;
 
 impl Node {
     /// Makes a backup with everything that was accepted before this call. The result writes it, and
@@ -94,7 +94,7 @@ impl Node {
             store: journal(&router)
                 .settings()
                 .map(|_| rows.unwrap_or_default()),
-            sealing_key: Secret::new(hex(key.expose())),
+            sealing_key: Secret::new(HEXLOWER.encode(key.expose())),
             domain_ca,
             increment,
         };

@@ -2,11 +2,12 @@
 
 use std::io::{self, BufRead, Read};
 
-use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::{Level, Newer, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::backup::{Contents, MAX_DATABASE_LINE_BYTES, MAX_LINE_BYTES, RestoreDatabase};
+use data_encoding::HEXLOWER_PERMISSIVE;
+use xmpp_base::security::sealing::SealingKey;
 
 use crate::store::backup::Destination;
 
@@ -84,9 +85,8 @@ pub(super) fn rest(
 }
 
 pub(super) fn sealing_key(contents: &Contents) -> io::Result<SealingKey> {
-    let pairs = contents.sealing_key.expose().as_bytes().chunks(2);
-    let bytes = pairs.map(|pair| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok());
-    let key = bytes.collect::<Option<Vec<u8>>>();
+let digits = contents.sealing_key.expose().as_bytes();
+let key = HEXLOWER_PERMISSIVE.decode(digits).ok();
     key.and_then(|it| SealingKey::new(&it).ok())
         .ok_or_else(|| invalid("its sealing key is invalid"))
 }

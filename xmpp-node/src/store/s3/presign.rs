@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Url;
 use ring::{digest, hmac};
+use data_encoding::HEXLOWER;
 
 use super::{AccessKey, Settings};
 
@@ -66,7 +67,7 @@ impl Unsigned<'_> {
             "UNSIGNED-PAYLOAD",
         ]
         .join("\n");
-        let hash = hex(digest::digest(&digest::SHA256, request.as_bytes()).as_ref());
+        let hash = HEXLOWER.encode(digest::digest(&digest::SHA256, request.as_bytes()).as_ref());
         let text = [ALGORITHM, &time, &scope, &hash].join("\n");
         // Each part of the scope derives the next key, and the last key signs the text.
         let first = format!("AWS4{}", key.secret.expose()).into_bytes();
@@ -76,7 +77,7 @@ impl Unsigned<'_> {
         });
         url.set_query(Some(&format!(
             "{query}&X-Amz-Signature={}",
-            hex(&signature)
+            HEXLOWER.encode(&signature)
         )));
         url
     }
@@ -84,10 +85,6 @@ impl Unsigned<'_> {
 
 pub(super) fn encoded(text: &str) -> String {
     utf8_percent_encode(text, ENCODED).to_string()
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";

@@ -13,6 +13,7 @@ use std::str::FromStr;
 use ring::digest::{SHA256, digest};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::Secret;
+use data_encoding::HEXLOWER;
 
 pub use self::register::{InvitationError, Register};
 
@@ -91,9 +92,7 @@ impl FromStr for Invitation {
 }
 
 fn fingerprint(certificate: &[u8]) -> String {
-    let hash = digest(&SHA256, certificate);
-    let digits = hash.as_ref().iter().map(|byte| format!("{byte:02x}"));
-    digits.collect()
+    HEXLOWER.encode(digest(&SHA256, certificate).as_ref())
 }
 
 const FINGERPRINT_CHARS: usize = 64;

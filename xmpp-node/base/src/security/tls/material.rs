@@ -15,6 +15,7 @@ use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::CertificateStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::tls::{Shown, misplaced, misplaced_text};
+use data_encoding::HEXLOWER;
 
 use super::client_certificates::{Chains, chains, is_valid_for};
 use super::contents::{certificates, private_key};
@@ -301,11 +302,7 @@ fn status(
         return Err(fault(format!("expired at {not_after}")));
     }
     Ok(CertificateStatus {
-        serial: parsed
-            .raw_serial()
-            .iter()
-            .map(|byte| format!("{byte:02x}"))
-            .collect(),
+        serial: HEXLOWER.encode(parsed.raw_serial()),
         not_after,
         lifetime_seconds: lifetime_seconds(certificate),
         certificate_file: certificate_file.display().to_string(),

@@ -30,6 +30,7 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 use xmpp_node_api::config::Fault;
 use xmpp_node_client::identity::{IdentityError, PeerIdentity, Role};
 use xmpp_node_client::tls::{Judge, RoleError, Shown};
+use data_encoding::HEXUPPER;
 
 /// The certificates of a bundle.
 #[derive(Debug)]
@@ -194,7 +195,7 @@ struct Untrusted {
 /// SHA-256 over a certificate, as tools print it: `AB:CD:...`.
 #[must_use]
 pub fn fingerprint(certificate: &[u8]) -> String {
-    let bytes = sha256(certificate).map(|byte| format!("{byte:02X}"));
+    let bytes = sha256(certificate).map(|byte| HEXUPPER.encode(&[byte]));
     bytes.join(":")
 }
 

@@ -5,6 +5,7 @@ use std::collections::{HashMap, HashSet};
 
 use ldap3::{ldap_escape, parse_filter};
 use xmpp_core::jid::Jid;
+use data_encoding::HEXLOWER_PERMISSIVE;
 
 use crate::auth::directory::escaping::{escaped, unescape};
 
@@ -169,11 +170,7 @@ fn split_dn(dn: &str) -> Vec<String> {
             .collect::<Vec<_>>()
             .join("=")
     };
-    let digit = |it: &u8| {
-        char::from(*it)
-            .to_digit(16)
-            .and_then(|it| u8::try_from(it).ok())
-    };
+
     loop {
         rest = match rest {
             [] => break,
@@ -184,11 +181,7 @@ fn split_dn(dn: &str) -> Vec<String> {
             [b'\\', high, low, rest @ ..]
                 if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() =>
             {
-                part.extend(
-                    digit(high)
-                        .zip(digit(low))
-                        .map(|(high, low)| high << 4 | low),
-                );
+                part.extend(HEXLOWER_PERMISSIVE.decode(&[*high, *low]).unwrap_or_default());
                 rest
             }
             [b'\\', byte, rest @ ..] | [byte, rest @ ..] => {
