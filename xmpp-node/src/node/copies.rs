@@ -15,6 +15,7 @@ use anyhow::{Context as _, ensure};
 use xmpp_base::runtime::managed;
 use xmpp_base::runtime::pod_address::PodAddress;
 use xmpp_base::security::identity::write_atomically;
+use xmpp_node_api::wire_text::VOLUME_OWNER;
 use xmpp_replication::consensus::recovery::stored_members;
 
 use super::settings::Settings;
@@ -101,12 +102,12 @@ fn claim_volume(dir: &Path, own: PodAddress<'_>, origin: Origin<'_>) -> anyhow::
     let name = owner.rsplit('/').next().unwrap_or_default();
     ensure!(
         name == own.cluster,
-        "the volume belongs to XmppCluster {owner}, whose members cannot be renamed: its data is \
+        "{VOLUME_OWNER}{owner}, whose members cannot be renamed: its data is \
          untouched; restore the volumes for an XmppCluster named {name}, in any namespace"
     );
     ensure!(
         owner == here || origin.is_isolated || origin.copy_of == Some(owner.as_str()),
-        "the volume belongs to XmppCluster {owner}: its data is untouched; to start a separate \
+        "{VOLUME_OWNER}{owner}: its data is untouched; to start a separate \
          cluster with it, run `kubectl annotate xmc {name} -n {} --overwrite \
          xmppcluster.dev/copy-of={owner}:{here}`",
         own.namespace

@@ -14,19 +14,19 @@ use std::io::{self, BufRead};
 use std::time::Duration;
 
 use anyhow::Context as _;
+use data_encoding::HEXLOWER;
 use secrecy::ExposeSecret as _;
 use tokio::time::{Instant, sleep};
+use xmpp_base::runtime::managed;
+use xmpp_base::security::identity::Identity;
+use xmpp_base::security::sealing;
+use xmpp_base::security::tls::authorities;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::backup::{Contents, DomainCa};
 use xmpp_node_api::config::cluster_id_fault;
 use xmpp_node_api::status::{DIFFERS, OUTDATED};
-use data_encoding::HEXLOWER;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::identity::Identity;
-use xmpp_base::security::sealing;
-use xmpp_base::security::tls::authorities;
 use xmpp_replication::consensus::recovery;
 
 use self::input::{reading, sealing_key};
@@ -147,8 +147,10 @@ impl Node {
         self.fits(&contents, id.as_deref())?;
         let cluster = match id.or_else(|| self.settings.cluster_id.clone()) {
             Some(id) => id,
-            None => HEXLOWER.encode(&sealing::random::<8>()
-                .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?),
+            None => HEXLOWER.encode(
+                &sealing::random::<8>()
+                    .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?,
+            ),
         };
         let settings = &self.settings;
         let embedded = Embedded::new(&settings.dir, &settings.store, self.consensus.local.id);

@@ -12,14 +12,14 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use data_encoding::HEXLOWER_PERMISSIVE;
 use secrecy::SecretBox;
+use xmpp_base::runtime::config_file;
+use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Network, Timing};
 use xmpp_web::{Certificate, CertificateFiles};
 use zeroize::Zeroizing;
-use data_encoding::HEXLOWER_PERMISSIVE;
-use xmpp_base::runtime::config_file;
-use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 
 pub use self::size_keys::SizeKeys;
 use crate::auth::extdisco::Relays;
@@ -412,7 +412,9 @@ fn sealing_key(path: &Path) -> Result<SealingKey, Fault> {
     if digits.len() != 2 * key.len() {
         return Err(wrong());
     }
-HEXLOWER_PERMISSIVE.decode_mut(digits, &mut *key).map_err(|_| wrong())?;
+    HEXLOWER_PERMISSIVE
+        .decode_mut(digits, &mut *key)
+        .map_err(|_| wrong())?;
     Ok(SealingKey::new(key))
 }
 

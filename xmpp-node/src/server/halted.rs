@@ -17,6 +17,7 @@ use xmpp_base::security::identity::Identity;
 use xmpp_base::security::tls;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
 use xmpp_node_api::status::Readiness;
+use xmpp_node_api::wire_text::NODE_HALTED;
 use xmpp_replication::consensus::recovery::stored_members;
 use xmpp_replication::peer::{Hello, Peers, Service, StreamEnds};
 use xmpp_replication::poison::exchange::{KIND, Report, verdict};
@@ -174,7 +175,7 @@ impl Halted {
         );
         AdminError::new(
             ErrorCode::Internal,
-            format!("the node is halted: {}", self.fault),
+            format!("{NODE_HALTED}: {}", self.fault),
         )
         .with_fix(fix)
     }

@@ -24,23 +24,39 @@ pub fn parse(text: &str) -> Result<Config, Fault> {
 
 /// Parses the text of the file. An error names the key and its line.
 pub fn parse_file(text: &str) -> Result<File, Fault> {
+    deserialize(text).map_err(|(ParseError::Unknown(fault) | ParseError::Invalid(fault))| fault)
+}
+
+enum ParseError {
+    /// A key or value that a newer release may know.
+    Unknown(Fault),
+    Invalid(Fault),
+}
+
+fn deserialize(text: &str) -> Result<File, ParseError> {
     let is_pasted = |line: &str| xmpp_files::pem::has_key(line.split('#').next().unwrap_or(line));
     if let Some(before) = text.lines().position(is_pasted) {
         let reason =
             "contains a private key: save the key in a file, and specify the file name instead";
-        return Err(Fault::new(
+        return Err(ParseError::Invalid(Fault::new(
             "(file)",
             format!("line {}: {reason}", before + 1),
-        ));
+        )));
     }
+
     toml::from_str(text).map_err(|error| {
         let at = error.span().map_or(0, |span| span.start.min(text.len()));
         let line = text.get(..at).unwrap_or_default().matches('\n').count() + 1;
-        let mut reason = error.message().replace('\n', ", ");
+        let reason = error.message().replace('\n', ", ");
+        let fault =
+            |advice| Fault::new(key_at(text, line), format!("line {line}: {reason}{advice}"));
+
+        // Serde reports the kind of an error only as text.
         if reason.starts_with("unknown field") || reason.starts_with("unknown variant") {
-            reason.push_str(NEWER);
+            ParseError::Unknown(fault(NEWER))
+        } else {
+            ParseError::Invalid(fault(""))
         }
-        Fault::new(key_at(text, line), format!("line {line}: {reason}"))
     })
 }
 
@@ -58,11 +74,11 @@ pub fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<Fault>> {
             .map(toml::Value::Table)
             .ok()
     };
-    let unknown = match parse_file(new).map(|file| file.faults()) {
+    let unknown = match deserialize(new).map(|file| file.faults()) {
         Ok(faults) if faults.is_empty() => None,
         Ok(faults) => return Err(faults),
-        Err(fault) if fault.reason.ends_with(NEWER) => Some(fault.to_string()),
-        Err(fault) => return Err(vec![fault]),
+        Err(ParseError::Unknown(fault)) => Some(fault.to_string()),
+        Err(ParseError::Invalid(fault)) => return Err(vec![fault]),
     };
     Ok(Reloaded {
         need_restart: differences("", table(old).as_ref(), table(new).as_ref()),

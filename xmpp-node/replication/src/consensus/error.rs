@@ -59,7 +59,7 @@ impl ConsensusError {
     /// reaches it only as text.
     #[must_use]
     pub fn is_name_taken(&self) -> bool {
-        matches!(self, Self::JoinRefused(reason) if reason.contains("is alive; names are unique"))
+        matches!(self, Self::JoinRefused(reason) if reason.contains(NAME_TAKEN))
     }
 
     /// The node at an address was not reached.
@@ -76,6 +76,10 @@ impl ConsensusError {
         Self::Raft(error.to_string())
     }
 }
+
+/// The end of the reason for a refused join whose name is in use. Released nodes write and match
+/// it, so never reword it.
+pub(super) const NAME_TAKEN: &str = "is alive; names are unique";
 
 #[cfg(test)]
 mod tests {

@@ -22,6 +22,7 @@ use xmpp_base::runtime::managed;
 use xmpp_core::router::{Command, Limits};
 use xmpp_node_api::status::{NodeId, NodeRole};
 
+use super::error::NAME_TAKEN;
 use super::levels::Build;
 use super::types::{LogId, Member, TypeConfig};
 use super::{Consensus, ConsensusError, rpc};
@@ -218,7 +219,7 @@ impl Consensus {
         let Some((old, _)) = old else { return Ok(()) };
         if old == self.local.id || self.peers.connected(old) {
             return Err(ConsensusError::Taken(format!(
-                "a member called {} is alive; names are unique",
+                "a member called {} {NAME_TAKEN}",
                 member.name
             )));
         }

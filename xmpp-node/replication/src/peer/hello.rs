@@ -141,7 +141,7 @@ pub enum Refusal {
     #[error("both ends have the same node id")]
     Myself,
     /// The node at this address is not the one that was looked for.
-    #[error("this is node {found} ('{name}'), not the wanted {wanted}")]
+    #[error("{FOUND_NODE}{found} ('{name}'){WANTED_NODE}{wanted}")]
     NotWanted {
         /// The id found there.
         found: u64,
@@ -166,10 +166,15 @@ pub enum Refusal {
     NotAdmitted(String),
 }
 
+// A refusal crosses the wire only as text. Released nodes write and match these two parts of
+// `Refusal::NotWanted`, so never reword them.
+const FOUND_NODE: &str = "this is node ";
+const WANTED_NODE: &str = ", not the wanted ";
+
 impl Refusal {
     /// Whether the text in a frame is that of [`Refusal::NotWanted`].
     pub(super) fn is_not_wanted(text: &str) -> bool {
-        text.starts_with("this is node ") && text.contains(", not the wanted ")
+        text.starts_with(FOUND_NODE) && text.contains(WANTED_NODE)
     }
 
     /// The text for the frame, cut to [`MAX_HELLO_BYTES`].

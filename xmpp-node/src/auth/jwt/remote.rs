@@ -17,12 +17,12 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use data_encoding::HEXLOWER;
+use parking_lot::Mutex;
 use reqwest::header::CACHE_CONTROL;
 use reqwest::{Response, StatusCode};
 use ring::digest::{SHA256, digest};
 use tokio::time::Instant;
-use data_encoding::HEXLOWER;
-use parking_lot::Mutex;
 
 use super::keys::{self, Keys};
 use crate::auth::http_client::{HttpClient, body, causes};

@@ -3,17 +3,17 @@
 use std::io::Write;
 use std::sync::Arc;
 
+use data_encoding::HEXLOWER;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::tls::authorities;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::backup::{Contents, DomainCa, Label};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
-use data_encoding::HEXLOWER;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::tls::authorities;
 
 use super::LEADER_TIMEOUT;
 use crate::node::{Node, WriteBackup};

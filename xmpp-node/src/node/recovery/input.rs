@@ -2,12 +2,12 @@
 
 use std::io::{self, BufRead, Read};
 
+use data_encoding::HEXLOWER_PERMISSIVE;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::{Level, Newer, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::backup::{Contents, MAX_DATABASE_LINE_BYTES, MAX_LINE_BYTES, RestoreDatabase};
-use data_encoding::HEXLOWER_PERMISSIVE;
-use xmpp_base::security::sealing::SealingKey;
 
 use crate::store::backup::Destination;
 
@@ -85,8 +85,8 @@ pub(super) fn rest(
 }
 
 pub(super) fn sealing_key(contents: &Contents) -> io::Result<SealingKey> {
-let digits = contents.sealing_key.expose().as_bytes();
-let key = HEXLOWER_PERMISSIVE.decode(digits).ok();
+    let digits = contents.sealing_key.expose().as_bytes();
+    let key = HEXLOWER_PERMISSIVE.decode(digits).ok();
     key.and_then(|it| SealingKey::new(&it).ok())
         .ok_or_else(|| invalid("its sealing key is invalid"))
 }

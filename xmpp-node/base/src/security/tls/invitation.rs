@@ -10,10 +10,10 @@ mod register;
 
 use std::str::FromStr;
 
+use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::Secret;
-use data_encoding::HEXLOWER;
 
 pub use self::register::{InvitationError, Register};
 

@@ -4,6 +4,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use data_encoding::HEXLOWER;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::sign::CertifiedKey;
@@ -15,7 +16,6 @@ use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::CertificateStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::tls::{Shown, misplaced, misplaced_text};
-use data_encoding::HEXLOWER;
 
 use super::client_certificates::{Chains, chains, is_valid_for};
 use super::contents::{certificates, private_key};

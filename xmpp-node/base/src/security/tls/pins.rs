@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use data_encoding::HEXUPPER;
 use ring::digest::{SHA256, digest};
 use rustls::client::verify_server_name;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -28,9 +29,9 @@ use rustls::{CertificateError, Error, OtherError, RootCertStore};
 use thiserror::Error;
 use x509_parser::prelude::{FromDer, X509Certificate};
 use xmpp_node_api::config::Fault;
+use xmpp_node_api::wire_text::NOT_IN_BUNDLE;
 use xmpp_node_client::identity::{IdentityError, PeerIdentity, Role};
 use xmpp_node_client::tls::{Judge, RoleError, Shown};
-use data_encoding::HEXUPPER;
 
 /// The certificates of a bundle.
 #[derive(Debug)]
@@ -183,7 +184,7 @@ impl Judge for PinVerifier {
 /// A certificate that is not trusted. A stranger wrote the subject, so it is quoted.
 #[derive(Debug, Error)]
 #[error(
-    "the certificate {subject:?} with the SHA-256 fingerprint {fingerprint} is not in {bundle}{issued}"
+    "the certificate {subject:?} with the SHA-256 fingerprint {fingerprint}{NOT_IN_BUNDLE}{bundle}{issued}"
 )]
 struct Untrusted {
     subject: String,

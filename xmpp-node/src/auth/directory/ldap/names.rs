@@ -3,9 +3,9 @@
 
 use std::collections::{HashMap, HashSet};
 
+use data_encoding::HEXLOWER_PERMISSIVE;
 use ldap3::{ldap_escape, parse_filter};
 use xmpp_core::jid::Jid;
-use data_encoding::HEXLOWER_PERMISSIVE;
 
 use crate::auth::directory::escaping::{escaped, unescape};
 
@@ -181,7 +181,11 @@ fn split_dn(dn: &str) -> Vec<String> {
             [b'\\', high, low, rest @ ..]
                 if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() =>
             {
-                part.extend(HEXLOWER_PERMISSIVE.decode(&[*high, *low]).unwrap_or_default());
+                part.extend(
+                    HEXLOWER_PERMISSIVE
+                        .decode(&[*high, *low])
+                        .unwrap_or_default(),
+                );
                 rest
             }
             [b'\\', byte, rest @ ..] | [byte, rest @ ..] => {
