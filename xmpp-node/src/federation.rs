@@ -8,8 +8,8 @@
 //!
 //! While federation is off, [`Federation`] holds no CA certificates and runs no task.
 
-pub(crate) mod incoming;
-pub(crate) mod outgoing;
+pub mod incoming;
+pub mod outgoing;
 pub(crate) mod trust;
 
 use std::collections::BTreeMap;

@@ -82,9 +82,13 @@ pub type WriteBackup = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// A running node.
 pub struct Node {
+    /// The checked configuration.
     pub settings: Arc<Settings>,
+    /// This node's member of Raft.
     pub consensus: Arc<Consensus>,
+    /// What all streams share.
     pub streams: Arc<StreamContext>,
+    /// What the streams of remote servers share.
     pub federation: Arc<Federation>,
     pub(crate) outgoing: Arc<Links>,
     pub(crate) peers: Peers,
@@ -96,7 +100,9 @@ pub struct Node {
     /// The configuration file as it was at the start, parsed when it is first needed.
     file_keys: OnceLock<Option<overridden::FileKeys>>,
     pub(crate) capacities: Capacities,
+    /// The metrics of this node.
     pub metrics: Arc<Metrics>,
+    /// Limits the connections of clients and bridges.
     pub admission: Arc<Admission>,
     /// Remote servers have their own, so that they never take the place of a client or a bridge.
     pub(crate) server_admission: Arc<Admission>,
@@ -105,6 +111,7 @@ pub struct Node {
     backups: Arc<tokio::sync::Mutex<()>>,
     /// Whether it asks its seeds to take it in if it belongs to no cluster.
     seeded: bool,
+    /// Ends all tasks of this node.
     pub stop: CancellationToken,
     pub(crate) removed: watch::Sender<Option<Removed>>,
     /// Whether its memory is outdated; see [`xmpp_replication::consensus::membership_check`].

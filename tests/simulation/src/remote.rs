@@ -24,6 +24,7 @@ use xmpp_node::federation::incoming;
 use xmpp_node::federation::outgoing::{Links, Network, Socket};
 use xmpp_node::node::Node;
 use xmpp_node_api::admin::Request;
+use xmpp_replication::simulation::Port as _;
 
 use super::client::{add_user, put_user};
 use super::host::{DOMAIN, Host, Setup};

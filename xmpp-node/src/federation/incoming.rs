@@ -40,7 +40,7 @@ use xmpp_core::stream::server::Dropped;
 use xmpp_core::stream::server::incoming::{Action, IncomingStream, Input, Settings};
 use xmpp_replication::meter::LARGE_STANZA;
 
-pub(crate) use self::handshake::secure;
+pub use self::handshake::secure;
 use self::intake::Intake;
 use self::peer::Peer;
 pub(crate) use self::senders::Capacity;
@@ -64,7 +64,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Serves a stream inside TLS until it is over. `chain` is what the peer has shown in the
 /// handshake, unverified. The peer must authenticate by `authenticate_by`, and then gives its place
 /// among the `unauthenticated` back.
-pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
+pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     chain: Vec<CertificateDer<'static>>,
     federation: Arc<Federation>,

@@ -50,20 +50,19 @@ use self::discovery::{Destination, Discovered};
 use self::failure::Failure;
 use self::link::End;
 use self::negotiation::{Credentials, Pair};
-#[cfg(test)]
-pub(crate) use self::network::Socket;
+pub use self::network::Socket;
 use xmpp_base::runtime::managed;
 use xmpp_replication::applied_state::AppliedState;
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::proposals::Proposals;
 
-pub(crate) use self::network::{Network, SystemNetwork};
+pub use self::network::{Network, SystemNetwork};
 use super::{Federation, trust};
 use crate::connection::{Completer, Welcome};
 
 /// The outgoing links of this node.
 #[derive(Debug)]
-pub(crate) struct Links {
+pub struct Links {
     applied: Arc<AppliedState>,
     proposals: Arc<Proposals>,
     contact: Arc<LeaderContact>,
@@ -113,7 +112,7 @@ impl Host for Federation {
 }
 
 impl Links {
-    pub(crate) fn new(federation: Arc<Federation>, network: Arc<dyn Network>) -> Arc<Self> {
+    pub fn new(federation: Arc<Federation>, network: Arc<dyn Network>) -> Arc<Self> {
         let context = Arc::clone(&federation.context);
         Arc::new(Self {
             applied: Arc::clone(&context.applied),
@@ -134,7 +133,7 @@ impl Links {
     }
 
     /// Serves routes until this future is dropped.
-    pub(crate) async fn run(self: Arc<Self>) {
+    pub async fn run(self: Arc<Self>) {
         claims::run(self).await;
     }
 

@@ -175,7 +175,7 @@ impl Node {
     }
 
     /// Lets this member go on alone. Returns when the node is about to start again.
-    pub(crate) async fn recover(&self) -> Result<(), AdminError> {
+    pub async fn recover(&self) -> Result<(), AdminError> {
         if self.consensus.members().is_empty() {
             let text = "this node is not in a cluster, so there is nothing to recover";
             return Err(AdminError::new(ErrorCode::NotInitialized, text)

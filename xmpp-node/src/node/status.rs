@@ -138,7 +138,7 @@ impl Node {
 
     /// The status with an empty digest, for callers that do not show it. A digest reads all
     /// sessions and rooms.
-    pub(crate) fn status_without_digest(&self) -> NodeStatus {
+    pub fn status_without_digest(&self) -> NodeStatus {
         self.status_with(|_| String::new())
     }
 

@@ -14,7 +14,7 @@ use super::writer::Writer;
 impl Writer<'_> {
     /// Whether the last write has found the disk full, and it still is.
     pub(super) async fn is_still_full(&self) -> bool {
-        if !self.store.lock().is_full() {
+        if !self.store.shared.lock().is_full() {
             return false;
         }
         let embedded = self.store.embedded.clone();
@@ -26,7 +26,7 @@ impl Writer<'_> {
     /// Takes the next erasures if the store is full. Returns whether more can be fetched at once.
     pub(super) async fn erase_ahead(&mut self) -> Result<bool, Error> {
         let done = {
-            let mut shared = self.store.lock();
+            let mut shared = self.store.shared.lock();
             if !shared.is_full() {
                 shared.erased_ahead = None;
                 return Ok(false);
@@ -73,7 +73,7 @@ impl Writer<'_> {
             }
             self.purge_at = Some(Instant::now());
         }
-        self.store.lock().erased_ahead = Some(through);
+        self.store.shared.lock().erased_ahead = Some(through);
         Ok(dropped.is_some())
     }
 }

@@ -36,7 +36,7 @@ impl Underway {
 
 impl Drop for Begun<'_> {
     fn drop(&mut self) {
-        *self.0.lock() = None;
+        *self.0.0.lock() = None;
     }
 }
 
@@ -67,7 +67,7 @@ impl Write for Watched<'_> {
             .file
             .write(&bytes[..bytes.len().min(SYNC_BYTES - self.unsynced)])?;
         self.unsynced += written;
-        *self.begun.0.lock() = Some(Instant::now());
+        *self.begun.0.0.lock() = Some(Instant::now());
         Ok(written)
     }
 

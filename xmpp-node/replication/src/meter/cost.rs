@@ -91,6 +91,7 @@ pub struct Cost {
     pub time: Duration,
     /// The stanzas in it.
     pub stanzas: u32,
+    /// The traffic that the commands caused.
     pub traffic: Traffic,
     /// What it has added to the state of modules, which includes the journal.
     pub stored_bytes: u64,

@@ -165,7 +165,7 @@ impl Guard {
             let guard = guard.upgrade()?;
             let id = StepId {
                 step: guard.step.load(Ordering::Relaxed),
-                ..lock(&guard.running).entry
+                ..guard.running.lock().entry
             };
             checks = if id == last && id.step > 0 {
                 checks + 1

@@ -16,7 +16,7 @@ use xmpp_core::srv::Target;
 use xmpp_node_client::dns::{self, Resolver};
 
 /// A connection.
-pub(crate) trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
+pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Socket for S {}
 
@@ -25,7 +25,7 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Socket for S {}
 /// Names are in ASCII, and a trailing dot excludes search domains. A name without such records has
 /// an empty answer. An error means that DNS has failed, so that a later lookup may succeed.
 #[async_trait]
-pub(crate) trait Network: Debug + Send + Sync {
+pub trait Network: Debug + Send + Sync {
     /// The SRV records of a name.
     async fn services(&self, name: &str) -> io::Result<Vec<Target>>;
 
@@ -38,7 +38,7 @@ pub(crate) trait Network: Debug + Send + Sync {
 
 /// The network of this host. It creates its resolver for the first lookup.
 #[derive(Debug, Default)]
-pub(crate) struct SystemNetwork {
+pub struct SystemNetwork {
     resolver: Mutex<Option<Resolver>>,
 }
 
