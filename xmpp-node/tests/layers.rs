@@ -3,7 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src");
+/// The source of each crate of the server, and the path of its root in the library `xmpp_node`.
+const CRATES: [(&str, &str); 3] = [
+    ("base/src", ""),
+    ("replication/src", "replication::"),
+    ("src", ""),
+];
 
 /// The layers from the bottom to the top, each with its independent modules in the same order.
 const LAYERS: &[(&str, &str)] = &[
@@ -36,6 +41,9 @@ const LAYERS: &[(&str, &str)] = &[
     ("web", ""),
     ("server", ""),
 ];
+
+/// The macros of `xmpp_base::log`. Like the hooks of the simulation, they belong to no layer.
+const LOG_MACROS: [&str; 4] = ["error", "warn", "info", "debug"];
 
 /// The position of a path in [`LAYERS`]: its layer, and its module if that is listed.
 fn rank(path: &str) -> Option<(usize, Option<usize>)> {
@@ -80,8 +88,13 @@ fn violations(module: &str, source: &str) -> Vec<String> {
         );
     }
     let used = code.split("crate::").skip(1).flat_map(paths);
-    // The simulation replaces the network and the disk, and exists only in tests.
-    used.filter(|it| !it.starts_with("simulation::") && rank(it).is_none_or(|it| it > own))
+    let is_shared = |path: &str| {
+        let first = path.trim_start_matches("replication::").split("::").next();
+        first.is_some_and(|name| {
+            name == "simulation" || name == "log_target" || LOG_MACROS.contains(&name)
+        })
+    };
+    used.filter(|it| !is_shared(it) && rank(it).is_none_or(|it| it > own))
         .collect()
 }
 
@@ -92,7 +105,10 @@ fn modules(directory: &Path, prefix: &str) -> Vec<(String, String)> {
         let path = entry.expect("an entry").path();
         let name = path.file_stem().expect("a name").to_string_lossy();
         let module = format!("{prefix}{name}");
-        if name == "tests" || ["bin", "lib", "simulation"].contains(&module.as_str()) {
+        if name == "tests"
+            || ["bin", "lib", "log", "simulation"]
+                .contains(&module.trim_start_matches("replication::"))
+        {
             continue;
         }
         if path.is_dir() {
@@ -104,9 +120,32 @@ fn modules(directory: &Path, prefix: &str) -> Vec<(String, String)> {
     all
 }
 
+/// The modules of these crates, with `crate::` rewritten as if the server were one crate.
+fn modules_of(crates: &[(&str, &str)]) -> Vec<(String, String)> {
+    let mut all = Vec::new();
+    for (directory, root) in crates {
+        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join(directory);
+        for (module, source) in modules(&directory, root) {
+            all.push((module, source.replace("crate::", &format!("crate::{root}"))));
+        }
+    }
+    all
+}
+
+/// With the macros of `tracing`, the filter `xmpp_node=debug` would miss an event of these crates.
+#[test]
+fn the_lower_crates_log_with_the_targets_of_the_server() {
+    for (module, source) in modules_of(&CRATES[..2]) {
+        assert!(
+            !source.contains("tracing::") || source.contains("log_target!"),
+            "{module} must use the macros of xmpp_base::log"
+        );
+    }
+}
+
 #[test]
 fn modules_use_only_those_below_them() {
-    for (module, source) in modules(Path::new(SOURCE), "") {
+    for (module, source) in modules_of(&CRATES) {
         let found = violations(&module, &source);
         assert!(found.is_empty(), "{module} must not use {found:?}");
     }
@@ -115,7 +154,7 @@ fn modules_use_only_those_below_them() {
 /// Several layers add methods to `Node`, and calling one needs no import.
 #[test]
 fn no_layer_calls_a_node_method_of_a_higher_layer() {
-    let mut all = modules(Path::new(SOURCE), "");
+    let mut all = modules_of(&CRATES);
     all.retain(|(module, _)| rank(module) >= rank("node"));
     for (upper, source) in &all {
         let blocks = source

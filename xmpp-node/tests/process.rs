@@ -151,6 +151,36 @@ fn a_node_stops_when_whoever_started_it_is_gone() {
 }
 
 #[test]
+fn released_filters_select_the_events_of_replication() {
+    for target in [
+        "xmpp_node",
+        "xmpp_node::replication",
+        "xmpp_node::consensus",
+    ] {
+        let dir = good();
+        listen_anywhere(&dir);
+
+        // Its standard input is empty, so the node stops as soon as it has started.
+        let filter = format!("off,{target}=info");
+        let output = node(&[
+            "--exit-with-parent",
+            "--config",
+            &path(&dir),
+            "--log-format",
+            "json",
+            "--log-filter",
+            &filter,
+        ]);
+
+        let log = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            log.contains(r#""target":"xmpp_node::replication::consensus""#),
+            "{filter}: {log}"
+        );
+    }
+}
+
+#[test]
 fn bad_usage_exits_with_2_and_version_with_0() {
     assert_eq!(node(&[]).status.code(), Some(2));
     assert_eq!(

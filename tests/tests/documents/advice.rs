@@ -15,10 +15,12 @@ use xmpp_doctor::fix::HOST_ONLY;
 use super::{read, root};
 
 /// The code that gives advice.
-const SOURCES: [&str; 4] = [
+const SOURCES: [&str; 6] = [
     "operator/src/plugin",
+    "xmpp-node/base/src",
     "xmpp-node/cli/src",
     "xmpp-node/doctor/src",
+    "xmpp-node/replication/src",
     "xmpp-node/src",
 ];
 
@@ -41,8 +43,8 @@ const EXEMPT: &[&str] = &[
     // A pod has no ACME, no invitations for hosts, and no bridges before it joins.
     "xmpp-node/src/admin/requests/invitation.rs",
     "xmpp-node/src/node/acme/",
-    "xmpp-node/src/replication/consensus/joining.rs",
-    "xmpp-node/src/security/tls/invitation/",
+    "xmpp-node/replication/src/consensus/joining.rs",
+    "xmpp-node/base/src/security/tls/invitation/",
     // These commands are for the computer of an invited person.
     "xmpp-node/src/ports/http/invitation/authority.rs",
     // These name commands, files or released JSON keys as such, not as the steps of a fix.
