@@ -42,10 +42,10 @@ fn connect(host: &Host, source: Ipv4Addr) -> DuplexStream {
     let node = host.node().expect("it runs");
     let (near, far) = duplex(1 << 20);
     let source = IpAddr::from(source).into();
-    let (place, unauthenticated) = node.admission.admit(source).expect("there is room");
+    let (permit, unauthenticated) = node.admission.admit(source).expect("there is room");
     let context = Arc::clone(&node.streams);
     host.run(async move {
-        let _place = place;
+        let _permit = permit;
         let authenticate_by = Instant::now() + Duration::from_secs(10);
         let channel = Channel::default();
         connection::serve_client(

@@ -27,7 +27,9 @@ const BUFFER_BYTES: usize = 256 * 1024;
 
 /// All connections between the nodes of one simulation.
 #[derive(Debug)]
-pub(crate) struct Network(Mutex<Inner>);
+pub(crate) struct Network {
+    inner: Mutex<Inner>,
+}
 
 #[derive(Debug)]
 struct Inner {
@@ -121,56 +123,63 @@ impl End {
 
 impl Network {
     pub(super) fn new(random: fastrand::Rng) -> Arc<Self> {
-        Arc::new(Self(Mutex::new(Inner {
-            now: 0,
-            random,
-            listeners: BTreeMap::new(),
-            calls: Vec::new(),
-            connections: BTreeMap::new(),
-            connections_ever: 0,
-            ways: BTreeMap::new(),
-            distances: Distances::default(),
-            regions: BTreeMap::new(),
-            dark: BTreeSet::new(),
-            packets: BTreeMap::new(),
-        })))
+        Arc::new(Self {
+            inner: Mutex::new(Inner {
+                now: 0,
+                random,
+                listeners: BTreeMap::new(),
+                calls: Vec::new(),
+                connections: BTreeMap::new(),
+                connections_ever: 0,
+                ways: BTreeMap::new(),
+                distances: Distances::default(),
+                regions: BTreeMap::new(),
+                dark: BTreeSet::new(),
+                packets: BTreeMap::new(),
+            }),
+        })
     }
 
     /// Changes the way from one machine to another.
     pub(super) fn way(&self, from: IpAddr, to: IpAddr, change: impl FnOnce(&mut Way)) {
-        change(self.0.lock().ways.entry((from, to)).or_default());
+        change(self.inner.lock().ways.entry((from, to)).or_default());
     }
 
     /// The ways from one machine to another, and back.
     pub(super) fn ways(&self, one: IpAddr, other: IpAddr) -> [Way; 2] {
-        let inner = self.0.lock();
+        let inner = self.inner.lock();
         let way = |ends| inner.ways.get(&ends).copied().unwrap_or_default();
         [way((one, other)), way((other, one))]
     }
 
     /// How far the regions are apart.
     pub(super) fn distances(&self) -> Distances {
-        self.0.lock().distances
+        self.inner.lock().distances
     }
 
     /// The regions are so far apart from now on.
     pub(super) fn spread(&self, distances: Distances) {
-        self.0.lock().distances = distances;
+        self.inner.lock().distances = distances;
     }
 
     /// The packets that a machine has sent so far.
     pub(super) fn packets_from(&self, machine: IpAddr) -> u64 {
-        self.0.lock().packets.get(&machine).copied().unwrap_or(0)
+        self.inner
+            .lock()
+            .packets
+            .get(&machine)
+            .copied()
+            .unwrap_or(0)
     }
 
     /// All ways are as usual from now on.
     pub(super) fn heal(&self) {
-        self.0.lock().ways.clear();
+        self.inner.lock().ways.clear();
     }
 
     /// A machine loses its power.
     pub(super) fn darken(&self, machine: IpAddr) {
-        let mut inner = self.0.lock();
+        let mut inner = self.inner.lock();
         inner.dark.insert(machine);
         for connection in inner.connections.values_mut() {
             connection.lost |= connection.ends.iter().any(|end| end.at == machine);
@@ -179,14 +188,14 @@ impl Network {
 
     /// A machine in this region has power.
     pub(super) fn lighten(&self, machine: IpAddr, region: usize) {
-        let mut inner = self.0.lock();
+        let mut inner = self.inner.lock();
         inner.dark.remove(&machine);
         inner.regions.insert(machine, region);
     }
 
     /// Delivers what arrives in the next milliseconds.
     pub(super) fn step(self: &Arc<Self>, time: u64) {
-        let mut inner = self.0.lock();
+        let mut inner = self.inner.lock();
         inner.now += time;
         let unwanted = inner.answer_calls(self);
         inner.deliver();
@@ -381,7 +390,7 @@ impl TcpStream {
         let (network, from) = here(|here| (Arc::clone(&here.network), here.address));
         let (answer, answered) = oneshot::channel();
         {
-            let mut inner = network.0.lock();
+            let mut inner = network.inner.lock();
             // The answer has to come back.
             let due = inner.arrival(from, to.ip()) + inner.round_trip(from, to.ip()) / 2;
             inner.calls.push(Call {
@@ -409,7 +418,7 @@ impl AsyncRead for TcpStream {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let mut inner = self.network.0.lock();
+        let mut inner = self.network.inner.lock();
         let Some(connection) = inner.connections.get_mut(&self.id) else {
             return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
         };
@@ -438,7 +447,7 @@ impl AsyncWrite for TcpStream {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let mut inner = self.network.0.lock();
+        let mut inner = self.network.inner.lock();
         let ends = inner.connections.get(&self.id).map(|connection| {
             (
                 connection.ends[self.end].at,
@@ -475,7 +484,7 @@ impl AsyncWrite for TcpStream {
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let mut inner = self.network.0.lock();
+        let mut inner = self.network.inner.lock();
         let now = inner.now;
         if let Some(connection) = inner.connections.get_mut(&self.id) {
             connection.ends[1 - self.end].send(now + 1, Bytes::new());
@@ -486,7 +495,7 @@ impl AsyncWrite for TcpStream {
 
 impl Drop for TcpStream {
     fn drop(&mut self) {
-        self.network.0.lock().close(self.id, self.end);
+        self.network.inner.lock().close(self.id, self.end);
     }
 }
 
@@ -503,7 +512,7 @@ impl TcpListener {
     pub(crate) fn bind(address: SocketAddr) -> Self {
         let network = here(|here| Arc::clone(&here.network));
         let (sender, waiting) = mpsc::unbounded_channel();
-        network.0.lock().listeners.insert(address, sender);
+        network.inner.lock().listeners.insert(address, sender);
         Self {
             network,
             address,
@@ -524,7 +533,7 @@ impl Port for TcpListener {
 
 impl Drop for TcpListener {
     fn drop(&mut self) {
-        let closed = self.network.0.lock().listeners.remove(&self.address);
+        let closed = self.network.inner.lock().listeners.remove(&self.address);
         // Sockets that wait there need the lock themselves.
         drop(closed);
     }

@@ -7,8 +7,8 @@ use xmpp_node::node::Node;
 
 use super::host::Host;
 
-/// A stanza's place in the log.
-type Place = (u64, u32);
+/// A stanza's position in the log.
+type LogPosition = (u64, u32);
 
 /// See the module documentation.
 #[derive(Default)]
@@ -21,12 +21,12 @@ pub(super) struct Oracle {
     seen: BTreeMap<String, (u64, u64)>,
     numbers: u64,
     /// Where each stanza that was read stands in the log.
-    places: BTreeMap<u64, Place>,
+    positions: BTreeMap<u64, LogPosition>,
     /// The last stanza of each sender to each recipient.
-    last: BTreeMap<(String, &'static str), (Place, u64)>,
+    last: BTreeMap<(String, &'static str), (LogPosition, u64)>,
     /// What a bridge had read when its present session began: it may read that again.
-    again: BTreeMap<&'static str, Place>,
-    newest: BTreeMap<&'static str, Place>,
+    again: BTreeMap<&'static str, LogPosition>,
+    newest: BTreeMap<&'static str, LogPosition>,
     confirmed: BTreeSet<u64>,
     /// The last committed entry that each member has confirmed to a leader.
     promised: BTreeMap<u64, u64>,
@@ -42,7 +42,7 @@ impl Oracle {
 
     /// Stanzas that were read.
     pub(super) fn stanzas_read(&self) -> usize {
-        self.places.len()
+        self.positions.len()
     }
 
     /// The sender knows that the cluster has accepted the stanza.
@@ -64,19 +64,19 @@ impl Oracle {
             self.returned.insert(number);
             return;
         }
-        let place = (item.index, item.offset);
-        if let Some(before) = self.places.insert(number, place) {
-            assert_eq!(before, place, "stanza {number} was applied twice");
+        let position = (item.index, item.offset);
+        if let Some(before) = self.positions.insert(number, position) {
+            assert_eq!(before, position, "stanza {number} was applied twice");
             let again = self.again.get(bridge).copied().unwrap_or_default();
-            assert!(place <= again, "{bridge} reads stanza {number} twice");
+            assert!(position <= again, "{bridge} reads stanza {number} twice");
             return;
         }
-        self.newest.insert(bridge, place);
+        self.newest.insert(bridge, position);
         let from = item.stanza.from().expect("all have one").into_owned();
-        let last = self.last.insert((from, bridge), (place, number));
+        let last = self.last.insert((from, bridge), (position, number));
         assert!(
-            last.is_none_or(|last| last < (place, number) && last.1 < number),
-            "{bridge} reads {number} at {place:?} after {last:?}"
+            last.is_none_or(|last| last < (position, number) && last.1 < number),
+            "{bridge} reads {number} at {position:?} after {last:?}"
         );
     }
 
@@ -129,12 +129,12 @@ impl Oracle {
     /// Everything has come to rest.
     pub(super) fn end(&self) -> String {
         let lost =
-            |number: &&u64| !self.places.contains_key(number) && !self.returned.contains(number);
+            |number: &&u64| !self.positions.contains_key(number) && !self.returned.contains(number);
         let lost: Vec<&u64> = self.confirmed.iter().filter(lost).collect();
         assert!(lost.is_empty(), "accepted and lost: {lost:?}");
         format!(
             "{} stanzas read, {} returned, {} entries, {} leaders",
-            self.places.len(),
+            self.positions.len(),
             self.returned.len(),
             self.digests.last_key_value().map_or(0, |(index, _)| *index),
             self.leaders.len(),

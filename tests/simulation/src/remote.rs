@@ -63,7 +63,9 @@ pub(super) struct Remote {
 
 /// DNS and TCP. The names have no SRV records, and one without an entry makes DNS fail.
 #[derive(Debug, Default)]
-struct Internet(Mutex<BTreeMap<&'static str, Vec<IpAddr>>>);
+struct Internet {
+    records: Mutex<BTreeMap<&'static str, Vec<IpAddr>>>,
+}
 
 #[derive(Default)]
 struct Correspondent {
@@ -222,7 +224,7 @@ impl Remote {
 
     /// Gives new nodes what a real one starts with its ports, and keeps DNS current.
     fn start_links(&mut self, world: &World) {
-        let mut records = self.internet.0.lock();
+        let mut records = self.internet.records.lock();
         records.insert(DOMAIN, world.hosts.iter().map(|it| it.address).collect());
         match self.has_disappeared {
             true => records.remove(REMOTE),
@@ -344,7 +346,7 @@ impl Network for Internet {
     }
 
     async fn addresses(&self, name: &str) -> io::Result<Vec<IpAddr>> {
-        let found = self.0.lock().get(name.trim_end_matches('.')).cloned();
+        let found = self.records.lock().get(name.trim_end_matches('.')).cloned();
         found.ok_or_else(|| io::Error::other("SERVFAIL"))
     }
 
@@ -359,12 +361,12 @@ async fn listen(node: &Node, address: SocketAddr) {
     while let Ok((socket, from)) = listener.accept().await {
         let is_open = *node.streams.welcome.borrow() == Welcome::Open;
         let admitted = node.admission.admit_client(from.ip().into()).ok();
-        let Some((place, unauthenticated)) = admitted.filter(|_| is_open) else {
+        let Some((permit, unauthenticated)) = admitted.filter(|_| is_open) else {
             continue;
         };
         let (federation, stop) = (Arc::clone(&node.federation), node.stop.clone());
         tokio::spawn(stop.run_until_cancelled_owned(async move {
-            let (_place, deadline) = (place, Instant::now() + Duration::from_secs(10));
+            let (_permit, deadline) = (permit, Instant::now() + Duration::from_secs(10));
             let securing = incoming::secure(socket, false, &federation, &unauthenticated);
             if let Ok(Ok(Some(socket))) = timeout_at(deadline, securing).await {
                 let chain = socket.get_ref().1.peer_certificates().unwrap_or_default();

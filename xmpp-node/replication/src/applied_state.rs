@@ -172,7 +172,7 @@ impl AppliedState {
         self.route_changes.subscribe()
     }
 
-    fn tell_store(&self, router: &Router) {
+    fn notify_store(&self, router: &Router) {
         let journal = store::journal(router);
         if let Some(settings) = journal.settings() {
             if *self.store_backend.borrow() != settings.backend {
@@ -266,8 +266,9 @@ impl AppliedState {
         entries: impl IntoIterator<Item = (u64, Option<&'a Bytes>)>,
     ) -> Result<u64, Unreadable> {
         let mut events = Vec::new();
-        let mut of_entry = Vec::new();
+        let mut entry_events = Vec::new();
         let mut last = None;
+
         let seen = {
             let mut router = self.router_mut();
             let observer: &mut dyn Observer = match self.last_request() {
@@ -275,20 +276,23 @@ impl AppliedState {
                 0 => &mut (),
                 _ => &mut Metering::new(&self.meter, self.run.node, &router),
             };
+
             for (index, batch) in entries {
                 if let Some(batch) = batch {
                     let stamp = stamp_of(batch).unwrap_or_default();
                     self.stamp.store(stamp, Ordering::Relaxed);
                     let before = router.ledger().accepted;
                     let senders = self.commit_interest.senders(batch, &router);
-                    // The router would leave out an event that equals the last one of the entry
-                    // before.
+
+                    // Each entry starts with an empty list, because the router omits an event that
+                    // equals the last one in the list.
                     self.guard
-                        .apply(&mut router, (index, batch), &mut of_entry, observer)
+                        .apply(&mut router, (index, batch), &mut entry_events, observer)
                         .unwrap_or_else(|fault| self.guard.halt(&fault))?;
                     self.commit_interest
-                        .applied(index, senders.as_ref(), &of_entry, &router);
-                    events.append(&mut of_entry);
+                        .applied(index, senders.as_ref(), &entry_events, &router);
+                    events.append(&mut entry_events);
+
                     trace::passed(Step::Applied, [batch]);
                     let stanzas = router.ledger().accepted - before;
                     if stanzas > 0 {
@@ -300,16 +304,18 @@ impl AppliedState {
                 }
                 last = Some(index);
             }
+
             // Under the same lock, so that a stream whose request is decided, and which has no
             // session, finds the refusal.
-            self.refuse(&events);
-            self.forgive(&events, &router);
-            self.tell_store(&router);
+            self.record_refusals(&events);
+            self.clear_refusals(&events, &router);
+            self.notify_store(&router);
             let seen = self.own_last_request(&router);
             self.last_request.store(seen, Ordering::Release);
             seen
         };
-        self.tell(&events);
+
+        self.notify(&events);
         if let Some(last) = last {
             self.index.send_replace(last);
         }
@@ -326,13 +332,16 @@ impl AppliedState {
                 self.refusals.registered(domain);
             }
         }
+
         let former = {
             let mut present = self.router_mut();
-            self.tell_store(&router);
+            self.notify_store(&router);
             self.last_request.store(seen, Ordering::Release);
             std::mem::replace(&mut *present, router)
         };
+        // The former state is freed outside the lock.
         drop(former);
+
         self.requests.lock().retain(|request, _| *request > seen);
         self.wake_all();
         self.federation_changes.send_replace(());
@@ -349,7 +358,7 @@ impl AppliedState {
     }
 
     /// Keeps the refusals of this node's requests for their streams.
-    fn refuse(&self, events: &[ApplyEvent]) {
+    fn record_refusals(&self, events: &[ApplyEvent]) {
         for item in events {
             if let ApplyEvent::Refused {
                 session,
@@ -367,7 +376,7 @@ impl AppliedState {
     }
 
     /// Forgets the refusals of bridges that have registered, at any node.
-    fn forgive(&self, events: &[ApplyEvent], router: &Router) {
+    fn clear_refusals(&self, events: &[ApplyEvent], router: &Router) {
         for item in events {
             if let ApplyEvent::Served(session) = item
                 && let Some(session) = router.session(*session)
@@ -377,21 +386,23 @@ impl AppliedState {
         }
     }
 
-    fn tell(&self, events: &[ApplyEvent]) {
+    /// Wakes the streams and requests that these events concern.
+    fn notify(&self, events: &[ApplyEvent]) {
         if events.is_empty() {
             return;
         }
+
         let streams = self.streams.lock();
-        let of = |session| streams.get(&session).into_iter().flatten();
+        let signals_of = |session| streams.get(&session).into_iter().flatten();
         for item in events {
             match *item {
                 ApplyEvent::Session(session)
                 | ApplyEvent::Served(session)
                 | ApplyEvent::Refused { session, .. } => {
-                    of(session).for_each(|signal| signal.wake());
+                    signals_of(session).for_each(|signal| signal.wake());
                 }
                 ApplyEvent::Probe(session) => {
-                    for signal in of(session) {
+                    for signal in signals_of(session) {
                         signal.probe.store(true, Ordering::Release);
                         signal.wake();
                     }

@@ -11,7 +11,7 @@
 //! - [`state_machine`]: the router as openraft's state machine.
 //! - [`rpc`], [`network`], [`service`], [`snapshot_transfer`]: the messages between nodes, and both
 //!   of their ends.
-//! - [`forward`] and [`batching`]: the way of a command into the log, at its node and at the
+//! - [`forward`] and [`batching`]: the path of a command into the log, at its node and at the
 //!   leader.
 //! - [`pacing`], [`matched`]: which members get an entry at once, and which ones a little later.
 //! - [`read_index`]: how a node makes sure that its state is up to date.
@@ -311,18 +311,20 @@ impl Consensus {
             metrics,
             member,
         } = parts;
-        let counted = Arc::clone(&metrics);
+
+        let sync_metrics = Arc::clone(&metrics);
         let log = SegmentLog::open(
             &dir.join("log"),
             LogOptions {
                 must_exist: member,
-                synced: Arc::new(move |took| counted.observe_fsync(took)),
+                synced: Arc::new(move |took| sync_metrics.observe_fsync(took)),
                 ..LogOptions::default()
             },
         )?;
         info!(recovery = ?log.recovery(), "log");
         let reader = log.reader();
         applied.guard().set_log(reader.clone());
+
         let snapshots = Arc::new(SnapshotStore::open(&dir.join("snapshots"))?);
         let samples = Arc::new(comparison::Samples::open(dir, Arc::clone(&applied)));
         let state_machine = StateMachine::open(
@@ -331,6 +333,7 @@ impl Consensus {
             Arc::clone(&proposals),
             Arc::clone(&snapshots),
         )?;
+
         let part = watch::Sender::new(Participation::Nothing);
         let lagging = Lagging::new(
             reader.clone(),
@@ -357,6 +360,7 @@ impl Consensus {
             state_machine,
         )
         .await?;
+
         let receiver = snapshot_transfer::Receiver::new(snapshots);
         let leadership = watch::Sender::new(Leadership {
             leader: None,
@@ -368,6 +372,7 @@ impl Consensus {
         let runs = Runs::open(dir, local.id);
         runs.begin(peers.local().run, process)?;
         let comparison = comparison::Comparison::open(dir, local.id, samples);
+
         Ok(Arc::new(Self {
             local,
             timing,
@@ -407,6 +412,7 @@ impl Consensus {
     /// Starts the Raft core and the tasks around it, which end when `stop` is cancelled.
     pub fn run(self: &Arc<Self>, tasks: &TaskTracker, stop: &CancellationToken) {
         self.raft.run();
+
         let spawn = |task: BoxFuture<'static, ()>| {
             let stop = stop.clone();
             tasks.spawn(async move {
@@ -429,6 +435,7 @@ impl Consensus {
         spawn(Box::pin(address_change::run(this())));
         spawn(Box::pin(disk::run(this())));
         spawn(Box::pin(health::run(this())));
+
         let proposing = this();
         spawn(Box::pin(async move {
             let pipeline = || proposing.times().pipeline();
@@ -455,10 +462,10 @@ impl Consensus {
 
     /// Completes when the node must end: the Raft core has failed.
     pub async fn failed(&self) -> String {
-        // This ends with the core. The metrics that say why would wake this task several times for
-        // each entry.
-        let mut rare = self.raft.watch_vote_progress();
-        while rare.changed().await.is_ok() {}
+        // This channel closes with the core and rarely changes. Watching the metrics, which have
+        // the cause, would wake this task several times for each entry.
+        let mut votes = self.raft.watch_vote_progress();
+        while votes.changed().await.is_ok() {}
         match &self.raft.metrics().borrow_watched().running_state {
             Err(fatal) => fatal.to_string(),
             Ok(()) => "the Raft core stopped".to_owned(),

@@ -30,12 +30,13 @@ pub struct LeaderContact {
     start: Instant,
     /// Milliseconds after `start`.
     last: AtomicU64,
-    /// When the contact was last taken up after a silence, likewise.
+    /// When contact last resumed after a silence, in milliseconds after `start`.
     resumed: AtomicU64,
     confirmed: AtomicBool,
     gate: watch::Sender<bool>,
-    /// Counts those who ever waited for a new state, and those of them who need not wait any more.
+    /// How many calls of [`Self::caught_up`] have begun.
     waiting: AtomicU64,
+    /// How many of those calls may return.
     served: watch::Sender<u64>,
     wanted: Notify,
 }
@@ -62,7 +63,7 @@ impl LeaderContact {
     /// This node heard from the leader, or from a quorum if it leads.
     pub fn heard(&self) {
         let now = self.now();
-        if !self.judge() && self.age() > self.silence() {
+        if !self.check_gate() && self.age() > self.silence() {
             self.resumed.store(now, Ordering::Release);
         }
         self.last.store(now, Ordering::Release);
@@ -71,7 +72,7 @@ impl LeaderContact {
     /// Sets the longest round trip to a voter, and the silence that follows from it.
     pub fn follow(&self, round_trip: Duration, silence: Duration) {
         // A longer silence must not make an old contact look new.
-        self.judge();
+        self.check_gate();
         self.round_trip.store(micros(round_trip), Ordering::Relaxed);
         self.silence.store(micros(silence), Ordering::Relaxed);
     }
@@ -82,9 +83,8 @@ impl LeaderContact {
         Duration::from_micros(self.round_trip.load(Ordering::Relaxed))
     }
 
-    /// How long to wait for [`Self::caught_up`], if that takes so long at most where the network
-    /// takes no time. The request under way must end first, and each takes up to three round
-    /// trips.
+    /// The timeout for [`Self::caught_up`], where `nearby` is the timeout without network delay.
+    /// The request in flight must end first, and each takes up to three round trips.
     #[must_use]
     pub fn patience(&self, nearby: Duration) -> Duration {
         nearby + 6 * self.round_trip()
@@ -93,7 +93,7 @@ impl LeaderContact {
     /// Whether this node may write to streams.
     #[must_use]
     pub fn is_open(&self) -> bool {
-        self.judge()
+        self.check_gate()
     }
 
     /// The age of the last contact at which the gate closes.
@@ -115,7 +115,7 @@ impl LeaderContact {
         (last > 0).then(|| self.start + Duration::from_millis(last))
     }
 
-    /// The same by the system's clock.
+    /// As [`Self::heard_at`], by the system's clock.
     #[must_use]
     pub fn last(&self) -> Option<Timestamp> {
         let ever = self.last.load(Ordering::Acquire) > 0;
@@ -172,15 +172,16 @@ impl LeaderContact {
         self.served.send_replace(waiting);
     }
 
-    fn judge(&self) -> bool {
+    /// Closes the gate if the last contact is too old. Returns whether it is open.
+    fn check_gate(&self) -> bool {
         if self.confirmed.load(Ordering::Acquire) && self.age() > self.silence() {
             self.set_gate(false);
         }
         self.confirmed.load(Ordering::Acquire)
     }
 
-    /// Sets both under one lock, since a stream on another thread may close the gate while it is
-    /// opened.
+    /// Sets `confirmed` and `gate` under one lock, since a stream on another thread may close the
+    /// gate while it is being opened.
     fn set_gate(&self, is_open: bool) {
         self.gate.send_modify(|gate| {
             self.confirmed.store(is_open, Ordering::Release);

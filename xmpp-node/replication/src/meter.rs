@@ -168,6 +168,7 @@ impl Meter {
         if let Some(known) = accounts.senders.get(sender).filter(|it| it.class == class) {
             return Arc::clone(known);
         }
+
         let new = |class, origin| Arc::new(Account::new(class, origin, Arc::clone(&self.shared)));
         let origin = match class {
             Class::Guest(origin) => {
@@ -184,6 +185,7 @@ impl Meter {
             }
             Class::User | Class::Program | Class::Origin | Class::AllRemote => None,
         };
+
         let account = new(class, origin);
         accounts.senders.insert(sender.into(), Arc::clone(&account));
         account

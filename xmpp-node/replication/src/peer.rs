@@ -197,6 +197,7 @@ impl Peers {
             name: name.clone(),
         };
         let link = Link::new(core.clone(), None);
+
         let registry = inner.registry.clone();
         let dialer = inner.dialer.clone();
         let token = stop.clone();
@@ -204,6 +205,7 @@ impl Peers {
             keep_connected(dialer, wanted, target, core, registry.clone(), token).await;
             registry.remove_link(id);
         });
+
         Member {
             name,
             address,

@@ -62,19 +62,18 @@ struct Inner {
     unsent_bytes: usize,
     /// Commands at the front of the queue that are on their way.
     sent: usize,
-    /// Number of the last request that ever left this node. It may be applied, also after a
-    /// rewind.
-    left: u64,
+    /// Number of the last request that was ever sent. It may be applied, even after a rewind.
+    last_sent: u64,
     /// Number of the last request whose decision somebody waits for.
     urgent: u64,
-    /// The same for [`Proposals::propose_lazily`].
+    /// Number of the last request from [`Proposals::propose_lazily`].
     lazy: u64,
     /// Last request number of each chunk on its way.
     in_flight: VecDeque<u64>,
-    /// So many of them only fill a long way, and do not count towards the limits.
+    /// How many of these chunks only fill a long round trip. They do not count towards the limits.
     pipelined: usize,
     /// The numbers of the requests that end with this node's term as the leader.
-    of_term: VecDeque<u64>,
+    term_bound: VecDeque<u64>,
 }
 
 /// A chunk of commands to send.
@@ -96,12 +95,12 @@ impl Proposals {
             bytes: 0,
             unsent_bytes: 0,
             sent: 0,
-            left: 0,
+            last_sent: 0,
             urgent: 0,
             lazy: 0,
             in_flight: VecDeque::new(),
             pipelined: 0,
-            of_term: VecDeque::new(),
+            term_bound: VecDeque::new(),
         };
         let proposals = Self {
             run,
@@ -125,12 +124,12 @@ impl Proposals {
     /// Queues an encoded command that waits briefly for others; returns its request number.
     pub fn push_lazily(&self, command: Bytes) -> u64 {
         let mut inner = self.inner.lock();
-        let first = inner.is_idle();
+        let is_first = inner.is_idle();
         let request = inner.next_request();
         inner.lazy = request;
         inner.push(command, Bytes::new());
 
-        if first || inner.has_chunk(false) {
+        if is_first || inner.has_chunk(false) {
             drop(inner);
             self.wake.notify_one();
         }
@@ -140,10 +139,10 @@ impl Proposals {
     /// Like [`Self::propose_lazily`], for a command that may wait longer for others.
     pub fn propose_idly(&self, command: &Command<'_>) {
         let mut inner = self.inner.lock();
-        let first = inner.sent == inner.queue.len();
+        let is_first = inner.sent == inner.queue.len();
         inner.push(command.encode(), Bytes::new());
         drop(inner);
-        if first {
+        if is_first {
             self.wake.notify_one();
         }
     }
@@ -193,18 +192,18 @@ impl Proposals {
         let at = request
             .checked_sub(inner.first)
             .and_then(|at| usize::try_from(at).ok())
-            .filter(|at| request > inner.left && *at < inner.queue.len());
+            .filter(|at| request > inner.last_sent && *at < inner.queue.len());
         let Some(at) = at else {
             return false;
         };
-        inner.void(at);
+        inner.replace_with_noop(at);
         true
     }
 
     /// Marks the latest request as a decision of this node as the leader, which [`Self::end_term`]
     /// takes back.
     pub fn bind_to_term(&self, request: u64) {
-        self.inner.lock().of_term.push_back(request);
+        self.inner.lock().term_bound.push_back(request);
     }
 
     /// This node no longer leads in the term in which it did. Its decisions keep their numbers and
@@ -212,19 +211,19 @@ impl Proposals {
     /// skips its replacement, on all nodes alike.
     pub fn end_term(&self) {
         let mut inner = self.inner.lock();
-        while let Some(request) = inner.of_term.pop_front() {
+        while let Some(request) = inner.term_bound.pop_front() {
             let at = request.checked_sub(inner.first);
             if let Some(at) = at.and_then(|at| usize::try_from(at).ok()) {
-                inner.void(at);
+                inner.replace_with_noop(at);
             }
         }
     }
 
-    /// Lets one more chunk go if commands wait for a place, until `most` chunks are under way
-    /// beyond the limits.
+    /// Admits one more chunk if commands wait for a slot, until `most` chunks are in flight beyond
+    /// the limits.
     pub fn pipeline(&self, most: usize) {
         let mut inner = self.inner.lock();
-        if inner.sent < inner.queue.len() && inner.counted() >= CHUNKS_AT_ONCE {
+        if inner.sent < inner.queue.len() && inner.counted_chunks() >= CHUNKS_AT_ONCE {
             inner.pipelined = most.min(inner.pipelined + 1);
         }
     }
@@ -237,7 +236,9 @@ impl Proposals {
         if !inner.has_chunk(lazy) {
             return None;
         }
+
         let first = inner.first + inner.sent as u64;
+        // The first piece is reserved for the header, which needs the count and the size.
         let mut pieces = vec![Bytes::new()];
         let mut count = 0_u32;
         let mut bytes = 0;
@@ -252,11 +253,13 @@ impl Proposals {
             }
             count += 1;
         }
+
         inner.sent += count as usize;
         inner.unsent_bytes -= bytes;
         let last = first + u64::from(count) - 1;
-        inner.left = inner.left.max(last);
+        inner.last_sent = inner.last_sent.max(last);
         inner.in_flight.push_back(last);
+
         let header = ChunkHeader {
             node: self.run.node,
             run: self.run.run,
@@ -273,7 +276,7 @@ impl Proposals {
     /// The number of the last request that ever left this node, 0 before the first.
     #[must_use]
     pub fn left(&self) -> u64 {
-        self.inner.lock().left
+        self.inner.lock().last_sent
     }
 
     /// Waits until there may be a next chunk. Cancel-safe.
@@ -292,12 +295,13 @@ impl Proposals {
         self.wake.notify_one();
     }
 
-    /// This node's requests up to `seen` are applied.
+    /// Drops this node's requests up to `seen`, which have been applied.
     pub fn applied(&self, seen: u64) {
         let mut inner = self.inner.lock();
         if seen < inner.first {
             return;
         }
+
         while inner.first <= seen {
             let Some([command, raw]) = inner.queue.pop_front() else {
                 break;
@@ -312,13 +316,15 @@ impl Proposals {
                 None => inner.unsent_bytes -= bytes,
             }
         }
+
         while inner.in_flight.front().is_some_and(|last| *last <= seen) {
             inner.in_flight.pop_front();
             inner.pipelined = inner.pipelined.saturating_sub(1);
         }
-        while inner.of_term.front().is_some_and(|it| *it <= seen) {
-            inner.of_term.pop_front();
+        while inner.term_bound.front().is_some_and(|it| *it <= seen) {
+            inner.term_bound.pop_front();
         }
+
         self.wake_if_ready(inner);
     }
 
@@ -349,27 +355,27 @@ impl Inner {
     }
 
     /// The chunks on their way that count towards the limits.
-    fn counted(&self) -> usize {
+    fn counted_chunks(&self) -> usize {
         self.in_flight.len() - self.pipelined
     }
 
-    /// Replaces the command at this place of the queue by one without effect.
-    fn void(&mut self, at: usize) {
-        let nothing = [Command::NodeUp.encode(), Bytes::new()];
+    /// Replaces the command at this index of the queue with a no-op.
+    fn replace_with_noop(&mut self, at: usize) {
+        let noop = [Command::NodeUp.encode(), Bytes::new()];
         let size = |[command, raw]: &[Bytes; 2]| command.len() + raw.len();
-        let less = size(&self.queue[at]) - size(&nothing);
-        self.queue[at] = nothing;
-        self.bytes -= less;
+        let freed = size(&self.queue[at]) - size(&noop);
+        self.queue[at] = noop;
+        self.bytes -= freed;
         if at >= self.sent {
-            self.unsent_bytes -= less;
+            self.unsent_bytes -= freed;
         }
     }
 
     fn has_chunk(&self, lazy: bool) -> bool {
-        if self.sent == self.queue.len() || self.counted() >= CHUNKS_IN_FLIGHT {
+        if self.sent == self.queue.len() || self.counted_chunks() >= CHUNKS_IN_FLIGHT {
             return false;
         }
-        let at_once = self.counted() < CHUNKS_AT_ONCE && (lazy || self.is_urgent());
+        let at_once = self.counted_chunks() < CHUNKS_AT_ONCE && (lazy || self.is_urgent());
         at_once || self.unsent_bytes >= WORTH_BYTES
     }
 

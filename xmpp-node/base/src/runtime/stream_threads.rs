@@ -71,19 +71,19 @@ fn by_cores(cores: usize) -> usize {
 /// Starts the task of a stream.
 pub fn spawn(tasks: &TaskTracker, stream: impl Future<Output = ()> + Send + 'static) {
     match POOL.get() {
-        Some(pool) => pool.place(Box::pin(tasks.track_future(stream))),
+        Some(pool) => pool.assign(Box::pin(tasks.track_future(stream))),
         None => drop(tasks.spawn(stream)),
     }
 }
 
 impl Pool {
     /// Runs a stream where streams run now, until that changes.
-    fn place(&'static self, stream: BoxFuture<'static, ()>) {
+    fn assign(&'static self, stream: BoxFuture<'static, ()>) {
         let is_on = self.is_on.load(Ordering::Relaxed);
         let mut stream = Some(stream);
         let run = poll_fn(move |cx| {
             if let Some(moving) = stream.take_if(|_| self.is_on.load(Ordering::Relaxed) != is_on) {
-                self.place(moving);
+                self.assign(moving);
             }
             stream
                 .as_mut()
@@ -188,7 +188,7 @@ mod tests {
             is_on: AtomicBool::new(false),
         }));
         let (mut near, mut far) = tokio::net::UnixStream::pair().expect("a pair of sockets");
-        pool.place(Box::pin(async move {
+        pool.assign(Box::pin(async move {
             while far.read_u8().await.is_ok() {
                 tokio::time::sleep(Duration::from_millis(1)).await;
                 let is_moved = std::thread::current().name() == Some("streams");

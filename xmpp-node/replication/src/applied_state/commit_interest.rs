@@ -97,6 +97,7 @@ impl CommitInterest {
             };
             at == node && !senders.is_some_and(|it| it.contains(&(*id, end)))
         };
+
         self.watched.lock().retain(|node, watched| {
             let before = std::mem::replace(&mut watched.record, router.node(*node));
             let waits = match (senders, before, watched.record) {

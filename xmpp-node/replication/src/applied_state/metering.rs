@@ -59,8 +59,8 @@ impl Observer for Metering<'_> {
             return true;
         };
         let stanzas = match command {
-            // These follow from what others send, and nobody must be able to get a recipient
-            // throttled.
+            // What others send causes these commands. They are free, so that nobody can get a
+            // recipient throttled.
             Command::Acknowledge { .. }
             | Command::Condense { .. }
             | Command::Poll { .. }
@@ -70,6 +70,7 @@ impl Observer for Metering<'_> {
             Command::Stanzas { count, .. } | Command::Remote { count, .. } => *count,
             _ => 0,
         };
+
         self.running = command.summary().1.map(|session| Running {
             session,
             account: self.meter.account(router, session),
@@ -85,12 +86,14 @@ impl Observer for Metering<'_> {
         let Some(running) = self.running.take() else {
             return;
         };
+
         let now = Instant::now();
         let mut time = now - running.began;
         if time > LONG || now - self.checked.0 > CHECK {
             let (_, before) = std::mem::replace(&mut self.checked, (now, cpu_time()));
             time = time.min(self.checked.1.saturating_sub(before));
         }
+
         let cost = Cost {
             time,
             stanzas: running.stanzas,

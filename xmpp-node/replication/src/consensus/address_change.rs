@@ -34,17 +34,20 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             // The sender lives as long as this does.
             _ = moved.changed() => {}
         }
+
         let members = consensus.members();
         if !members.is_empty() {
             let is_member = |id| members.iter().any(|(member, _)| *member == id);
             consensus.member_reports.retain(is_member);
         }
+
         let saving = Arc::clone(&consensus);
         if consensus.member_reports.is_unsaved()
             && let Err(error) = run_blocking(move || saving.member_reports.save()).await
         {
             warn!(%error, "cannot save the reports from other members");
         }
+
         if consensus.raft.is_leader()
             && let Err(error) = consensus.settle_addresses(&members).await
         {
@@ -68,7 +71,9 @@ impl Consensus {
         if moved.is_empty() {
             return Ok(());
         }
-        let _one = self.changing.lock().await;
+
+        let _changing = self.changing.lock().await;
+        // A member may have been removed during the wait for the lock.
         let present = self.members();
         if !moved
             .keys()
@@ -76,6 +81,7 @@ impl Consensus {
         {
             return Ok(());
         }
+
         let set = ChangeMembers::SetNodes(moved);
         self.change(|| self.raft.change_membership(set.clone(), true))
             .await

@@ -19,7 +19,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xmpp_base::runtime::token_bucket::TokenBucket;
 
-/// The next chunk after this time ends a wait. Without one, a timer of the runtime does, a
+/// The first chunk after this time ends a wait. If none arrives, the runtime's timer ends it a
 /// millisecond or two later.
 const WAIT: Duration = Duration::from_micros(450);
 /// Traffic is dense if chunks follow each other more closely.
@@ -86,8 +86,8 @@ impl Linger {
 
     /// Records that an entry was applied. In flight were that entry, later ones, and the waiting
     /// chunks.
-    pub(super) fn applied(&mut self, under_way: Amount) {
-        self.expected = under_way;
+    pub(super) fn applied(&mut self, in_flight: Amount) {
+        self.expected = in_flight;
     }
 }
 

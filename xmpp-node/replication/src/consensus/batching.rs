@@ -44,7 +44,7 @@ use super::types::{Batch, Raft};
 pub(super) const ENTRY_BYTES: usize = 192 * 1024;
 /// Entries proposed and not applied.
 pub(super) const ENTRIES_IN_FLIGHT: usize = 4;
-/// If so much waits, it becomes an entry though others are in flight.
+/// This many waiting bytes become an entry even while other entries are in flight.
 pub(super) const WORTH_BYTES: usize = 16 * 1024;
 /// Bytes of chunks that may wait. A leader without a quorum gets the same chunks again and again.
 const QUEUE_BYTES: usize = 8 << 20;
@@ -65,7 +65,7 @@ pub(super) struct Proposer {
 struct Chunk {
     pieces: Vec<Bytes>,
     bytes: usize,
-    came: Instant,
+    arrived: Instant,
 }
 
 impl Proposer {
@@ -79,7 +79,7 @@ impl Proposer {
         queue.push_back(Chunk {
             bytes: pieces.iter().map(Bytes::len).sum(),
             pieces,
-            came: Instant::now(),
+            arrived: Instant::now(),
         });
         drop(queue);
         self.wake.notify_one();
@@ -101,8 +101,9 @@ impl Proposer {
         let mut batches: VecDeque<(Batch, Amount)> = VecDeque::new();
         let mut attempts = 0;
         let mut linger = Linger::new(Instant::now());
-        let mut alarm = pin!(sleep_until(Instant::now()));
-        let mut proposed = Instant::now();
+        let mut timer = pin!(sleep_until(Instant::now()));
+        let mut last_proposed = Instant::now();
+
         loop {
             let now = Instant::now();
             let mut pause = None;
@@ -110,22 +111,26 @@ impl Proposer {
             while in_flight.len() < ENTRIES_IN_FLIGHT + pipeline
                 && let (gathered, Some(since)) = self.gathered()
             {
+                // A small batch waits for the entries in flight, unless the pipeline has room.
                 if !in_flight.is_empty() && gathered.bytes < WORTH_BYTES {
-                    let next = (in_flight.len() <= pipeline).then(|| proposed + PIPELINE_PERIOD);
+                    let next =
+                        (in_flight.len() <= pipeline).then(|| last_proposed + PIPELINE_PERIOD);
                     if next.is_none_or(|next| now < next) {
                         pause = next;
                         break;
                     }
                 }
+
                 if gathered.bytes < ENTRY_BYTES
                     && let Some(until) = linger.pause(gathered, since, now)
                 {
                     pause = Some(until);
                     break;
                 }
+
                 let (batch, amount) = self.take(clocks.now());
                 linger.proposed(amount, now);
-                proposed = now;
+                last_proposed = now;
                 let (responder, answer) = ProgressResponder::complete_only();
                 batches.push_back((batch.clone(), amount));
                 if raft.write(batch).responder(responder).await.is_err() {
@@ -133,14 +138,16 @@ impl Proposer {
                 }
                 in_flight.push_back(answer);
             }
-            if let Some(until) = pause.filter(|until| *until != alarm.deadline()) {
-                alarm.as_mut().reset(until);
+
+            if let Some(until) = pause.filter(|until| *until != timer.deadline()) {
+                timer.as_mut().reset(until);
             }
             let refused = tokio::select! {
                 () = self.wake.notified(), if in_flight.len() < ENTRIES_IN_FLIGHT + pipeline => continue,
-                () = &mut alarm, if pause.is_some() => continue,
+                () = &mut timer, if pause.is_some() => continue,
                 Some(answer) = in_flight.next() => !matches!(answer, Ok(Ok(_))),
             };
+
             if !refused {
                 let amounts = batches.iter().map(|(_, amount)| *amount);
                 linger.applied(amounts.fold(self.gathered().0, Add::add));
@@ -148,6 +155,7 @@ impl Proposer {
                 attempts = 0;
                 continue;
             }
+
             // Entries behind a refused one may have been accepted; `apply` skips them, as they come
             // too early.
             while in_flight.next().await.is_some() {}
@@ -165,6 +173,7 @@ impl Proposer {
                 attempts = 0;
                 continue;
             }
+
             sleep(RETRY).await;
             for (batch, _) in &batches {
                 let (responder, answer) = ProgressResponder::complete_only();
@@ -181,14 +190,14 @@ impl Proposer {
         }
     }
 
-    /// What waits, and since when.
+    /// The amount in the queue, and when its oldest chunk arrived.
     fn gathered(&self) -> (Amount, Option<Instant>) {
         let queue = self.queue.lock();
         let amount = Amount {
             chunks: queue.len(),
             bytes: queue.iter().map(|chunk| chunk.bytes).sum(),
         };
-        (amount, queue.front().map(|chunk| chunk.came))
+        (amount, queue.front().map(|chunk| chunk.arrived))
     }
 
     /// Takes the chunks for one entry, which gets this time stamp.
@@ -202,6 +211,7 @@ impl Proposer {
             amount.chunks += 1;
             amount.bytes += chunk.bytes;
         }
+
         let mut batch = BatchBuilder::new(stamp, amount.bytes);
         for Chunk { pieces, .. } in queue.drain(..amount.chunks) {
             trace::passed(Step::Batched, &pieces);

@@ -74,7 +74,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let [mut unanswered, mut uncommitted, mut unreached] = <[Lasting; 3]>::default();
     let mut before = (0, 0);
     let mut doublings = 0_u32;
-    let mut next = Instant::now();
+    let mut next_handover = Instant::now();
+
     loop {
         let leads = leadership.borrow_and_update().role == NodeRole::Leader;
         tokio::select! {
@@ -85,10 +86,12 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                 continue;
             }
         }
+
         let now = Instant::now();
         if consensus.raft.voter_ids().count() < 2 {
             continue;
         }
+
         // A quorum may wait for a snapshot, whose transfer would begin anew after an election.
         let expected = !consensus.lagging.is_sending_to_voter();
         let committed = consensus.committed();
@@ -96,21 +99,24 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         // A voter that the quorum needs may still be catching up.
         let held = |id| consensus.matched.last(id).unwrap_or(0).min(committed);
         let progress = (committed, consensus.raft.voter_ids().map(held).sum::<u64>());
-        let standing = std::mem::replace(&mut before, progress) == progress && last > committed;
+        let is_stalled = std::mem::replace(&mut before, progress) == progress && last > committed;
         let troubles = Troubles {
             unanswered: unanswered.observe(expected && !consensus.quorum_is_fresh(), now),
-            uncommitted: uncommitted.observe(expected && standing, now),
+            uncommitted: uncommitted.observe(expected && is_stalled, now),
             unreached: unreached.observe(!consensus.is_reached(), now),
             syncing: consensus.log.syncing_for().unwrap_or_default(),
         };
+
         match troubles.remedy(&consensus.times()) {
             Some(Remedy::StepDown(reason)) => consensus.step_down(reason).await,
-            Some(Remedy::HandOver(reason)) if now >= next && consensus.is_dispensable() => {
-                doublings = match now < next + MAX_PAUSE {
+            Some(Remedy::HandOver(reason))
+                if now >= next_handover && consensus.is_dispensable() =>
+            {
+                doublings = match now < next_handover + MAX_PAUSE {
                     true => doublings.saturating_add(1),
                     false => 0,
                 };
-                next = now + backoff::delay(MIN_PAUSE, MAX_PAUSE, doublings);
+                next_handover = now + backoff::delay(MIN_PAUSE, MAX_PAUSE, doublings);
                 consensus.hand_over(reason).await;
             }
             Some(Remedy::HandOver(_)) | None => {}

@@ -16,7 +16,7 @@ use xmpp_base::runtime::ticks;
 
 use super::lagging::SHARES;
 use super::{Consensus, rpc};
-use turn::{Need, Phase, Turn};
+use turn::{Need, Phase, SnapshotSchedule};
 
 const PERIOD: Duration = Duration::from_millis(100);
 /// How long another member may take to say whether it goes first.
@@ -35,7 +35,7 @@ const PER_QUEUED_BYTE: u64 = 16;
 /// What other tasks and members share with [`run`].
 #[derive(Debug, Default)]
 pub(super) struct Compaction {
-    turn: Mutex<Turn>,
+    schedule: Mutex<SnapshotSchedule>,
     requested: Mutex<Option<u64>>,
 }
 
@@ -47,7 +47,7 @@ impl Compaction {
 
     /// Tells another member how far this one is with its next snapshot.
     pub(super) fn answer(&self) -> Bytes {
-        rpc::encode(&self.turn.lock().phase)
+        rpc::encode(&self.schedule.lock().phase)
     }
 }
 
@@ -93,7 +93,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         );
         if at_snapshot.0 != snapshot {
             (at_snapshot, is_next) = ((snapshot, replies), false);
-            *consensus.compaction.turn.lock() = Turn::default();
+            *consensus.compaction.schedule.lock() = SnapshotSchedule::default();
         }
         let work = replies.saturating_sub(at_snapshot.1) * REPLY_BYTES;
         let grown = consensus.log.bytes_since(snapshot) + work;
@@ -101,7 +101,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let need = need(&consensus, snapshot, grown, enough);
         let phase = consensus
             .compaction
-            .turn
+            .schedule
             .lock()
             .advance(need, is_next, Instant::now());
         let writes = phase == Phase::Writing;
@@ -131,14 +131,14 @@ fn need(consensus: &Consensus, snapshot: Option<u64>, grown: u64, enough: u64) -
 /// Whether this member waits for its turn, and no other goes first. It has shown for a whole period
 /// that it waits, so two members that ask at once see each other.
 async fn is_next(consensus: &Consensus) -> bool {
-    if consensus.compaction.turn.lock().phase != Phase::Waiting {
+    if consensus.compaction.schedule.lock().phase != Phase::Waiting {
         return false;
     }
 
     let ask = |id: u64| async move {
         let link = consensus.peers.link(id).filter(|_| consensus.hears(id))?;
         // The request's own timeout grows with a slow link, and the log would grow meanwhile.
-        let request = link.request(rpc::TURN, Vec::new(), TIMEOUT);
+        let request = link.request(rpc::SNAPSHOT_PHASE, Vec::new(), TIMEOUT);
         let answer = timeout(TIMEOUT, request).await.ok()?.ok()?;
         let phase: Phase = rpc::decode("phase", &answer).ok()?;
         Some(phase.goes_first(id, consensus.local.id))

@@ -195,6 +195,7 @@ impl Consensus {
         if others.is_empty() {
             return Vec::new();
         }
+
         let digest = samples.digest(question.point);
         let replies = join_all(others.into_iter().map(async |(id, member)| {
             let link = self.peers.link(id)?;
@@ -243,6 +244,7 @@ impl Consensus {
         if !known.record.as_ref().is_none_or(is_news) || (!decided && since.elapsed() < UNDECIDED) {
             return;
         }
+
         let differing = replies.iter().filter(|reply| reply.relation.differs());
         let mut from: Vec<String> = differing.map(|reply| reply.name.clone()).collect();
         from.sort();
@@ -258,6 +260,7 @@ impl Consensus {
         };
         known.record = Some(record.clone());
         drop(known);
+
         self.suspend();
         if let Err(error) = record.write(&self.comparison.dir) {
             warn!(%error, "cannot save the divergence marker; it will be lost on restart");
@@ -277,14 +280,15 @@ impl Consensus {
                 Some(true) => {}
             }
         }
+
         let mut ended = Ok(());
-        // The member that differed is merely gone, so the log that wins may still be another than
-        // this node's.
+        // The member that differed is merely gone, so another log than this node's may still win.
         if verdict != Verdict::Confirmed {
             let dir = self.comparison.dir.clone();
             let node = self.local.id;
             ended = run_blocking(move || rescue::keep(&dir, node).map(drop)).await;
         }
+
         let mut known = self.comparison.known.lock();
         if undecided(&known) != Some(true) {
             return;

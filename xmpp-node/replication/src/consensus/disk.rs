@@ -93,7 +93,7 @@ impl Consensus {
     pub(super) async fn try_disk(&self) {
         let hangs = async {
             while !self.pending_write().is_some_and(|pending| pending.hangs) {
-                sleep(LOOK).await;
+                sleep(POLL_PERIOD).await;
             }
         };
         tokio::select! {
@@ -124,7 +124,7 @@ fn worst(ages: &[(DiskFile, Option<Duration>)], hangs_after: Duration) -> Option
 /// How often the disk is used at rest.
 const PERIOD: Duration = Duration::from_secs(5);
 /// How often [`Consensus::try_disk`] looks whether the disk hangs.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_PERIOD: Duration = Duration::from_millis(50);
 /// Far more than a busy disk needs for a sync of the log.
 const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Other files may take so many times as long: no stanza waits for them, and one sync covers a

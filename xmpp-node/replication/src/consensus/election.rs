@@ -25,7 +25,9 @@ const MAX_TIMEOUTS: u64 = 4;
 
 /// What this node remembers for elections, besides its vote.
 #[derive(Debug, Default)]
-pub(super) struct Election(Mutex<Remembered>);
+pub(super) struct Election {
+    remembered: Mutex<Remembered>,
+}
 
 #[derive(Debug, Default)]
 struct Remembered {
@@ -39,12 +41,12 @@ struct Remembered {
 impl Election {
     /// The leader of this term needs its lease no more.
     pub(super) fn release(&self, term: u64) {
-        self.0.lock().released = Some((term, Instant::now()));
+        self.remembered.lock().released = Some((term, Instant::now()));
     }
 
     /// Whether this is the candidate that this node has backed last.
     pub(super) fn backs(&self, id: u64) -> bool {
-        self.0.lock().backing.backs(id)
+        self.remembered.lock().backing.backs(id)
     }
 }
 
@@ -54,44 +56,49 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut part = consensus.part.subscribe();
     let mut random = fastrand::Rng::with_seed(consensus.process);
     let mut since = Instant::now();
-    let mut chance = random.f64();
-    let mut led = consensus.own_vote().leader_id().term;
+    let mut jitter = random.f64();
+    let mut last_led_term = consensus.own_vote().leader_id().term;
+
     loop {
         let Leadership {
             leader, term, role, ..
         } = *leadership.borrow_and_update();
         if leader.is_some() {
-            led = term;
+            last_led_term = term;
         }
+
         let alone = consensus.raft.voter_ids().eq([consensus.local.id]);
         // The only voter wins as soon as its vote is on disk.
-        let stands = consensus.is_confirmed_member()
+        let may_campaign = consensus.is_confirmed_member()
             && role != NodeRole::Leader
             && !(alone && role == NodeRole::Candidate);
+
         let times = consensus.times();
         let timeout =
-            times.election_min + (times.election_max - times.election_min).mul_f64(chance);
-        let failed = term.saturating_sub(led).clamp(1, MAX_TIMEOUTS);
+            times.election_min + (times.election_max - times.election_min).mul_f64(jitter);
+        let failed = term.saturating_sub(last_led_term).clamp(1, MAX_TIMEOUTS);
         let timeout = timeout * u32::try_from(failed).unwrap_or(1);
         let first = alone && !consensus.election.backs(consensus.local.id);
         let due = match first {
             true => since,
             false => since.max(consensus.lease_end().unwrap_or(since)) + timeout,
         };
-        let due = due.max(consensus.end_of_rivals_turn().unwrap_or(due));
-        if stands && due <= Instant::now() {
+        let due = due.max(consensus.end_of_rival_backing().unwrap_or(due));
+
+        if may_campaign && due <= Instant::now() {
             if consensus.campaign().await.is_none() {
                 return;
             }
         } else {
             // The senders live as long as this does.
             tokio::select! {
-                () = sleep_until(due), if stands => continue,
+                () = sleep_until(due), if may_campaign => continue,
                 _ = leadership.changed() => {}
                 _ = part.changed() => {}
             }
         }
-        (since, chance) = (Instant::now(), random.f64());
+
+        (since, jitter) = (Instant::now(), random.f64());
     }
 }
 
@@ -99,7 +106,7 @@ impl Consensus {
     /// A heartbeat with this vote has arrived.
     pub(super) fn renew_lease(&self, vote: &Vote) {
         if self.log.vote().is_none_or(|own| *vote >= own) {
-            let mut remembered = self.election.0.lock();
+            let mut remembered = self.election.remembered.lock();
             (remembered.heartbeat, remembered.released) = (Some(Instant::now()), None);
             remembered.backing.reset_chances();
         }
@@ -109,7 +116,7 @@ impl Consensus {
     /// lease.
     fn lease_end(&self) -> Option<Instant> {
         self.leader()?;
-        let remembered = self.election.0.lock();
+        let remembered = self.election.remembered.lock();
         let heard = remembered.heartbeat.max(self.contact.heard_at())?;
         match remembered.released {
             Some((term, at)) if term == self.term() => Some(at),
@@ -118,9 +125,14 @@ impl Consensus {
     }
 
     /// Until when this node leaves the election to a rival; `None` if it backs none.
-    pub(super) fn end_of_rivals_turn(&self) -> Option<Instant> {
+    pub(super) fn end_of_rival_backing(&self) -> Option<Instant> {
         let round_trip = self.times().round_trip;
-        let (backed, end) = self.election.0.lock().backing.turn(round_trip)?;
+        let (backed, end) = self
+            .election
+            .remembered
+            .lock()
+            .backing
+            .current(round_trip)?;
         (backed.id() != self.local.id).then_some(end)
     }
 
@@ -128,7 +140,11 @@ impl Consensus {
     /// has ended.
     pub(super) async fn campaign(&self) -> Option<()> {
         let own = Rank::new(self.local.id, self.last_log());
-        self.election.0.lock().backing.back(own, Instant::now());
+        self.election
+            .remembered
+            .lock()
+            .backing
+            .back(own, Instant::now());
 
         // openraft's own lease lasts until the ceiling, and it has no call that only ends it. A
         // transfer to the present leader does, and starts no election, as this node is not
@@ -153,7 +169,7 @@ impl Consensus {
 
         // The candidate has a quorum of pre-votes, so it can win even if this node refuses it.
         if request.vote > self.own_vote() {
-            let backing = &mut self.election.0.lock().backing;
+            let backing = &mut self.election.remembered.lock().backing;
             backing.back(rank(&request), Instant::now());
         }
         self.vote_despite_lease(request).await
@@ -177,19 +193,23 @@ impl Consensus {
     pub(super) fn pre_vote(&self, request: &VoteRequest<TypeConfig>) -> VoteResponse<TypeConfig> {
         let now = Instant::now();
         let round_trip = self.times().round_trip;
-        let turn = self.election.0.lock().backing.turn(round_trip);
+        let current = self.election.remembered.lock().backing.current(round_trip);
         let voter = Voter {
             vote: self.own_vote(),
             last: self.last_log(),
             leased: self.holds_lease(),
-            backed: turn.and_then(|(backed, end)| (now < end).then_some(backed)),
+            backed: current.and_then(|(backed, end)| (now < end).then_some(backed)),
         };
 
         let is_granted = voter.would_grant(request);
         if is_granted {
             let rival = rank(request);
             let term = request.vote.leader_id().term;
-            self.election.0.lock().backing.granted(rival, term, now);
+            self.election
+                .remembered
+                .lock()
+                .backing
+                .granted(rival, term, now);
         }
         VoteResponse::new(voter.vote, voter.last, is_granted)
     }
@@ -218,7 +238,7 @@ struct Voter {
     vote: Vote,
     last: Option<LogId>,
     leased: bool,
-    /// The candidate whose turn it is, which may be this member.
+    /// The candidate that this member currently backs, which may be itself.
     backed: Option<Rank>,
 }
 

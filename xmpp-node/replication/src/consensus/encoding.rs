@@ -110,11 +110,13 @@ pub fn decode(buffer: &mut Bytes) -> Result<Entry, DecodeError> {
     if version != VERSION {
         return Err(DecodeError::Version(version));
     }
+
     let (header, rest) =
         postcard::take_from_bytes::<Header>(rest).map_err(|_| DecodeError::Header)?;
     let log_id = LogId::of(header.log_id)
         .filter(|log_id| log_id.index < u64::MAX)
         .ok_or(DecodeError::Index)?;
+
     let header_len = buffer.len() - rest.len();
     let (payload, payload_len) = match header.kind {
         Kind::Blank => (Payload::Blank, 0),
@@ -139,6 +141,7 @@ pub fn decode(buffer: &mut Bytes) -> Result<Entry, DecodeError> {
             )
         }
     };
+
     let _ = buffer.split_to(header_len + payload_len);
     Ok(Entry { log_id, payload })
 }

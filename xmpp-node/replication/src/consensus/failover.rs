@@ -34,7 +34,7 @@ const ATTEMPTS: u32 = 4;
 const PAUSE: Duration = Duration::from_millis(10);
 /// A follower waits so long for each one whose log is longer than its own, and for the two round
 /// trips of its election.
-const TURN: Duration = Duration::from_millis(40);
+const STAGGER: Duration = Duration::from_millis(40);
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Question {
@@ -83,6 +83,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
     if !voters.contains(&consensus.local.id) || !consensus.is_confirmed_member() {
         return;
     }
+
     let question = rpc::encode(&Question { leader, term });
     let others = voters
         .iter()
@@ -102,6 +103,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
         })
         .collect();
     let own = consensus.last_log().map(LogPosition::from);
+
     // Together with this node a majority must have lost the leader.
     let needed = voters.len() / 2;
     let mut agreed = Vec::new();
@@ -115,16 +117,18 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
         return;
     }
     consensus.election.release(term);
+
     // The follower with the longest log goes first; among equals, the one with the lowest id.
     let before = agreed
         .iter()
         .filter(|(last, id)| *last > own || (*last == own && *id < consensus.local.id))
         .count();
     if before > 0 {
-        sleep((TURN + 2 * round_trip) * u32::try_from(before).unwrap_or(u32::MAX)).await;
+        sleep((STAGGER + 2 * round_trip) * u32::try_from(before).unwrap_or(u32::MAX)).await;
     }
+
     for _ in 0..ATTEMPTS {
-        if let Some(end) = consensus.end_of_rivals_turn() {
+        if let Some(end) = consensus.end_of_rival_backing() {
             sleep_until(end).await;
         }
         if consensus.term() != term {
@@ -137,6 +141,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
         let next_term = leadership.wait_for(|now| now.term != term);
         let _ = timeout(PAUSE + 2 * round_trip, next_term).await;
     }
+
     info!(leader = %NodeId(leader), term, before, elapsed = ?start.elapsed(), "the leader is unreachable");
 }
 

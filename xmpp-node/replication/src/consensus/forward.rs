@@ -1,8 +1,8 @@
 //! Sends this node's commands to the leader, which may be this node itself.
 //!
-//! It sends them again whenever they may not have arrived: after a change of leader, on a new
-//! connection to the leader, and when nothing was applied for [`STALL`]. What this node decided as
-//! the leader, it takes back before.
+//! It resends them whenever they may not have arrived: after a change of leader, on a new
+//! connection to the leader, and when nothing was applied for [`STALL`]. Decisions that this node
+//! made as the leader of an earlier term are withdrawn first.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,14 +18,14 @@ use super::{Consensus, rpc};
 use crate::peer::{Direction, LinkState, MAX_BODY_BYTES};
 use crate::proposals::CHUNK_BYTES;
 
-/// Commands on their way are sent again if none was applied for so long, besides the way.
+/// Commands in flight are resent if none was applied for this long, plus four round trips.
 const STALL: Duration = Duration::from_millis(250);
 const PERIOD: Duration = Duration::from_millis(50);
 /// A command that nobody waits for is held back for so long, to share a chunk with others: a chunk
 /// costs its syncs, whatever it holds.
 const LINGER: Duration = Duration::from_millis(5);
-/// The same for one that frees nothing which others need. From 20 commands a second on, it needs no
-/// entry of its own.
+/// The same for a command that frees nothing that others need. At 20 or more commands a second, it
+/// needs no entry of its own.
 const IDLE_LINGER: Duration = Duration::from_millis(50);
 
 /// The log adds at most so many bytes to a stanza: escaped addresses, domain, language, header.
@@ -41,31 +41,36 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut events = consensus.peers.events();
     let mut tick = ticks::every(PERIOD);
     let mut applied = 0;
-    let mut moved = Instant::now();
+    let mut last_progress = Instant::now();
     let mut pipeline = ticks::every(PIPELINE_PERIOD);
     let mut linger: Option<Instant> = None;
     let mut known = *leadership.borrow();
+
     loop {
-        let now = *leadership.borrow_and_update();
-        if now != known {
+        let current = *leadership.borrow_and_update();
+        if current != known {
             if known.role == NodeRole::Leader && !consensus.leads_in(known.term) {
                 consensus.proposals.end_term();
                 consensus.proposer.clear();
             }
             consensus.proposals.rewind();
-            known = now;
+            known = current;
         }
-        let leader = now.leader;
+
+        let leader = current.leader;
         if !consensus.proposals.is_in_flight() {
-            moved = Instant::now();
+            last_progress = Instant::now();
         }
-        let over = linger.is_some_and(|until| until <= Instant::now());
-        // Until it is confirmed, the log must not know this run: see `membership_check`.
+        let linger_expired = linger.is_some_and(|until| until <= Instant::now());
+        // This run must not appear in the log before its membership is confirmed: see
+        // `membership_check`.
         if let Some(leader) = leader
             && consensus.is_confirmed_member()
         {
-            send(&consensus, leader, over).await;
+            send(&consensus, leader, linger_expired).await;
         }
+
+        // Further commands can shorten a running linger, but never extend it.
         linger = consensus.proposals.has_only_lazy().then(|| {
             let until = Instant::now()
                 + if consensus.proposals.has_only_idle() {
@@ -74,17 +79,18 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                     LINGER
                 };
             linger
-                .filter(|_| !over)
+                .filter(|_| !linger_expired)
                 .map_or(until, |earlier| earlier.min(until))
         });
-        let far = consensus.contact.round_trip() >= PIPELINE_PERIOD;
+
+        let is_distant = consensus.contact.round_trip() >= PIPELINE_PERIOD;
         tokio::select! {
             () = consensus.proposals.changed() => {}
-            // A chunk goes to the leader, and with its entry to a quorum.
-            _ = pipeline.tick(), if far && consensus.proposals.is_in_flight() => {
+            // A chunk takes two round trips: one to the leader, and one from there to a quorum.
+            _ = pipeline.tick(), if is_distant && consensus.proposals.is_in_flight() => {
                 consensus.proposals.pipeline(2 * consensus.times().pipeline());
             }
-            () = sleep_until(linger.unwrap_or(moved)), if linger.is_some() => {}
+            () = sleep_until(linger.unwrap_or(last_progress)), if linger.is_some() => {}
             changed = leadership.changed() => if changed.is_err() {
                 return;
             },
@@ -94,6 +100,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                         && event.direction == Direction::Outgoing
                         && matches!(event.state, LinkState::Up { .. })
                 });
+                // After an error, the missed events may include a reconnection.
                 if reconnected || event.is_err() {
                     consensus.proposals.rewind();
                 }
@@ -101,11 +108,11 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             _ = tick.tick(), if consensus.proposals.waiting().0 > 0 => {
                 let now_applied = consensus.applied.last_request();
                 if now_applied != applied || !consensus.proposals.is_in_flight() {
-                    (applied, moved) = (now_applied, Instant::now());
-                } else if moved.elapsed() >= consensus.times().patience(STALL) {
+                    (applied, last_progress) = (now_applied, Instant::now());
+                } else if last_progress.elapsed() >= consensus.times().patience(STALL) {
                     debug!("proposals were not applied in time; resending them");
                     consensus.proposals.rewind();
-                    moved = Instant::now();
+                    last_progress = Instant::now();
                 }
             }
         }
@@ -119,6 +126,7 @@ async fn send(consensus: &Consensus, leader: u64, lazy: bool) {
         }
         return;
     }
+
     let Some(link) = consensus.peers.link(leader) else {
         return;
     };

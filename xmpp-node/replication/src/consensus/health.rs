@@ -37,7 +37,9 @@ struct Report {
 
 /// The last answers of the other members.
 #[derive(Debug, Default)]
-pub(super) struct Reports(Mutex<BTreeMap<u64, Health>>);
+pub(super) struct Reports {
+    by_member: Mutex<BTreeMap<u64, Health>>,
+}
 
 /// Asks the other members, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
@@ -52,7 +54,10 @@ impl Consensus {
     pub async fn ask_all(&self) {
         let members = self.members().into_iter().map(|(id, _)| id);
         let others: Vec<u64> = members.filter(|id| *id != self.local.id).collect();
-        self.reports.0.lock().retain(|id, _| others.contains(id));
+        self.reports
+            .by_member
+            .lock()
+            .retain(|id, _| others.contains(id));
         self.clocks.retain(&others);
         join_all(others.iter().map(|id| self.ask_health(*id, ASK))).await;
     }
@@ -60,7 +65,7 @@ impl Consensus {
     /// What a reachable member said last; none if it does not tell.
     #[must_use]
     pub fn health(&self, id: u64) -> Option<Health> {
-        let told = self.reports.0.lock().get(&id).cloned();
+        let told = self.reports.by_member.lock().get(&id).cloned();
         told.filter(|_| self.peers.connected(id))
     }
 
@@ -94,7 +99,7 @@ impl Consensus {
         let settled = async {
             let waits = |it: Health| !it.ready.ok && !it.draining && it.hanging().is_none();
             while waits(own()) {
-                sleep(LOOK).await;
+                sleep(POLL_PERIOD).await;
             }
         };
         let _ = join(self.try_disk(), timeout(self.hangs_after(), settled)).await;
@@ -131,9 +136,10 @@ impl Consensus {
             }
         };
         let report = report.await;
+
         self.clocks.note(id, report.as_ref().and_then(|it| it.time));
         let health = report.map(|it| it.health);
-        let mut reports = self.reports.0.lock();
+        let mut reports = self.reports.by_member.lock();
         match &health {
             Some(health) => reports.insert(id, health.clone()),
             None => reports.remove(&id),
@@ -170,6 +176,6 @@ const EXAMINE: &[u8] = &[1];
 /// How often a member asks the others.
 const PERIOD: Duration = Duration::from_secs(1);
 /// How often an examined node looks whether it is ready.
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_PERIOD: Duration = Duration::from_millis(20);
 /// The longest answer that is read.
 const MAX_BYTES: usize = 4096;

@@ -31,9 +31,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let Consensus { raft, contact, .. } = &*consensus;
     let period = consensus.timing.heartbeat;
     let overdue = at_rest(&consensus.timing, period) + period;
-    let beats = at_rest(&consensus.timing, period);
+    let beat_period = at_rest(&consensus.timing, period);
     let mut last = None;
-    let mut beaten = None;
+    let mut last_beat = None;
+
     loop {
         consensus.follow_round_trips();
         let leads = consensus.leads_in(consensus.term());
@@ -41,17 +42,20 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         if answered {
             contact.heard();
         }
+
         let is_led = contact.is_open()
             && consensus.leader().is_some()
             && contact.age() < overdue + contact.round_trip();
         let before = std::mem::replace(&mut last, consensus.log.last_log_id());
         let rests = is_led && before == last && (answered || !leads);
         consensus.rests.store(rests, Ordering::Relaxed);
-        let beat = Some(ticks::last_before(Instant::now(), beats));
-        let is_due = std::mem::replace(&mut beaten, beat) != beat || !answered;
+
+        let beat = Some(ticks::last_before(Instant::now(), beat_period));
+        let is_due = std::mem::replace(&mut last_beat, beat) != beat || !answered;
         if leads && is_due && raft.trigger().heartbeat().await.is_err() {
             return;
         }
+
         consensus.next_tick(period).await;
     }
 }

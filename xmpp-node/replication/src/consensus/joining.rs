@@ -113,7 +113,7 @@ async fn ask_to_join(link: &Link, request: &JoinRequest) -> Result<Bytes, LinkEr
 }
 
 /// Why this name or address cannot be part of the membership, if it cannot.
-fn fault(member: &Member) -> Option<String> {
+fn why_invalid(member: &Member) -> Option<String> {
     let name = name_fault(&member.name).map(|rule| format!("name: {rule}"));
     let peer = || member.peer.parse::<HostPort>().err();
     name.or_else(|| peer().map(|error| format!("address: {error}")))
@@ -129,8 +129,9 @@ impl Consensus {
                 None => JoinAnswer::Refused("no leader is known to this node".to_owned()),
             };
         }
-        if let Some(fault) = fault(&request.member) {
-            return JoinAnswer::Refused(fault);
+
+        if let Some(reason) = why_invalid(&request.member) {
+            return JoinAnswer::Refused(reason);
         }
         let Some(invitation) = self.invitation() else {
             return JoinAnswer::Refused("the cluster is not configured yet".to_owned());
@@ -146,6 +147,7 @@ impl Consensus {
         if let Some(differences) = self.differences(&request.bridges) {
             return JoinAnswer::Refused(differences);
         }
+
         let learner = self.members().iter().any(|(id, _)| *id == request.id);
         let step = if !learner {
             self.take_learner(request.id, request.member, Some(build))
@@ -199,6 +201,7 @@ impl Consensus {
                 )
             })
         });
+
         let found = found.collect::<Vec<_>>();
         (!found.is_empty()).then(|| found.join("; "))
     }
@@ -231,18 +234,21 @@ impl Consensus {
             member,
             bridges: bridges.to_vec(),
         };
+
         let mut link = self.dial(address).await?;
-        let mut told = false;
+        let mut is_admitted = false;
         loop {
             let answer = ask_to_join(&link, &request).await;
             let answer = answer.map_err(|error| ConsensusError::Unreachable(error.to_string()))?;
             match rpc::decode("answer to a request to join", &answer) {
                 Ok(JoinAnswer::Elsewhere(leader)) => link = self.dial(&leader).await?,
                 Ok(JoinAnswer::Refused(reason)) => return Err(ConsensusError::JoinRefused(reason)),
-                Ok(JoinAnswer::Learner(invitation) | JoinAnswer::Voter(invitation)) if !told => {
+                Ok(JoinAnswer::Learner(invitation) | JoinAnswer::Voter(invitation))
+                    if !is_admitted =>
+                {
                     admitted(&invitation)?;
                     self.confirm_member();
-                    told = true;
+                    is_admitted = true;
                 }
                 Ok(JoinAnswer::Voter(_)) => return Ok(()),
                 Ok(JoinAnswer::Learner(_)) => {}

@@ -108,11 +108,13 @@ fn newest() -> Level {
 
 /// The last answers of the other members. A member that did not answer is missing.
 #[derive(Debug, Default)]
-pub(super) struct Builds(Mutex<BTreeMap<u64, Bytes>>);
+pub(super) struct Builds {
+    by_member: Mutex<BTreeMap<u64, Bytes>>,
+}
 
 impl Builds {
     fn answer(&self, id: u64) -> Option<Bytes> {
-        let answers = self.0.lock();
+        let answers = self.by_member.lock();
         answers.get(&id).cloned()
     }
 
@@ -184,7 +186,7 @@ impl Consensus {
         let others = members.filter(|(id, _)| *id != self.local.id);
         let asked = others.map(async |(id, _)| Some((id, ask_build(&self.peers.link(id)?).await?)));
         let builds = join_all(asked).await.into_iter().flatten().collect();
-        *self.builds.0.lock() = builds;
+        *self.builds.by_member.lock() = builds;
     }
 
     /// The build of a member; none if it could not be asked.
@@ -256,7 +258,7 @@ impl Consensus {
     /// an error of [`Consensus::configure`].
     pub async fn raise_level(&self, to: Level) -> Result<(), ConsensusError> {
         // Nobody joins meanwhile.
-        let _one = self.changing.lock().await;
+        let _changing = self.changing.lock().await;
         self.require_leader()?;
         let term = self.term();
         let mut level = self.applied.router().level();
@@ -264,14 +266,16 @@ impl Consensus {
             return Ok(());
         }
         if to > newest() {
-            let fault = format!("{VERSION} supports levels up to {}", newest());
-            return Err(ConsensusError::Level(fault));
+            let reason = format!("{VERSION} supports levels up to {}", newest());
+            return Err(ConsensusError::Level(reason));
         }
+
         self.ask_builds().await;
         let obstacles = self.obstacles(to);
         if !obstacles.is_empty() {
             return Err(ConsensusError::Level(obstacles.join("; ")));
         }
+
         while level < to {
             level = level.next();
             // A member may go back to an older build while the command waits for a later leader.

@@ -183,6 +183,7 @@ impl SegmentLog {
             segment::sync_dir(parent)?;
         }
         let lock = lock(dir)?;
+
         let Recovered {
             memory,
             active,
@@ -190,6 +191,7 @@ impl SegmentLog {
             sealed,
             recovery,
         } = recovery::recover(dir, options.must_exist)?;
+
         let state = memory.state.clone();
         let shared = Arc::new(Shared::new(memory));
         let writer = Writer {
@@ -203,6 +205,7 @@ impl SegmentLog {
             lock,
         };
         let writer = start(writer).map_err(LogError::io("starting the writer of", dir))?;
+
         let reader = LogReader::new(Arc::clone(&shared));
         Ok(Self {
             reader,

@@ -34,7 +34,7 @@ pub(super) const MAX_MEMBERS: usize = 32;
 /// How long one attempt to hand leadership over may take.
 const TRANSFER: Duration = Duration::from_millis(700);
 /// How often to check whether the members that this node waits for are still connected.
-const LOOK: Duration = Duration::from_millis(10);
+const POLL_PERIOD: Duration = Duration::from_millis(10);
 /// A learner that lacks at most so many entries has caught up. Half of them may be held back on
 /// purpose, by [`super::pacing`] and by its log.
 const CAUGHT_UP: u64 = 128;
@@ -58,6 +58,7 @@ impl Consensus {
         {
             return Err(ConsensusError::AlreadyInitialized);
         }
+
         let member = Member {
             name: self.local.name.clone(),
             peer: self.local.advertise.clone(),
@@ -67,12 +68,14 @@ impl Consensus {
             .initialize(std::collections::BTreeMap::from([(self.local.id, member)]))
             .await
             .map_err(ConsensusError::raft)?;
+
         let mut leadership = self.leadership.subscribe();
         let led = leadership.wait_for(|now| now.leader == Some(self.local.id));
         timeout(CHANGE_TIMEOUT, led)
             .await
             .map_err(|_| ConsensusError::Timeout)?
             .map_err(|_| ConsensusError::Timeout)?;
+
         self.configure(&Command::Configure {
             cluster: cluster_id,
             domain,
@@ -124,12 +127,13 @@ impl Consensus {
         member: Member,
         build: Option<&Build>,
     ) -> Result<(), ConsensusError> {
-        let _one = self.changing.lock().await;
+        let _changing = self.changing.lock().await;
         self.require_leader()?;
         if let Some(build) = build {
             self.require_fit(&member.name, build)?;
         }
         self.replace_name(id, &member).await?;
+
         let members = self.members();
         // A member of the same name does not count: it is being replaced.
         let mut others = members
@@ -155,6 +159,7 @@ impl Consensus {
         if members.len() >= MAX_MEMBERS && !members.iter().any(|(known, _)| *known == id) {
             return Err(ConsensusError::TooManyMembers);
         }
+
         self.change(|| self.raft.add_learner(id, member.clone(), false))
             .await
     }
@@ -164,7 +169,7 @@ impl Consensus {
     /// # Errors
     /// [`ConsensusError::NotLeader`], [`ConsensusError::UnknownMember`], or an error of openraft.
     pub async fn change_voters(&self, ids: BTreeSet<u64>) -> Result<(), ConsensusError> {
-        let _one = self.changing.lock().await;
+        let _changing = self.changing.lock().await;
         self.require_leader()?;
         let members: BTreeSet<u64> = self.members().into_iter().map(|(id, _)| id).collect();
         if ids.is_empty() || !ids.is_subset(&members) {
@@ -176,7 +181,7 @@ impl Consensus {
     /// Makes a learner a voter. Only on the leader. It adds one voter to those that there are by
     /// then, since several nodes may join at the same time.
     pub(super) async fn add_voter(&self, id: u64) -> Result<(), ConsensusError> {
-        let _one = self.changing.lock().await;
+        let _changing = self.changing.lock().await;
         self.require_leader()?;
         self.edit_voters(|old| old | &BTreeSet::from([id])).await
     }
@@ -187,7 +192,7 @@ impl Consensus {
     /// [`ConsensusError::NotLeader`], [`ConsensusError::UnknownMember`],
     /// [`ConsensusError::LastMember`], or an error of openraft.
     pub async fn remove_member(&self, id: u64) -> Result<(), ConsensusError> {
-        let _one = self.changing.lock().await;
+        let _changing = self.changing.lock().await;
         self.require_leader()?;
         if !self.members().iter().any(|(member, _)| *member == id) {
             return Err(ConsensusError::UnknownMember);
@@ -249,7 +254,7 @@ impl Consensus {
                     ))) => {}
                     Err(error) => return Err(ConsensusError::raft(error)),
                 }
-                sleep(LOOK).await;
+                sleep(POLL_PERIOD).await;
             }
         };
         let asked = timeout(self.times().patience(CHANGE_TIMEOUT), asking).await;
@@ -281,26 +286,29 @@ impl Consensus {
         if to.is_some_and(|to| !self.voters().contains(&to)) {
             return Err(ConsensusError::UnknownMember);
         }
+
         let mut leadership = self.leadership.subscribe();
         for _ in 0..3 {
             let target = to.or_else(|| self.successor());
             if target == Some(self.local.id) {
                 return Ok(());
             }
-            let there = |target: &u64| self.peers.connected(*target) && self.sees_quorum();
-            let Some(target) = target.filter(there) else {
+            let is_reachable = |target: &u64| self.peers.connected(*target) && self.sees_quorum();
+            let Some(target) = target.filter(is_reachable) else {
                 return Err(ConsensusError::NoSuccessor);
             };
+
             self.raft
                 .trigger()
                 .transfer_leader(target)
                 .await
                 .map_err(ConsensusError::raft)?;
+
             let changed =
                 leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != self.local.id));
             let gone = async {
-                while there(&target) {
-                    sleep(LOOK).await;
+                while is_reachable(&target) {
+                    sleep(POLL_PERIOD).await;
                 }
             };
             tokio::select! {

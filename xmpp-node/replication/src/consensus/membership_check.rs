@@ -185,6 +185,7 @@ impl Consensus {
         if let Some(why) = self.own_evidence() {
             self.runs.condemn(&why);
         }
+
         let voters = self.voters();
         let mut yes = usize::from(voters.contains(&self.local.id));
         let mut no = 0;
@@ -207,6 +208,7 @@ impl Consensus {
                 *(if said { &mut yes } else { &mut no }) += 1;
             }
         }
+
         let needed = voters.len() / 2 + 1;
         let complete = match members.len() {
             // A node that has dialled may be far away, and needs further round trips to ask.
@@ -222,6 +224,7 @@ impl Consensus {
         if why.is_none() && complete {
             self.take_part(Participation::Follows);
         }
+
         if no >= needed {
             MembershipState::Removed
         } else if self.comparison.holds_back() && !left_behind {
@@ -376,23 +379,27 @@ pub(super) async fn answer(consensus: &Consensus, from: &Hello, body: &[u8]) -> 
     if members.is_empty() || !said.is_sound() {
         return None;
     }
+
     let id = from.node_id;
     let twin = starts && consensus.has_twin(id, said.process).await;
     let known = consensus.known(id);
     if !twin {
         consensus.record_report(id, &said);
     }
+
     let logged = {
         let router = consensus.applied.router();
         let record = router.node(id);
         let last = record.map(|node| (node.run, node.last_request));
         last.or_else(|| router.was_left_behind(id).then_some(LEFT_BEHIND))
     };
+
     let member = members.iter().any(|(member, _)| *member == id);
     // A node that was removed or left behind has no say.
     if !member && !consensus.applied.router().was_removed(id) {
         consensus.witnesses.note(id, &said.address);
     }
+
     Some(rpc::encode(&Answer {
         said: consensus.own_report(),
         member,

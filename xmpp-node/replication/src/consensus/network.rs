@@ -47,8 +47,8 @@ use crate::applied_state::AppliedState;
 use crate::peer::{Link, LinkError, Peers, StreamSender};
 use hint::Hint;
 
-/// How often to look whether a member is too far behind.
-const LOOK: Duration = Duration::from_secs(1);
+/// How often to check whether a member is too far behind.
+const LAG_CHECK_PERIOD: Duration = Duration::from_secs(1);
 /// Pause between two attempts to reach a member that did not answer.
 const BACKOFF: Duration = Duration::from_millis(20);
 const ANSWER: &str = "answer to an append";
@@ -63,8 +63,8 @@ pub(super) struct Network {
     pub(super) matched: Arc<Matched>,
     pub(super) election: Arc<Election>,
     pub(super) applied: Arc<AppliedState>,
-    /// How long a member may take to answer a heartbeat, besides the way: the next one waits for
-    /// it.
+    /// How long a member may take to answer a heartbeat, in addition to the network's delay. The
+    /// next heartbeat waits for that answer.
     pub(super) heartbeat: Duration,
 }
 
@@ -127,15 +127,17 @@ impl Client {
     ) -> Option<()> {
         let mut concerned = self.network.applied.commit_interest().of(self.target);
         let mut pacing = Pacing::default();
-        let mut alarm = pin!(OptionFuture::default());
+        let mut timer = pin!(OptionFuture::default());
         let mut armed = None;
+
         loop {
             let deadline = pacing.deadline();
             // A timer that is reset to a later time, or no longer awaited, would still wake the
             // thread at its old one.
             if std::mem::replace(&mut armed, deadline) != deadline {
-                alarm.set(deadline.map(sleep_until).into());
+                timer.set(deadline.map(sleep_until).into());
             }
+
             tokio::select! {
                 biased;
                 next = input.next() => match next {
@@ -143,8 +145,9 @@ impl Client {
                     None => return self.send(&mut sender, &sent, pacing.finish()?).await,
                 },
                 Ok(()) = concerned.changed(), if deadline.is_some() => {}
-                Some(()) = &mut alarm => {}
+                Some(()) = &mut timer => {}
             }
+
             let urgency = Urgency {
                 quick: self.network.matched.is_quick(self.target),
                 concerned: *concerned.borrow_and_update(),
@@ -164,6 +167,7 @@ impl Client {
         if *self.network.part.borrow() != Participation::Votes {
             return None;
         }
+
         let term = append.vote.leader_id().term;
         sent.term.store(term, Ordering::Release);
         let parts = rpc::encode_append(&append);
@@ -171,6 +175,7 @@ impl Client {
         // An append that is larger than the window travels alone.
         let bytes = bytes.min(self.network.lagging.window_bytes());
         let permit = Arc::clone(&sent.window).acquire_many_owned(bytes).await;
+
         // Recorded before it is sent, so an answer always finds it.
         sent.unanswered.lock().push_back(permit.ok()?);
         sender.send(parts).await.ok()
@@ -185,12 +190,12 @@ impl Client {
         let option = RPCOption::new(self.network.heartbeat);
         let term = append.vote.leader_id().term;
         let answer = self.append_entries(append, option).await?;
-        self.judge(term, answer)
+        self.record_answer(term, answer)
     }
 
-    /// Notes what the member confirms, and keeps from openraft that it has forgotten some of that:
-    /// see [`Matched`].
-    fn judge(
+    /// Records the index that the member confirms. A conflict at an entry that it has already
+    /// confirmed is hidden from openraft: see [`Matched`].
+    fn record_answer(
         &self,
         term: u64,
         answer: AppendResult<TypeConfig>,
@@ -294,21 +299,26 @@ impl RaftNetworkV2<TypeConfig> for Client {
             let sent = Arc::new(Sent::new(self.network.lagging.window_bytes()));
             let pump = self.clone().pump(input, sender, Arc::clone(&sent));
             let pump = AbortOnDropHandle::new(tokio::spawn(pump));
+
             let matched = &self.network.matched;
             let target = self.target;
             let lagging = &self.network.lagging;
             let term = self.term();
-            let mut look = ticks::every(LOOK);
+            let mut lag_check = ticks::every(LAG_CHECK_PERIOD);
             // The first tick comes at once, before the member could confirm anything.
-            look.reset_at(ticks::last_before(Instant::now() + 2 * LOOK, LOOK));
-            let answers = stream::unfold(Some((receiver, pump, look, hint)), move |state| {
+            lag_check.reset_at(ticks::last_before(
+                Instant::now() + 2 * LAG_CHECK_PERIOD,
+                LAG_CHECK_PERIOD,
+            ));
+
+            let answers = stream::unfold(Some((receiver, pump, lag_check, hint)), move |state| {
                 let sent = Arc::clone(&sent);
                 async move {
-                    let (mut receiver, pump, mut look, hint) = state?;
+                    let (mut receiver, pump, mut lag_check, hint) = state?;
                     let answer = loop {
                         tokio::select! {
                             biased;
-                            _ = look.tick() => if this.term() != term {
+                            _ = lag_check.tick() => if this.term() != term {
                                 // A member whose disk hangs would keep one stream of each term.
                                 return None;
                             } else if lagging.is_too_long(matched.last(target)) {
@@ -323,16 +333,21 @@ impl RaftNetworkV2<TypeConfig> for Client {
                         let orderly = sent.unanswered.lock().is_empty();
                         return (!orderly).then(|| (Err(unreachable(LinkError::Closed)), None));
                     };
+
                     sent.unanswered.lock().pop_front();
                     let term = sent.term.load(Ordering::Acquire);
                     let mut answer = rpc::decode_raft(ANSWER, &answer)
                         .map_err(unreadable)
-                        .and_then(|answer| this.judge(term, answer));
+                        .and_then(|answer| this.record_answer(term, answer));
                     if let (Some(hint), Ok(answer)) = (hint, &mut answer) {
                         hint.add_to(answer).await;
                     }
-                    let goes_on = matches!(answer, Ok(Ok(_)));
-                    Some((answer, goes_on.then_some((receiver, pump, look, None))))
+
+                    let continues = matches!(answer, Ok(Ok(_)));
+                    Some((
+                        answer,
+                        continues.then_some((receiver, pump, lag_check, None)),
+                    ))
                 }
             });
             let answers: BoxStream<'s, _> = Box::pin(answers);
@@ -373,6 +388,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         let link = self.link().map_err(|_| failed(LinkError::Down))?;
         let last = snapshot.meta.last_log_id;
         let votes = self.network.matched.votes(self.target);
+
         tokio::select! {
             biased;
             () = self.network.lagging.sending(last.map(|it| it.index), votes) => Err(failed(LinkError::Full)),

@@ -33,16 +33,16 @@ use crate::peer::MAX_BODY_BYTES;
 
 /// Nothing is held back for longer.
 const HOLD: Duration = Duration::from_millis(40);
-/// So often all members get a new entry at once. Each time costs the slower ones a sync.
+/// The interval at which all members get a new entry at once. This costs each slower member a sync.
 const RACE: Duration = Duration::from_millis(500);
 /// A shorter burst is not worth the delay.
 const STEADY: Duration = Duration::from_millis(100);
 /// The quickest majority has at least so long for an entry before all members get it.
 const HEDGE: Duration = Duration::from_millis(1);
-/// And at most so long.
+/// The upper bound of that time.
 const MAX_HEDGE: Duration = Duration::from_millis(20);
-/// It has so many times the usual time of a commit, or else each entry would be late on ordinary
-/// disks.
+/// Between these bounds, it is this multiple of the average commit time. Otherwise each entry would
+/// be late on ordinary disks.
 const COMMIT_TIME_FACTOR: u32 = 3;
 /// So many entries, or bytes of them, are worth a message.
 const MUCH_ENTRIES: usize = 32;
@@ -65,7 +65,7 @@ pub(super) struct Pacing {
     /// When the member last got an entry that was not committed.
     raced: Option<Instant>,
     /// The last entry that the member can apply with what was sent.
-    told: u64,
+    sent_applicable: u64,
     /// The entry whose commit is being timed, and when it came.
     timed: Option<(LogId, Instant)>,
     /// The moving average of these times.
@@ -87,7 +87,8 @@ impl Pacing {
     pub(super) fn push(&mut self, next: Append, now: Instant) {
         let unbroken = self.busy.filter(|(_, latest)| now < *latest + HOLD);
         self.busy = Some((unbroken.map_or(now, |(first, _)| first), now));
-        self.time(&next, now);
+        self.measure_commit_time(&next, now);
+
         let held = match &mut self.held {
             None => {
                 self.since = Some(now);
@@ -102,12 +103,14 @@ impl Pacing {
                 held
             }
         };
+
         if committed_entries(held) < held.entries.len() {
             self.stalled.get_or_insert(now);
         }
     }
 
-    fn time(&mut self, next: &Append, now: Instant) {
+    /// Updates the average commit time, by timing one entry at a time.
+    fn measure_commit_time(&mut self, next: &Append, now: Instant) {
         if let Some((_, since)) = self
             .timed
             .take_if(|(id, _)| Some(*id) <= next.leader_commit)
@@ -133,11 +136,14 @@ impl Pacing {
         let is_quick = urgency.quick && !held.entries.is_empty();
         let races = self.stalled.is_some() && self.raced.is_none_or(|at| at + RACE <= now);
         if light || late || is_much(held) || is_quick || races {
-            self.told = applicable(held);
+            self.sent_applicable = applicable(held);
             self.raced = self.stalled.take().map(|_| now).or(self.raced);
             return self.held.take();
         }
-        if urgency.concerned.min(applicable(held)) <= self.told {
+
+        // If the member waits for a committed entry, it gets the committed ones. The rest stays
+        // held.
+        if urgency.concerned.min(applicable(held)) <= self.sent_applicable {
             return None;
         }
         let mut committed = self.held.take()?;
@@ -147,7 +153,7 @@ impl Pacing {
             entries,
             ..committed
         });
-        self.told = applicable(&committed);
+        self.sent_applicable = applicable(&committed);
         Some(committed)
     }
 

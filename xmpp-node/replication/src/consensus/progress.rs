@@ -15,7 +15,7 @@ use super::{Consensus, Times};
 
 /// One look counts for so long at most. A process that was paused has not seen what happened
 /// meanwhile.
-const LONGEST_LOOK: Duration = Duration::from_millis(250);
+const MAX_SAMPLE_GAP: Duration = Duration::from_millis(250);
 
 /// For how long a condition has held, at each look without a break.
 #[derive(Debug, Default)]
@@ -25,9 +25,9 @@ pub struct Lasting {
 }
 
 impl Lasting {
-    /// Takes a look into account. Looks must come more often than [`LONGEST_LOOK`].
+    /// Records a sample. Samples must come more often than [`MAX_SAMPLE_GAP`].
     pub fn observe(&mut self, holds: bool, now: Instant) -> Duration {
-        let since = |(at, held): (Instant, Duration)| held + (now - at).min(LONGEST_LOOK);
+        let since = |(at, held): (Instant, Duration)| held + (now - at).min(MAX_SAMPLE_GAP);
         self.seen = holds.then(|| (now, self.seen.map_or(Duration::ZERO, since)));
         self.held()
     }
@@ -39,7 +39,9 @@ impl Lasting {
 
 /// What the node has seen of its progress.
 #[derive(Debug, Default)]
-pub(super) struct Progress(Mutex<Watched>);
+pub(super) struct Progress {
+    watched: Mutex<Watched>,
+}
 
 #[derive(Debug, Default)]
 struct Watched {
@@ -102,7 +104,7 @@ impl Consensus {
             request: (self.proposals.waiting().0 > 0).then(|| self.applied.last_request()),
             index: behind.then_some(applied),
         };
-        let mut watched = self.progress.0.lock();
+        let mut watched = self.progress.watched.lock();
         watched.observe(look, Instant::now());
     }
 
@@ -118,7 +120,7 @@ impl Consensus {
         // address.
         let obstacle = match self.contact.is_open() && self.is_confirmed_member() {
             true => {
-                let watched = self.progress.0.lock();
+                let watched = self.progress.watched.lock();
                 watched.obstacle(&times)?
             }
             false => reason::NO_CONTACT,
@@ -174,7 +176,7 @@ mod tests {
         let (mut lasting, start) = (Lasting::default(), Instant::now());
         lasting.observe(true, start);
         let later = start + Duration::from_secs(60);
-        assert_eq!(lasting.observe(true, later), LONGEST_LOOK);
+        assert_eq!(lasting.observe(true, later), MAX_SAMPLE_GAP);
         assert_eq!(lasting.observe(false, later), Duration::ZERO);
     }
 }

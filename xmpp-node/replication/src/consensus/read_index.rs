@@ -33,15 +33,17 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         tokio::select! {
             () = sleep(RETRY), if unfinished => {}
             () = contact.wanted() => {}
-            // `heartbeat` looks at the gate, which closes it when its time has come.
+            // `heartbeat` checks the gate, and that check closes it if the contact is too old.
             _ = gate.changed() => {}
             _ = leadership.changed() => {}
         }
+
         let closed = !contact.is_open();
         let waiting = contact.waiting();
         if !closed && waiting.is_none() {
             continue;
         }
+
         let asked = Instant::now();
         let done = tokio::select! {
             done = read_index_applied(&consensus) => done,
@@ -51,6 +53,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                 None
             }
         };
+
         if done.is_some() {
             if let Some(waiting) = waiting {
                 contact.catch_up(waiting);

@@ -83,6 +83,7 @@ pub async fn recover<T>(
         ),
         None => (Router::new(), None, Membership::default()),
     };
+
     let mut reader = log.reader();
     let guard = Guard::open(dir)?;
     loop {
@@ -106,11 +107,13 @@ pub async fn recover<T>(
             last = Some(entry.log_id);
         }
     }
+
     let last = last.max(log.reader().last_log_id());
     let Some(last) = last.filter(|_| !router.cluster().is_empty()) else {
         anyhow::bail!("this node has no data to recover");
     };
     drop(log);
+
     let first = LogId::new(
         *last.committed_leader_id(),
         last.index.saturating_add(INDEX_GAP),
@@ -132,6 +135,7 @@ pub async fn recover<T>(
         first = first.index,
         "recovering the cluster with this node as its only member"
     );
+
     let prepared = prepare(&mut router);
     write(dir, local, first, router).await?;
     Record::delete(dir)?;

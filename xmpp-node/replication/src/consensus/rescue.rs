@@ -39,7 +39,7 @@ use crate::poison::{self, Fault, Guard, Halt};
 /// on, such as those of rooms.
 #[derive(Debug, Default)]
 pub struct Rescued {
-    /// By their places in the log and their texts, since a stanza may wait in several queues.
+    /// By their positions in the log and their texts, since a stanza may wait in several queues.
     stanzas: BTreeMap<(u64, u32, Bytes), Waiting>,
     /// The index of the last entry that was read.
     pub index: u64,
@@ -92,6 +92,7 @@ impl Rescued {
         let log = dir.join("log");
         fs::read_dir(&log)
             .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", log.display())))?;
+
         // The log comes first, since a running node drops only entries that its snapshot has. It
         // may begin or delete a segment meanwhile.
         let entries = (1..ATTEMPTS).fold(log::read(&log), |read: Result<_, LogError>, _| {
@@ -101,6 +102,7 @@ impl Rescued {
             Some((meta, data)) => (Router::read_snapshot(&mut data.reader())?, meta.last_log_id),
             None => (Router::new(), None),
         };
+
         let intact = Record::read(dir).map(|record| record.intact);
         let first = last.map_or(0, |last| last.index + 1);
         let mut rescued = Self {
@@ -108,6 +110,7 @@ impl Rescued {
             incomplete: entries.as_ref().err().map(ToString::to_string),
             ..Self::default()
         };
+
         let entries = entries.unwrap_or_default().into_iter();
         for (entry, index) in entries.filter(|it| it.log_id.index >= first).zip(first..) {
             if entry.log_id.index != index {
@@ -129,6 +132,7 @@ impl Rescued {
             }
             rescued.index = index;
         }
+
         rescued.gather(&router, dir);
         Ok(Ok(rescued))
     }

@@ -47,7 +47,7 @@ pub(super) const HEARS: u8 = 24;
 /// Request: a digest and a term of the other node, see [`super::comparison`].
 pub(super) const COMPARE: u8 = 27;
 /// Request: how far the other node is with its next snapshot, see [`super::compaction`].
-pub(super) const TURN: u8 = 28;
+pub(super) const SNAPSHOT_PHASE: u8 = 28;
 /// Stream: appends in order, answered in order.
 pub(super) const APPENDS: u8 = 0x80;
 /// Stream: a heartbeat, as builds up to 0.1 send it.

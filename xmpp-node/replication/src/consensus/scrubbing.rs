@@ -44,9 +44,9 @@ impl Scrubbed {
     /// Whether the turn of the member at `position` among `members` has come since then.
     fn is_due(self, now: u64, position: usize, members: usize) -> bool {
         let offset = CYCLE * position as u64 / members.max(1) as u64;
-        let turns = |time: u64| time.saturating_add(offset) / CYCLE;
+        let cycles = |time: u64| time.saturating_add(offset) / CYCLE;
         let was_clock_ahead = self.time > now.saturating_add(REST);
-        was_clock_ahead || turns(now) > turns(self.time.saturating_add(REST))
+        was_clock_ahead || cycles(now) > cycles(self.time.saturating_add(REST))
     }
 
     /// The file is not synced. One that a crash has damaged only causes another scrub.
@@ -79,6 +79,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     };
     let mut last = Scrubbed::load(file.clone(), first_start).await;
     last.index = last.index.min(first_start.index);
+
     loop {
         ticks::next(PERIOD).await;
         let erased_at = erased_at(&consensus.applied.router());
@@ -87,6 +88,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let time = consensus.clocks.now();
         let members = consensus.members();
         let position = members.iter().position(|(id, _)| *id == consensus.local.id);
+
         if index > last.index || position.is_some_and(|it| last.is_due(time, it, members.len())) {
             if scrub(&consensus).await.is_none() {
                 return;
@@ -124,12 +126,14 @@ async fn scrub(consensus: &Consensus) -> Option<()> {
             debug!(through, "erased content was purged from the log");
             return Some(());
         }
+
         if consensus.comparison.may_compact() && !consensus.lagging.needs_log(snapshot) {
             match snapshot >= Some(through) {
                 true => consensus.raft.trigger().purge_log(through).await.ok()?,
                 false => consensus.compaction.request(through),
             }
         }
+
         // Meanwhile members that are a little behind get these entries, and need no snapshot.
         sleep(PERIOD).await;
     }
@@ -152,7 +156,7 @@ mod tests {
     const MINUTE: u64 = 60_000;
     const NOW: u64 = 1_800_000_000_000;
 
-    fn next_turn(time: u64, position: usize, members: usize) -> u64 {
+    fn next_scrub(time: u64, position: usize, members: usize) -> u64 {
         let mut minutes = (time..).step_by(MINUTE as usize);
         let due = minutes.find(|it| Scrubbed { index: 0, time }.is_due(*it, position, members));
         due.expect("the range has no end")
@@ -161,13 +165,13 @@ mod tests {
     #[test]
     fn each_member_scrubs_within_a_day_and_hours_apart_from_the_others() {
         for last in (NOW..NOW + CYCLE).step_by(17 * MINUTE as usize) {
-            let mut turns = [0, 1, 2, 3, 4].map(|it| next_turn(last, it, 5));
-            turns.sort_unstable();
-            assert!(turns[0] >= last + HOUR && turns[4] <= last + 23 * HOUR);
-            assert!(turns.windows(2).all(|it| it[1] - it[0] > 4 * HOUR));
+            let mut times = [0, 1, 2, 3, 4].map(|it| next_scrub(last, it, 5));
+            times.sort_unstable();
+            assert!(times[0] >= last + HOUR && times[4] <= last + 23 * HOUR);
+            assert!(times.windows(2).all(|it| it[1] - it[0] > 4 * HOUR));
         }
-        let first = next_turn(NOW, 0, 1);
-        assert_eq!(next_turn(first, 0, 1) - first, CYCLE);
+        let first = next_scrub(NOW, 0, 1);
+        assert_eq!(next_scrub(first, 0, 1) - first, CYCLE);
     }
 
     #[test]

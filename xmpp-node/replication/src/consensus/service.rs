@@ -22,8 +22,7 @@ use super::wire_types::Appended;
 use super::{Consensus, rpc};
 use crate::peer::{Hello, STREAM_WINDOW, Service, StreamEnds};
 
-/// So many answers to appends may wait for another one; far fewer than the leader may be waiting
-/// for.
+/// The most answers to appends that are held back. It is far below the leader's window.
 const HELD_ANSWERS: usize = STREAM_WINDOW / 16;
 
 /// Answers for a [`Consensus`].
@@ -99,6 +98,7 @@ async fn append(
             .admits(&request)
             .then_some((request, (incoming, gate)))
     });
+
     let log = consensus.log.clone();
     let requests = requests.enumerate().map(move |(earlier, request)| {
         // The leader waits for the answer to a heartbeat or a probe, each of which begins a stream.
@@ -108,6 +108,7 @@ async fn append(
         }
         request
     });
+
     let mut results = std::pin::pin!(consensus.raft.stream_append(requests));
     let mut held = Vec::new();
     let mut last = None;
@@ -123,6 +124,7 @@ async fn append(
                 continue;
             }
         }
+
         for answer in held.drain(..) {
             if outgoing.send(answer).await.is_err() {
                 return;
@@ -134,8 +136,8 @@ async fn append(
     }
 }
 
-/// Whether the cluster was recovered without this node. To itself it is still a member, and may
-/// even have a majority.
+/// Whether the cluster was recovered without `node`. That node still considers itself a member, and
+/// may even have a majority.
 fn left_behind(consensus: &Consensus, node: &Hello) -> bool {
     consensus.applied.router().was_left_behind(node.node_id)
 }
@@ -162,7 +164,8 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
             let append = append.filter(|it| consensus.admits(it))?;
             consensus.renew_lease(&append.vote);
             let appended = raft.append_entries(append);
-            // While the disk stalls, heartbeats must not take the places of all other requests.
+
+            // While the disk stalls, heartbeats must not use up the slots of all other requests.
             let response = timeout(consensus.timing.election_max, appended)
                 .await
                 .ok()?
@@ -192,7 +195,7 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         rpc::MEMBERSHIP_CHECK => super::membership_check::answer(consensus, from, &body).await,
         rpc::COMPARE if left_behind(consensus, from) => None,
         rpc::COMPARE => super::comparison::answer(consensus, &body),
-        rpc::TURN => Some(consensus.compaction.answer()),
+        rpc::SNAPSHOT_PHASE => Some(consensus.compaction.answer()),
         rpc::END => Some(super::survivors::answer(consensus)),
         rpc::PROCESS => Some(super::membership_check::answer_process(consensus)),
         rpc::JOIN => super::joining::answer_join(consensus, &body).await,

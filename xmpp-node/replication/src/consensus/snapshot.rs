@@ -315,6 +315,7 @@ impl SnapshotStore {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(source) => return Err(failed(source)),
         };
+
         let damaged = || StoreError::Damaged { path: path.clone() };
         let len = file.metadata().map_err(failed)?.len();
         if len < HEADER_BYTES as u64 {
@@ -332,6 +333,7 @@ impl SnapshotStore {
         if version != VERSION {
             return Err(damaged());
         }
+
         let file = Arc::new(SnapshotFile::new(file));
         let part = |at: u64| SnapshotData {
             file: Arc::clone(&file),
@@ -343,6 +345,7 @@ impl SnapshotStore {
         if crc != u32::from_le_bytes([c0, c1, c2, c3]) || data_at > len {
             return Err(damaged());
         }
+
         let meta_len = data_at as usize - HEADER_BYTES;
         let meta = part(HEADER_BYTES as u64)
             .piece(0, meta_len)

@@ -79,6 +79,7 @@ pub(super) async fn send(
         total: data.len(),
         offset: 0,
     };
+
     loop {
         let from = data.clone();
         let offset = head.offset;
@@ -158,6 +159,7 @@ impl Receiver {
             let _writing = store.receiving.begin();
             collect(&store, &mut partial, from, &body)
         });
+
         let note = |received_bytes, total_bytes| {
             let progress = IncomingSnapshot {
                 received_bytes,
@@ -181,6 +183,7 @@ impl Receiver {
                 Taken::Refused
             }
         };
+
         *self.progress.lock() = None;
         rpc::encode(&taken)
     }
@@ -208,6 +211,7 @@ fn collect(
     let (Some(vote), Some(meta)) = (Vote::of(head.vote), SnapshotMeta::of(head.meta)) else {
         return Ok(Collected::Misfit);
     };
+
     let before = if head.offset == 0 {
         Some(Partial {
             sender,
@@ -227,6 +231,7 @@ fn collect(
     let Some(mut now) = before.filter(fits) else {
         return Ok(Collected::Misfit);
     };
+
     now.data.push(piece)?;
     if now.data.len() < head.total {
         let received = now.data.len();
@@ -234,6 +239,7 @@ fn collect(
         *partial = Some(now);
         return Ok(Collected::More { received, total });
     }
+
     let snapshot = SnapshotOf::<TypeConfig, _> {
         meta,
         snapshot: now.data.finish(),

@@ -104,6 +104,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let mut ready = entries.ready_chunks(64);
         let began = Instant::now();
         let mut deadline = Instant::now() + SLICE;
+
         while let Some(chunk) = ready.next().await {
             let chunk: Vec<_> = chunk.into_iter().collect::<io::Result<_>>()?;
             let mut entries = chunk.iter().map(|(entry, _)| entry);
@@ -117,6 +118,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 let seen = self.samples.apply(slice).map_err(io::Error::other)?;
                 self.proposals.applied(seen);
             }
+
             self.set_last(|last| {
                 for (entry, _) in &chunk {
                     last.log_id = Some(entry.log_id);
@@ -128,12 +130,14 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                     }
                 }
             });
+
             for (_, responder) in chunk {
                 if let Some(responder) = responder {
                     responder.send(());
                 }
             }
         }
+
         // openraft may have further entries ready, and would pass them without a pause.
         self.busy += began.elapsed();
         if self.busy >= SLICE {
@@ -174,6 +178,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             Ok(router)
         })
         .await?;
+
         let index = meta.last_log_id.as_ref().map_or(0, |id| id.index);
         // Freeing a large state takes long, so its last reference is dropped on another thread.
         let former = self.applied.router().clone();
@@ -182,6 +187,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             .install(router, meta.last_log_id.map(Into::into));
         tokio::task::spawn_blocking(move || drop(former));
         info!(index, bytes, "caught up from a snapshot");
+
         self.proposals.applied(seen);
         self.set_last(|last| {
             *last = Last {
@@ -238,9 +244,9 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     }
 }
 
-/// The log drops its entries up to `index`, but stanzas that wait for these sessions would keep
-/// their memory alive. This runs in slices on the serving thread: the router's lock is not fair, so
-/// another thread that takes it in a loop could keep it to itself.
+/// Copies the queued stanzas of these sessions out of the entries up to `index`, which the log
+/// drops. Otherwise they would keep that memory alive. This runs in slices on the serving thread,
+/// because another thread that takes the router's lock in a loop would delay all streams.
 async fn unpin(applied: &AppliedState, sessions: Vec<SessionId>, index: u64) {
     let mut deadline = Instant::now() + SLICE;
     for session in sessions {

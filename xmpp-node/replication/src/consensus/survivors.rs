@@ -65,6 +65,7 @@ impl Consensus {
         let others =
             others.chain(witnesses.map(|(hello, link, _)| (hello.name.clone(), Some(link))));
         let others: Vec<_> = others.collect();
+
         let others = join_all(others.into_iter().map(|(name, link)| async move {
             let end = async {
                 let answer = link?.request(rpc::END, Vec::new(), TIMEOUT).await.ok()?;
@@ -76,11 +77,15 @@ impl Consensus {
             }
         }))
         .await;
+
         let end = self.end();
-        let said = members
+        let reported = members
             .iter()
             .filter_map(|(id, _)| self.member_reports.of(*id));
-        let held = said.map(|said| said.holds).max().unwrap_or_default();
+        let held = reported
+            .map(|reported| reported.holds)
+            .max()
+            .unwrap_or_default();
         Survivors {
             store_lacks: 0,
             name: self.local.name.clone(),

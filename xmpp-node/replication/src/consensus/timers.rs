@@ -41,28 +41,27 @@ const PER_SLEEPER: Duration = Duration::from_micros(100);
 const PER_AWAKE: Duration = Duration::from_micros(20);
 /// The maximum by which they lengthen it.
 const MAX_POSTPONED: Duration = Duration::from_secs(2);
-/// How long the holder of a name may take to answer when another stream wants the name, besides the
-/// way.
+/// How long the holder of a name may take to answer when another stream wants the name, plus four
+/// round trips.
 const PROBE: Duration = Duration::from_secs(1);
-/// The state forgets a node that was no member for so long. A node that is just becoming one takes
-/// less.
+/// The state forgets a node that has not been a member for this long. Joining takes less time.
 const STRAY: Duration = Duration::from_secs(5);
 /// A proposal without effect is repeated after this time.
-const AGAIN: Duration = Duration::from_secs(1);
+const RETRY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 struct Timers {
     /// By session, epoch and the time that the client asked for, in seconds.
     detached: HashMap<(SessionId, u32, u32), Instant>,
-    /// When to look at them next.
-    look_at: Option<Instant>,
+    /// When to check the detached sessions next.
+    next_check: Option<Instant>,
     /// The number of the last request that ends one of them.
-    expiring: u64,
+    last_expire: u64,
     /// The number of the last request that tells rooms of departures.
-    telling: u64,
+    last_departures: u64,
     /// The number of the last request for the deadline of a module.
-    ticking: u64,
-    held: HashMap<(SessionId, u32, SessionId), Instant>,
+    last_tick: u64,
+    contested: HashMap<(SessionId, u32, SessionId), Instant>,
     /// When a node that is no member is forgotten.
     strays: HashMap<u64, Instant>,
     detector: FailureDetector,
@@ -79,6 +78,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut last_term = 0;
     let mut links = consensus.peers.events();
     let mut leadership = consensus.leadership();
+
     loop {
         let leads = leadership.borrow().role == NodeRole::Leader;
         let closing = timers.detector.is_undecided();
@@ -89,10 +89,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             _ = links.recv() => {}
             _ = leadership.changed() => {}
         }
+
+        // If this process was paused, it has heard nobody, and cannot tell who is gone.
         let paused = leads && last.elapsed() > consensus.times().silence;
         last = Instant::now();
-        // If this process was stopped for a while, it has heard nobody, and cannot tell who is
-        // gone.
         let term = consensus.term();
         if std::mem::replace(&mut last_term, term) != term {
             timers = Timers::default();
@@ -101,12 +101,14 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             timers = Timers::default();
             continue;
         }
-        timers.sessions(&consensus);
-        timers.departures(&consensus);
-        timers.deadline(&consensus);
-        timers.strays(&consensus);
-        timers.nodes(&consensus).await;
-        // The timers that were due come again after a second.
+
+        timers.check_sessions(&consensus);
+        timers.check_departures(&consensus);
+        timers.check_deadline(&consensus);
+        timers.check_strays(&consensus);
+        timers.check_nodes(&consensus).await;
+
+        // Unconfirmed decisions are dropped. Their timers fire again.
         if timers.propose(&consensus, term).await.is_none() {
             timers.decided.clear();
             timers.gone.clear();
@@ -116,15 +118,16 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 }
 
 impl Timers {
-    fn sessions(&mut self, consensus: &Consensus) {
+    fn check_sessions(&mut self, consensus: &Consensus) {
         let now = Instant::now();
-        if self.look_at.is_none_or(|at| at <= now) {
+        if self.next_check.is_none_or(|at| at <= now) {
             let period = DETACHED_PERIOD + self.expire(consensus, now);
-            self.look_at = Some(ticks::last_before(now + period, PERIOD));
+            self.next_check = Some(ticks::last_before(now + period, PERIOD));
         }
-        let held: Vec<_> = consensus.applied.router().contested().collect();
+
+        let contested: Vec<_> = consensus.applied.router().contested().collect();
         let probe = consensus.times().patience(PROBE);
-        for (session, epoch, newcomer) in due(&mut self.held, &held, now, |_| probe) {
+        for (session, epoch, newcomer) in due(&mut self.contested, &contested, now, |_| probe) {
             info!(
                 ?session,
                 "the existing stream did not respond; a new stream replaces it"
@@ -161,29 +164,33 @@ impl Timers {
                 .chain(large.map(|(id, epoch)| (id, epoch, 0)))
                 .collect()
         };
+
         let wait = |(_, _, asked): &(SessionId, u32, u32)| match *asked {
             0 => consensus.timing.detach_timeout,
             asked => Duration::from_secs(asked.into()),
         };
-        // All occupants of a large room may be due at once, and each of them is told of each. So
-        // they end a few at a time.
-        let mut left = match consensus.applied.last_request() < self.expiring {
+
+        // All occupants of a large room may be due at once, and each departure is sent to each
+        // occupant. So they expire a few at a time.
+        let mut budget = match consensus.applied.last_request() < self.last_expire {
             true => 0,
             false => FAN_OUT,
         };
         let expired = due(&mut self.detached, &detached, now, wait);
         for &(session, epoch, seconds) in &expired {
-            if left == 0 {
+            if budget == 0 {
                 self.detached.insert((session, epoch, seconds), now);
                 continue;
             }
             let router = consensus.applied.router();
             let found = router.session(session);
-            left = left.saturating_sub(found.map_or(0, |it| router.fan_out_of_leaving(&it.name)));
+            budget =
+                budget.saturating_sub(found.map_or(0, |it| router.fan_out_of_leaving(&it.name)));
             drop(router);
             info!(?session, "expires");
             self.decided.push(Command::Expire { session, epoch });
         }
+
         let awake = u32::try_from(detached.len()).unwrap_or(u32::MAX);
         match expired.is_empty() {
             true => MAX_POSTPONED.min(PER_SLEEPER * sleepers + PER_AWAKE * awake),
@@ -192,31 +199,31 @@ impl Timers {
     }
 
     /// Lets rooms be told of departures that were put off, by one command at a time.
-    fn departures(&mut self, consensus: &Consensus) {
-        let untold = consensus.applied.router().deferred_leaves();
-        if untold > 0
-            && consensus.applied.last_request() >= self.telling
+    fn check_departures(&mut self, consensus: &Consensus) {
+        let deferred = consensus.applied.router().deferred_leaves();
+        if deferred > 0
+            && consensus.applied.last_request() >= self.last_departures
             && !has_failed(consensus, &Command::TellDepartures)
         {
-            self.telling = consensus.proposals.propose(&Command::TellDepartures);
+            self.last_departures = consensus.proposals.propose(&Command::TellDepartures);
         }
     }
 
     /// Tells the modules that a time has come which one of them waits for. They judge by the time
     /// stamp of the entry, so a tick is harmless in any term.
-    fn deadline(&mut self, consensus: &Consensus) {
+    fn check_deadline(&mut self, consensus: &Consensus) {
         let deadline = consensus.applied.router().deadline();
         if deadline.is_some_and(|it| it <= consensus.clocks.now())
-            && consensus.applied.last_request() >= self.ticking
+            && consensus.applied.last_request() >= self.last_tick
             && !has_failed(consensus, &Command::Tick)
         {
-            self.ticking = consensus.proposals.propose(&Command::Tick);
+            self.last_tick = consensus.proposals.propose(&Command::Tick);
         }
     }
 
     /// Forgets nodes that are no members, and gives their sessions up. A removal that was
     /// interrupted at its end leaves such a node behind.
-    fn strays(&mut self, consensus: &Consensus) {
+    fn check_strays(&mut self, consensus: &Consensus) {
         let now = Instant::now();
         let members = consensus.members();
         let known: Vec<u64> = consensus.applied.router().nodes().collect();
@@ -231,9 +238,9 @@ impl Timers {
     }
 
     /// Gives up the sessions of nodes that are gone.
-    async fn nodes(&mut self, consensus: &Consensus) {
+    async fn check_nodes(&mut self, consensus: &Consensus) {
         let now = Instant::now();
-        self.gone.retain(|_, proposed| now - *proposed < AGAIN);
+        self.gone.retain(|_, proposed| now - *proposed < RETRY);
         for NodeRun { node, run } in self.detector.suspects(consensus, now) {
             if !self.gone.contains_key(&node) && self.detector.confirms(consensus, node).await {
                 self.gone.insert(node, now);
@@ -249,8 +256,10 @@ impl Timers {
         if self.decided.is_empty() {
             return Some(());
         }
+
         read_index(consensus).await?;
         consensus.leads_in(term).then_some(())?;
+
         for command in self.decided.drain(..) {
             match command {
                 // It has come back meanwhile.
@@ -264,7 +273,7 @@ impl Timers {
             let request = consensus.proposals.propose(&command);
             consensus.proposals.bind_to_term(request);
             if matches!(command, Command::Expire { .. }) {
-                self.expiring = request;
+                self.last_expire = request;
             }
         }
         Some(())
@@ -277,8 +286,8 @@ fn has_failed(consensus: &Consensus, command: &Command<'_>) -> bool {
     applied.guard().has_failed(&applied.router(), command)
 }
 
-/// Those of `present` that were there for the time that `after` gives them, and again after each
-/// [`AGAIN`]. `times` says when each is due next.
+/// The keys that have been `present` for the time that `after` gives them. They are due again after
+/// each [`RETRY`]. `times` holds the next deadline of each key.
 fn due<K: Copy + Eq + Hash>(
     times: &mut HashMap<K, Instant>,
     present: &[K],
@@ -291,7 +300,7 @@ fn due<K: Copy + Eq + Hash>(
         let mut time = known.get(key).copied().unwrap_or_else(|| now + after(key));
         if time <= now {
             due.push(*key);
-            time = now + AGAIN;
+            time = now + RETRY;
         }
         times.insert(*key, time);
     }

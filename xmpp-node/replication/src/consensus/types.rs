@@ -23,7 +23,7 @@ openraft::declare_raft_types!(
 
 /// openraft's handle on this node's membership of the group, with `SM` as state machine.
 pub type Raft<SM> = openraft::Raft<TypeConfig, SM>;
-/// Place of an entry in the log: the term it was written in, and its index.
+/// Position of an entry in the log: the term it was written in, and its index.
 pub type LogId = openraft::type_config::alias::LogIdOf<TypeConfig>;
 /// One entry of the log: a [`Batch`], a membership, or nothing (a new leader's first entry).
 pub type Entry = openraft::type_config::alias::EntryOf<TypeConfig>;

@@ -15,28 +15,32 @@ const SYNC_BYTES: usize = 4 << 20;
 /// When the operation began that one thread is waiting for. The lock is never held during the
 /// operation.
 #[derive(Debug, Default)]
-pub(super) struct Underway(Mutex<Option<Instant>>);
+pub(super) struct Underway {
+    since: Mutex<Option<Instant>>,
+}
 
 /// The operation counts as under way until this is dropped.
 #[must_use]
-pub(super) struct Begun<'a>(&'a Underway);
+pub(super) struct Begun<'a> {
+    underway: &'a Underway,
+}
 
 impl Underway {
     /// An operation begins.
     pub(super) fn begin(&self) -> Begun<'_> {
-        *self.0.lock() = Some(Instant::now());
-        Begun(self)
+        *self.since.lock() = Some(Instant::now());
+        Begun { underway: self }
     }
 
     /// For how long the present operation has run, if there is one.
     pub(super) fn age(&self) -> Option<Duration> {
-        self.0.lock().map(|began| began.elapsed())
+        self.since.lock().map(|began| began.elapsed())
     }
 }
 
 impl Drop for Begun<'_> {
     fn drop(&mut self) {
-        *self.0.0.lock() = None;
+        *self.underway.since.lock() = None;
     }
 }
 
@@ -67,7 +71,7 @@ impl Write for Watched<'_> {
             .file
             .write(&bytes[..bytes.len().min(SYNC_BYTES - self.unsynced)])?;
         self.unsynced += written;
-        *self.begun.0.0.lock() = Some(Instant::now());
+        *self.begun.underway.since.lock() = Some(Instant::now());
         Ok(written)
     }
 

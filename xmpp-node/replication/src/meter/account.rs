@@ -177,19 +177,21 @@ impl Account {
             true => &self.shared.guest_query,
             false => self.queries(1),
         };
+
         loop {
             if let Some(lane) = self.throttle(Estimate::REQUEST, WINDOW, 0).await {
                 return [None, Some(lane)];
             }
-            let place = Arc::clone(query).acquire_owned().await.ok();
+            let permit = Arc::clone(query).acquire_owned().await.ok();
+            // The bucket may have been emptied during this wait.
             if self.wait(Estimate::REQUEST).is_zero() {
                 return match &self.origin {
-                    Some(_) if self.is_guest() => [None, place],
+                    Some(_) if self.is_guest() => [None, permit],
                     Some(all) => {
                         let shared = Arc::clone(all.queries(REMOTE_QUERIES));
-                        [place, shared.acquire_owned().await.ok()]
+                        [permit, shared.acquire_owned().await.ok()]
                     }
-                    None => [place, None],
+                    None => [permit, None],
                 };
             }
         }
@@ -263,10 +265,12 @@ impl Account {
         rate.charge(&mut usage.bucket, work, now);
 
         let has = |work| rate.wait(&usage.bucket, work, now).is_zero();
-        let balance = match has(rate.burst / 2) {
-            true => Balance::Ample,
-            false if has(Duration::ZERO) => Balance::Low,
-            false => Balance::Debt,
+        let balance = if has(rate.burst / 2) {
+            Balance::Ample
+        } else if has(Duration::ZERO) {
+            Balance::Low
+        } else {
+            Balance::Debt
         };
         if balance != Balance::Ample {
             usage.per_stanza = cost.per_stanza().max(usage.per_stanza * 7 / 8);

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
 
-use super::connection::{Fault, Next, Side};
+use super::connection::{Next, ProtocolViolation, Side};
 use super::frame::{Failure, Frame, Header, Tag};
 use super::heard::Heard;
 use super::outbox::{Outbox, Outgoing};
@@ -134,13 +134,13 @@ impl ClientSide {
         &mut self,
         Header { kind, id, .. }: Header,
         body: Bytes,
-    ) -> Result<Option<Outgoing>, Fault> {
+    ) -> Result<Option<Outgoing>, ProtocolViolation> {
         let Some(stream) = self.streams.get(&kind).filter(|stream| stream.id == id) else {
             return Ok(None);
         };
         match stream.answers.try_send(body) {
             Ok(()) => Ok(None),
-            Err(mpsc::error::TrySendError::Full(_)) => Err(Fault::Overrun),
+            Err(mpsc::error::TrySendError::Full(_)) => Err(ProtocolViolation::Overrun),
             Err(mpsc::error::TrySendError::Closed(_)) => {
                 self.streams.remove(&kind);
                 Ok(Some(end_of_items(kind, id)))
@@ -150,7 +150,7 @@ impl ClientSide {
 }
 
 impl Side for ClientSide {
-    fn take(&mut self, frame: Frame, outbox: &mut Outbox) -> Result<(), Fault> {
+    fn take(&mut self, frame: Frame, outbox: &mut Outbox) -> Result<(), ProtocolViolation> {
         let header = frame.header;
         match header.tag {
             Tag::Answer => self.answer(header.id, Ok(frame.body)),
@@ -165,7 +165,7 @@ impl Side for ClientSide {
                     self.streams.remove(&header.kind);
                 }
             }
-            tag => return Err(Fault::Unexpected(tag)),
+            tag => return Err(ProtocolViolation::Unexpected(tag)),
         }
         Ok(())
     }

@@ -41,7 +41,7 @@ pub const CLOSE_TIMEOUT: Duration = Duration::from_millis(250);
 pub(super) trait Side {
     /// Takes one frame. It is called only while the side is not stalled. Frames that it answers
     /// with at once go into `outbox`.
-    fn take(&mut self, frame: Frame, outbox: &mut Outbox) -> Result<(), Fault>;
+    fn take(&mut self, frame: Frame, outbox: &mut Outbox) -> Result<(), ProtocolViolation>;
 
     /// Whether `take` must wait.
     fn stalled(&self) -> bool {
@@ -75,7 +75,7 @@ pub(super) enum Next {
 
 /// The peer broke the protocol, so its connection is closed.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Fault {
+pub(super) enum ProtocolViolation {
     #[error(transparent)]
     Frame(#[from] FrameError),
     #[error("unexpected frame {0:?}")]
@@ -113,27 +113,28 @@ pub(super) async fn drive<S: Side>(opened: Opened, side: &mut S, shared: Shared<
     } = opened;
     let (reader, writer) = tokio::io::split(stream);
     let now = Instant::now();
-    let mut line = Line {
+    let mut connection = Connection {
         reader,
         writer,
         decoder,
         local,
         outbox: Outbox::default(),
         write_failed: false,
-        wrote: now,
+        last_write: now,
         read: now,
-        suspect: false,
+        seemed_silent: false,
     };
     shared.heard.touch(now);
-    match line.run(side, &shared, &hello).await {
+
+    match connection.run(side, &shared, &hello).await {
         End::Peer(reason) => reason,
-        End::Fault(fault) => {
-            warn!(peer = %hello.name, %fault, "closing a peer connection");
+        End::ProtocolViolation(violation) => {
+            warn!(peer = %hello.name, fault = %violation, "closing a peer connection");
             DownReason::Closed
         }
-        End::Purpose => {
+        End::Local => {
             // A peer that does not read within this time gets no more.
-            let _ = timeout(CLOSE_TIMEOUT + shared.heard.slack(), line.close(side)).await;
+            let _ = timeout(CLOSE_TIMEOUT + shared.heard.slack(), connection.close(side)).await;
             DownReason::Bye
         }
     }
@@ -144,21 +145,24 @@ pub(super) async fn drive<S: Side>(opened: Opened, side: &mut S, shared: Shared<
 ///
 /// The peer needs to hear this node often, but on any connection: `told` is the last write on all
 /// of them.
-fn ping_due(wrote: Instant, told: Instant, settings: &Settings) -> Instant {
+fn ping_due(last_write: Instant, told: Instant, settings: &Settings) -> Instant {
     let half = settings.ping_after / 2;
-    ticks::last_before((told.max(wrote) + 2 * half).min(wrote + 6 * half), half)
+    ticks::last_before(
+        (told.max(last_write) + 2 * half).min(last_write + 6 * half),
+        half,
+    )
 }
 
 enum End {
     /// The peer ended it, or the socket did.
     Peer(DownReason),
     /// The peer broke the protocol.
-    Fault(Fault),
+    ProtocolViolation(ProtocolViolation),
     /// We end it.
-    Purpose,
+    Local,
 }
 
-struct Line {
+struct Connection {
     reader: ReadHalf<TlsStream<TcpStream>>,
     writer: WriteHalf<TlsStream<TcpStream>>,
     decoder: Decoder,
@@ -167,28 +171,30 @@ struct Line {
     /// A write failed. Reading goes on for one keep-alive period, as a `bye` may still be on its
     /// way to us.
     write_failed: bool,
-    wrote: Instant,
+    last_write: Instant,
     read: Instant,
-    /// The peer seemed silent at the last look. It counts as silent only at the second look, since
-    /// the reason may be a pause of our own process.
-    suspect: bool,
+    /// The peer seemed silent at the last check. It counts as silent only at the second check,
+    /// since the reason may be a pause of our own process.
+    seemed_silent: bool,
 }
 
-impl Line {
+impl Connection {
     async fn run<S: Side>(&mut self, side: &mut S, shared: &Shared<'_>, hello: &Hello) -> End {
-        let mut alarm = std::pin::pin!(sleep_until(ping_due(
-            self.wrote,
-            self.wrote,
+        let mut timer = std::pin::pin!(sleep_until(ping_due(
+            self.last_write,
+            self.last_write,
             shared.settings
         )));
         let mut local = self.local.clone();
         let mut unwanted = std::pin::pin!(shared.stop.run_until_cancelled(async {
             while local.changed().await.is_ok() && local.borrow().cluster_id == hello.cluster_id {}
         }));
+
         loop {
             if let Err(end) = self.take_frames(side) {
                 return end;
             }
+
             let may_read = !side.stalled() && self.outbox.size() < PAUSE_READING_BYTES;
             let may_write = self.outbox.has_room() && !self.write_failed;
             let writing = !self.outbox.is_done() && !self.write_failed;
@@ -197,14 +203,14 @@ impl Line {
                     Ok(0) | Err(_) => return End::Peer(DownReason::Closed),
                     Ok(_) => {
                         self.read = Instant::now();
-                        self.suspect = false;
+                        self.seemed_silent = false;
                         shared.heard.touch(self.read);
                     }
                 },
                 written = self.outbox.write_once(&mut self.writer), if writing => {
                     self.write_failed = written.is_err();
-                    self.wrote = Instant::now();
-                    shared.heard.tell(self.wrote);
+                    self.last_write = Instant::now();
+                    shared.heard.tell(self.last_write);
                 }
                 next = poll_fn(|cx| side.poll_next(cx, may_write)) => match next {
                     Next::Write(frame) => {
@@ -212,9 +218,9 @@ impl Line {
                         self.gather(side);
                     }
                     Next::Unstalled => self.read = Instant::now(),
-                    Next::Close => return End::Purpose,
+                    Next::Close => return End::Local,
                 },
-                () = alarm.as_mut() => {
+                () = timer.as_mut() => {
                     side.tick(&mut self.outbox);
                     let now = Instant::now();
                     if self.is_over(now, may_read, shared) {
@@ -223,16 +229,17 @@ impl Line {
                             false => DownReason::Silent,
                         });
                     }
-                    let mut due = ping_due(self.wrote, shared.heard.told(), shared.settings);
+
+                    let mut due = ping_due(self.last_write, shared.heard.told(), shared.settings);
                     if due <= now {
                         if self.outbox.is_empty() {
                             self.outbox.push(Outgoing::empty(Header::bare(Tag::Ping)));
                         }
                         due = ping_due(now, now, shared.settings);
                     }
-                    alarm.as_mut().reset(due);
+                    timer.as_mut().reset(due);
                 }
-                _ = unwanted.as_mut() => return End::Purpose,
+                _ = unwanted.as_mut() => return End::Local,
             }
         }
     }
@@ -243,7 +250,7 @@ impl Line {
             let Some(frame) = self
                 .decoder
                 .next_frame()
-                .map_err(|fault| End::Fault(fault.into()))?
+                .map_err(|violation| End::ProtocolViolation(violation.into()))?
             else {
                 break;
             };
@@ -255,7 +262,9 @@ impl Line {
                     let reason = String::from_utf8_lossy(text).into_owned();
                     return Err(End::Peer(DownReason::Refused(reason)));
                 }
-                _ => side.take(frame, &mut self.outbox).map_err(End::Fault)?,
+                _ => side
+                    .take(frame, &mut self.outbox)
+                    .map_err(End::ProtocolViolation)?,
             }
         }
         Ok(())
@@ -274,11 +283,11 @@ impl Line {
         if !may_read {
             // We do not read, so this is no silence of the peer.
             self.read = now;
-            self.suspect = false;
+            self.seemed_silent = false;
         }
         let silent = now - self.read >= shared.settings.silent_after + shared.heard.slack();
-        let over = self.write_failed || (silent && self.suspect);
-        self.suspect = silent;
+        let over = self.write_failed || (silent && self.seemed_silent);
+        self.seemed_silent = silent;
         over
     }
 
@@ -290,10 +299,12 @@ impl Line {
         if let Ok(written) = timeout(CLOSE_TIMEOUT / 2, self.drain(side)).await {
             written?;
         }
+
         self.outbox.push(Outgoing::empty(Header::bare(Tag::Bye)));
         while !self.outbox.is_empty() {
             self.outbox.write_once(&mut self.writer).await?;
         }
+
         self.writer.shutdown().await?;
         let mut sink = [0; 4096];
         while self.reader.read(&mut sink).await? > 0 {}
@@ -318,8 +329,9 @@ mod tests {
     #[test]
     fn another_connection_to_the_peer_puts_a_ping_off_but_not_for_long() {
         let ms = Duration::from_millis;
-        let wrote = ticks::last_before(Instant::now() + ms(60_000), ms(50));
-        let due = |told| ping_due(wrote, wrote + ms(told), &Settings::default()) - wrote;
+        let last_write = ticks::last_before(Instant::now() + ms(60_000), ms(50));
+        let due =
+            |told| ping_due(last_write, last_write + ms(told), &Settings::default()) - last_write;
         assert_eq!(
             [0, 49, 50, 150, 290].map(due),
             [100, 100, 150, 250, 300].map(ms)

@@ -56,6 +56,7 @@ impl Dialer {
         let found = found
             .map_err(|_| DialError::Timeout)?
             .map_err(|error| unresolved(Some(error)))?;
+
         let mut failed = unresolved(None);
         for target in found.take(MAX_ADDRESSES) {
             let tcp = match timeout(limit, socket::connect(target)).await {
@@ -66,6 +67,7 @@ impl Dialer {
                 }),
                 Err(_) => Err(DialError::Timeout),
             };
+
             let connected = Instant::now();
             let opened = match tcp {
                 Ok(tcp) => self.open(tcp, address, wanted, slack).await,
@@ -139,15 +141,19 @@ pub(super) async fn keep_connected(
     stop: CancellationToken,
 ) {
     let mut pause = Pause::new(&dialer.settings, dialer.local.borrow().node_id ^ wanted.id);
-    let mut told = None;
+    let mut logged_error = None;
     let mut timeouts = 0;
+
     while !stop.is_cancelled() {
         let target = address.borrow().clone();
         // The round trip may be unknown, or have grown while there was no connection to measure it.
-        let slack = match timeouts % LONG_ATTEMPT == LONG_ATTEMPT - 1 {
-            true => 3 * dialer.settings.connect_timeout,
-            false => Duration::ZERO,
-        } + core.heard().slack();
+        let extra = if timeouts % LONG_ATTEMPT == LONG_ATTEMPT - 1 {
+            3 * dialer.settings.connect_timeout
+        } else {
+            Duration::ZERO
+        };
+        let slack = extra + core.heard().slack();
+
         // If the peer dials us while our own attempt hangs, we may be dialling its former address.
         let outdated = async {
             core.woken().await;
@@ -165,6 +171,7 @@ pub(super) async fn keep_connected(
             Err(DialError::Timeout) => timeouts + 1,
             _ => 0,
         };
+
         let error = match dialled {
             Ok(opened) => {
                 let hello = opened.hello.clone();
@@ -176,7 +183,7 @@ pub(super) async fn keep_connected(
                 let reason = dialer.run(opened, side, &core, &stop).await;
                 info!(peer = %wanted.name, ?reason, "peer connection lost");
                 registry.outgoing_down(wanted.id, serial, reason);
-                told = None;
+                logged_error = None;
                 if since.elapsed() >= STABLE_AFTER {
                     pause.reset();
                     continue;
@@ -185,6 +192,7 @@ pub(super) async fn keep_connected(
             }
             Err(error) => Some(error),
         };
+
         let refusal = error.as_ref().and_then(DialError::refusal);
         if let Some(error) = error {
             if error.is_port_closed() {
@@ -193,7 +201,7 @@ pub(super) async fn keep_connected(
 
             // Each cause is logged once, not at each attempt.
             let text = error.to_string();
-            if told.as_ref() == Some(&text) {
+            if logged_error.as_ref() == Some(&text) {
                 debug!(peer = %wanted.name, address = %target, %error, "still cannot connect to the peer");
             } else {
                 let cause = cause(&error);
@@ -202,9 +210,10 @@ pub(super) async fn keep_connected(
                 if let Some(reason) = &refusal {
                     registry.refused(wanted.id, reason.clone());
                 }
-                told = Some(text);
+                logged_error = Some(text);
             }
         }
+
         let wait = if refusal.is_some() {
             dialer.settings.refused_retry
         } else {
@@ -271,7 +280,7 @@ fn host_of(address: &str) -> &str {
 /// Addresses tried behind one name.
 const MAX_ADDRESSES: usize = 8;
 
-/// Of so many attempts in a row that time out, the last one waits longer.
+/// Of this many consecutive attempts that time out, the last one gets a longer timeout.
 const LONG_ATTEMPT: u64 = 4;
 
 /// When the peer dials us, our own attempt has so much time left, and four round trips. After that

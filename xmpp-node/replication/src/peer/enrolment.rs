@@ -33,8 +33,8 @@ pub(super) async fn accept(
     let handshake = async move {
         let begun = LazyConfigAcceptor::new(Acceptor::default(), tcp).await?;
         let hello = begun.client_hello();
-        let asks = hello.alpn().into_iter().flatten().any(|it| it == ENROLMENT);
-        let for_invited = for_invited.filter(|_| asks);
+        let wants_enrolment = hello.alpn().into_iter().flatten().any(|it| it == ENROLMENT);
+        let for_invited = for_invited.filter(|_| wants_enrolment);
         let is_invited = for_invited.is_some();
         let stream = begun.into_stream(for_invited.unwrap_or(for_nodes)).await?;
         io::Result::Ok((stream, is_invited))
@@ -43,6 +43,7 @@ pub(super) async fn accept(
     if !is_invited {
         return Ok(Some(stream));
     }
+
     let mut request = Zeroizing::new(Vec::new());
     let mut bounded = (&mut stream).take(MAX_REQUEST_BYTES);
     bounded.read_to_end(&mut request).await?;

@@ -203,12 +203,14 @@ impl Decoder {
         if length < AFTER_LENGTH {
             return Err(FrameError::TooShort(length));
         }
+
         let whole = LENGTH + length;
         if self.buffer.len() < whole {
             self.missing = whole - self.buffer.len();
             return Ok(None);
         }
         self.missing = 0;
+
         let mut body = self.buffer.split_to(whole).freeze();
         body.advance(LENGTH);
         let byte = body.get_u8();

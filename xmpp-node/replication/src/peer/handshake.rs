@@ -97,6 +97,7 @@ impl DialError {
                 LinkCause::Refused
             }
         };
+
         let reason = match self {
             Self::Resolve { .. } | Self::Connect { .. } => {
                 format!("{self}{}", source.unwrap_or_default())
@@ -202,6 +203,7 @@ pub(super) async fn dial(
         }
         _ => return Err(DialError::NoHello),
     };
+
     match checked {
         Ok(hello) => {
             decoder.allow(MAX_BODY_BYTES);
@@ -239,6 +241,7 @@ pub(super) async fn receive(
     if frame.header.tag != Tag::Hello {
         return Err(DialError::NoHello);
     }
+
     match check(&frame.body, &ours, certified, None) {
         Ok(hello) => {
             decoder.allow(MAX_BODY_BYTES);

@@ -84,6 +84,7 @@ impl Hello {
             }
             Certified::Name(_) | Certified::Any => {}
         }
+
         if let (Some(ours), Some(theirs)) = (&self.cluster_id, &other.cluster_id)
             && ours != theirs
         {

@@ -99,11 +99,12 @@ impl Link {
         let parts = parts.into();
         let pipe = self.pipe()?;
         let share = pipe.try_share(parts.size())?;
-        let _place = self
+        let _permit = self
             .core
             .in_flight
             .try_acquire()
             .map_err(|_| LinkError::Full)?;
+
         let (answer, answered) = oneshot::channel();
         pipe.push(
             Command::Request {
@@ -114,6 +115,7 @@ impl Link {
             Some(share),
         )?;
         drop(pipe);
+
         match timeout(within + self.core.heard.slack(), answered).await {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(LinkError::Closed),

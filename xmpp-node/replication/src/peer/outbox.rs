@@ -152,6 +152,7 @@ impl Outbox {
             self.unflushed = false;
             return Ok(());
         }
+
         let mut slices = [IoSlice::new(&[]); MAX_SLICES];
         let mut used = 0;
         for (slot, segment) in slices.iter_mut().zip(&self.segments) {
@@ -162,11 +163,13 @@ impl Outbox {
             slices[used] = IoSlice::new(&self.tail);
             used += 1;
         }
+
         let written = writer.write_vectored(&slices[..used]).await?;
         if written == 0 {
             return Err(io::ErrorKind::WriteZero.into());
         }
         self.advance(written);
+
         // Mostly the socket has taken everything, and the caller need not come back.
         self.unflushed = poll!(pin!(writer.flush()))?.is_pending();
         Ok(())

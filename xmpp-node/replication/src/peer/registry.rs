@@ -70,7 +70,7 @@ struct Incoming {
     stop: CancellationToken,
 }
 
-/// An incoming connection's place in the table.
+/// An incoming connection's entry in the table.
 #[derive(Debug)]
 pub(super) struct Admission {
     pub(super) peer: u64,
@@ -178,8 +178,8 @@ impl Registry {
         }
     }
 
-    /// Admits an incoming connection. One of a later run ends those of earlier ones: `stop`
-    /// is theirs.
+    /// Admits an incoming connection, and ends those of the peer's earlier runs. `stop` is
+    /// cancelled when a later run ends this one.
     ///
     /// # Errors
     /// [`Refusal::Outdated`] and [`Refusal::TooMany`].
@@ -201,6 +201,7 @@ impl Registry {
                 known: newest.run,
             });
         }
+
         let superseded = known.map_or(0, |peer| {
             peer.incoming.iter().filter(|old| old.run < run).count()
         });
@@ -217,6 +218,7 @@ impl Registry {
             }
             stays
         });
+
         if superseded > 0 {
             self.emit(
                 id,
@@ -230,6 +232,7 @@ impl Registry {
         if peer.incoming.is_empty() {
             self.emit(id, &peer.name, Direction::Incoming, LinkState::Up { run });
         }
+
         let serial = self.serials.fetch_add(1, Ordering::Relaxed);
         peer.incoming.push(Incoming { serial, run, stop });
         peer.wake.notify_one();
@@ -246,12 +249,12 @@ impl Registry {
         let id = admission.peer;
         let mut peers = self.peers.lock();
         if let Some(peer) = peers.get_mut(&id)
-            && let Some(place) = peer
+            && let Some(index) = peer
                 .incoming
                 .iter()
                 .position(|one| one.serial == admission.serial)
         {
-            peer.incoming.remove(place);
+            peer.incoming.remove(index);
             if peer.incoming.is_empty() {
                 self.emit(
                     id,

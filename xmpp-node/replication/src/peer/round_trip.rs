@@ -47,8 +47,8 @@ impl Samples {
     pub(super) fn estimate(&self) -> Option<RoundTrip> {
         let last = self.0.len().checked_sub(1)?;
         let mut sorted = [Duration::MAX; SAMPLES];
-        for (place, took) in sorted.iter_mut().zip(&self.0) {
-            *place = *took;
+        for (slot, took) in sorted.iter_mut().zip(&self.0) {
+            *slot = *took;
         }
         sorted.sort_unstable();
         Some(RoundTrip {

@@ -54,12 +54,14 @@ impl Server {
         let handshakes = Arc::new(Semaphore::new(MAX_HANDSHAKES));
         let mut doublings = 0;
         let mut failures = Repeats::default();
+
         loop {
-            let place = tokio::select! {
-                place = handshakes.clone().acquire_owned() => place,
+            let permit = tokio::select! {
+                permit = handshakes.clone().acquire_owned() => permit,
                 () = self.stop.cancelled() => return,
             };
-            let Ok(place) = place else { return };
+            let Ok(permit) = permit else { return };
+
             let accepted = tokio::select! {
                 accepted = listener.accept() => accepted,
                 () = self.stop.cancelled() => return,
@@ -69,7 +71,7 @@ impl Server {
                     doublings = 0;
                     self.registry.dialled.store(true, Ordering::Relaxed);
                     self.tasks
-                        .spawn(self.clone().serve(tcp, from.ip().to_canonical(), place));
+                        .spawn(self.clone().serve(tcp, from.ip().to_canonical(), permit));
                 }
                 Err(error) => {
                     // Mostly a lack of file descriptors, which passes.
@@ -87,7 +89,7 @@ impl Server {
         }
     }
 
-    async fn serve(self, tcp: TcpStream, from: IpAddr, place: OwnedSemaphorePermit) {
+    async fn serve(self, tcp: TcpStream, from: IpAddr, permit: OwnedSemaphorePermit) {
         let stop = self.stop.child_token();
         let opening = timeout(
             self.dialer.settings.handshake_timeout,
@@ -97,24 +99,25 @@ impl Server {
             opened = opening => opened.unwrap_or(Err(DialError::Timeout)),
             () = stop.cancelled() => return,
         };
-        drop(place);
-        let (opened, held) = match opened {
+        drop(permit);
+        let (opened, registration) = match opened {
             Ok(Some(opened)) => opened,
             Ok(None) => return,
-            Err(error) => return self.refusals.tell(from, &error),
+            Err(error) => return self.refusals.log(from, &error),
         };
         self.refusals.forget(from);
+
         let hello = opened.hello.clone();
         debug!(peer = %hello.name, %from, "a peer connected");
         let mut side = ServiceSide::new(self.service.clone(), hello.clone());
         let shared = Shared {
             settings: &self.dialer.settings,
-            heard: &held.admission.heard,
+            heard: &registration.admission.heard,
             stop: &stop,
         };
         let reason = drive(opened, &mut side, shared).await;
         debug!(peer = %hello.name, %from, ?reason, "a peer's connection ended");
-        held.release(reason);
+        registration.release(reason);
     }
 
     /// Does the handshake. The peer is in the registry before it gets our hello, since it may tell
@@ -124,12 +127,13 @@ impl Server {
         tcp: TcpStream,
         from: IpAddr,
         stop: &CancellationToken,
-    ) -> Result<Option<(Opened, Held)>, DialError> {
+    ) -> Result<Option<(Opened, Registration)>, DialError> {
         let tls = &*self.dialer.tls;
         let Some(stream) = enrolment::accept(tcp, from, tls, &*self.service).await? else {
             return Ok(None);
         };
         let guest = handshake::receive(stream, tls, self.dialer.local.clone()).await?;
+
         let hello = guest.hello().clone();
         let admitted = match self.service.admit(&hello) {
             Ok(()) => self.registry.incoming_up(&hello, stop.clone()),
@@ -137,33 +141,33 @@ impl Server {
         };
         match admitted {
             Ok(admission) => {
-                let held = Held {
+                let registration = Registration {
                     registry: self.registry.clone(),
                     admission,
                     released: false,
                 };
-                Ok(Some((guest.welcome().await?, held)))
+                Ok(Some((guest.welcome().await?, registration)))
             }
             Err(refusal) => Err(guest.refuse(refusal).await),
         }
     }
 }
 
-/// A place in the registry, given back whatever ends the connection's task.
-struct Held {
+/// An entry in the registry, which is removed however the connection's task ends.
+struct Registration {
     registry: Arc<Registry>,
     admission: Admission,
     released: bool,
 }
 
-impl Held {
+impl Registration {
     fn release(mut self, reason: DownReason) {
         self.released = true;
         self.registry.incoming_down(&self.admission, reason);
     }
 }
 
-impl Drop for Held {
+impl Drop for Registration {
     fn drop(&mut self) {
         if !self.released {
             self.registry
@@ -178,7 +182,7 @@ impl Drop for Held {
 pub(super) struct RejectionLog(Mutex<HashMap<IpAddr, String>>);
 
 impl RejectionLog {
-    fn tell(&self, from: IpAddr, error: &DialError) {
+    fn log(&self, from: IpAddr, error: &DialError) {
         // No member comes without a certificate. The doctor does, and hangs up when it has seen
         // ours.
         if let DialError::Handshake(cause) = error
@@ -188,6 +192,7 @@ impl RejectionLog {
         {
             return debug!(%from, %error, "a connection to the peer port ended without a certificate");
         }
+
         let text = error.to_string();
         let mut last = self.0.lock();
         if last.get(&from) == Some(&text) {

@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio_util::sync::PollSender;
 
-use super::connection::{Fault, Next, Side};
+use super::connection::{Next, ProtocolViolation, Side};
 use super::frame::{Failure, Frame, Header, MAX_BODY_BYTES, Tag};
 use super::hello::Hello;
 use super::outbox::{Outbox, Outgoing};
@@ -141,6 +141,7 @@ impl ServiceSide {
                 },
             );
         }
+
         let Some(stream) = self.streams.get_mut(&kind).filter(|stream| stream.id == id) else {
             return;
         };
@@ -212,7 +213,7 @@ impl ServiceSide {
 }
 
 impl Side for ServiceSide {
-    fn take(&mut self, frame: Frame, outbox: &mut Outbox) -> Result<(), Fault> {
+    fn take(&mut self, frame: Frame, outbox: &mut Outbox) -> Result<(), ProtocolViolation> {
         let Header { tag, kind, .. } = frame.header;
         let is_stream = kind >= FIRST_STREAM_KIND;
         match tag {
@@ -224,7 +225,7 @@ impl Side for ServiceSide {
             Tag::Message if !is_stream => self.service.message(&self.from, kind, frame.body),
             Tag::Item if is_stream => self.item(frame, outbox),
             Tag::ItemEnd if is_stream => self.end_of_items(frame.header),
-            tag => return Err(Fault::Unexpected(tag)),
+            tag => return Err(ProtocolViolation::Unexpected(tag)),
         }
         Ok(())
     }

@@ -70,7 +70,7 @@ impl StreamSender {
     /// `TooLarge`; `Closed` when the stream or its connection has ended.
     pub async fn send(&mut self, parts: impl Into<Parts>) -> Result<(), LinkError> {
         let parts = parts.into();
-        let place = self.window.acquire().await.map_err(|_| LinkError::Closed)?;
+        let permit = self.window.acquire().await.map_err(|_| LinkError::Closed)?;
         let share = match self.pipe.share(parts.size()).await {
             Err(LinkError::TooLarge) => return Err(LinkError::TooLarge),
             share => share.map_err(|_| LinkError::Closed)?,
@@ -81,7 +81,7 @@ impl StreamSender {
             .pipe
             .push(Command::Item { kind, id, parts }, Some(share));
         queued.map_err(|_| LinkError::Closed)?;
-        place.forget();
+        permit.forget();
         Ok(())
     }
 }

@@ -100,9 +100,10 @@ impl Guard {
             skipped,
             inner,
         };
+
         let applied = catch_quietly(|| router.apply_observed(index, batch, events, &mut steps));
         self.step.store(0, Ordering::Relaxed);
-        applied.map_err(|place| self.fault(steps.id, format!("panicked at {place}")))
+        applied.map_err(|location| self.fault(steps.id, format!("panicked at {location}")))
     }
 
     /// Sets the log that [`Self::halt`] flushes.
@@ -163,6 +164,7 @@ impl Guard {
         loop {
             std::thread::sleep(timeout / CHECKS);
             let guard = guard.upgrade()?;
+
             let id = StepId {
                 step: guard.step.load(Ordering::Relaxed),
                 ..guard.running.lock().entry
@@ -173,6 +175,7 @@ impl Guard {
                 0
             };
             last = id;
+
             match checks {
                 // The process may run out of memory before the timeout.
                 1 => warn!("{}", guard.fault(id, "is slow".to_owned())),
@@ -251,25 +254,25 @@ fn names<'a>(router: &'a Router, command: &Command<'a>) -> (&'static str, &'a st
     (name, sender)
 }
 
-/// Catches a panic, and returns its place in the source. Its message is not printed, because it may
-/// quote a stanza.
+/// Catches a panic, and returns its location in the source. Its message is not printed, because it
+/// may quote a stanza.
 fn catch_quietly<T>(work: impl FnOnce() -> T) -> Result<T, String> {
     thread_local! {
         static CATCHING: Cell<bool> = const { Cell::new(false) };
-        static PLACE: RefCell<String> = const { RefCell::new(String::new()) };
+        static LOCATION: RefCell<String> = const { RefCell::new(String::new()) };
     }
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let default = panic::take_hook();
         panic::set_hook(Box::new(move |info| match info.location() {
-            Some(place) if CATCHING.get() => PLACE.set(place.to_string()),
+            Some(location) if CATCHING.get() => LOCATION.set(location.to_string()),
             _ => default(info),
         }));
     });
     CATCHING.set(true);
     let result = panic::catch_unwind(AssertUnwindSafe(work));
     CATCHING.set(false);
-    result.map_err(|_| PLACE.take())
+    result.map_err(|_| LOCATION.take())
 }
 
 /// The checks of the watchdog within the timeout.

@@ -82,7 +82,7 @@ fn a_source_with_its_fair_part_displaces_nobody() {
 }
 
 #[tokio::test]
-async fn where_every_place_is_of_another_source_the_next_waits_for_one() {
+async fn where_every_slot_is_of_another_source_the_next_waits_for_one() {
     let admission = Admission::new(BOUNDS);
     let mut held: Vec<_> = (1..=8)
         .flat_map(|number| admitted(&admission, source(number), 1))
@@ -94,7 +94,7 @@ async fn where_every_place_is_of_another_source_the_next_waits_for_one() {
 }
 
 #[test]
-fn who_proved_a_secret_keeps_the_connection_and_gives_back_the_place() {
+fn who_proved_a_secret_keeps_the_connection_and_gives_back_the_slot() {
     let admission = Admission::new(Bounds {
         connections: 3,
         ..BOUNDS
@@ -120,7 +120,7 @@ fn connections_of_a_source_are_bounded_whether_proved_or_not() {
         connections_per_source: 2,
         ..BOUNDS
     });
-    let _places: Vec<_> = admitted(&admission, source(1), 2)
+    let _slots: Vec<_> = admitted(&admission, source(1), 2)
         .into_iter()
         .map(|(permit, _)| permit)
         .collect();
@@ -156,7 +156,7 @@ fn states(held: &[(ConnectionPermit, Unauthenticated)]) -> String {
 }
 
 #[test]
-fn the_clients_of_one_source_wait_in_order_and_leave_places_to_others() {
+fn the_clients_of_one_source_wait_in_order_and_leave_slots_to_others() {
     let admission = Admission::new(USUAL);
     let mut crowd = clients(&admission, source(1), 8);
     assert_eq!(states(&crowd), "ppppwwww");
@@ -171,7 +171,7 @@ fn the_clients_of_one_source_wait_in_order_and_leave_places_to_others() {
 }
 
 #[test]
-fn the_next_place_goes_to_the_source_with_the_fewest() {
+fn the_next_slot_goes_to_the_source_with_the_fewest() {
     let admission = Admission::new(USUAL);
     let mut one = clients(&admission, source(1), 8);
     let two = clients(&admission, source(2), 4);
@@ -182,7 +182,7 @@ fn the_next_place_goes_to_the_source_with_the_fewest() {
 }
 
 #[test]
-fn bridges_need_no_place_that_clients_have() {
+fn bridges_need_no_slot_that_clients_have() {
     let admission = Admission::new(USUAL);
     let crowd: Vec<_> = (1..=10)
         .flat_map(|number| clients(&admission, source(number), 1))
@@ -218,7 +218,7 @@ fn clients_that_wait_keep_nobody_from_connecting() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_a_client_that_is_slow_by_itself_loses_its_place() {
+async fn only_a_client_that_is_slow_by_itself_loses_its_slot() {
     let admission = Admission::new(USUAL);
     let held = [(1, 4), (2, 2), (3, 1), (4, 1), (5, 1)];
     let held = held.map(|(number, count)| clients(&admission, source(number), count));

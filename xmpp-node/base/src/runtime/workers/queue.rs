@@ -31,14 +31,14 @@ pub(super) struct Ticket {
 
 /// See the module documentation.
 pub(super) struct Queue<J> {
-    ranks: [Turns<J>; 4],
-    /// Numbers jobs and turns.
+    ranks: [RoundRobin<J>; 4],
+    /// Numbers jobs and positions.
     next: u64,
 }
 
 /// The jobs of one rank.
-struct Turns<J> {
-    /// The turn of each source that has jobs, and these by their numbers.
+struct RoundRobin<J> {
+    /// For each source that has jobs: its position in `order`, and its jobs by number.
     sources: HashMap<Option<Source>, (u64, BTreeMap<u64, J>)>,
     order: BTreeMap<u64, Option<Source>>,
     /// Jobs that were taken while one of a lower rank waited.
@@ -47,13 +47,13 @@ struct Turns<J> {
 
 impl<J> Default for Queue<J> {
     fn default() -> Self {
-        let turns = |_| Turns {
+        let empty = |_| RoundRobin {
             sources: HashMap::new(),
             order: BTreeMap::new(),
             in_a_row: 0,
         };
         Self {
-            ranks: std::array::from_fn(turns),
+            ranks: std::array::from_fn(empty),
             next: 0,
         }
     }
@@ -63,9 +63,9 @@ impl<J> Queue<J> {
     pub(super) fn push(&mut self, rank: Rank, source: Option<Source>, job: J) -> Ticket {
         self.next += 1;
         let number = self.next;
-        let turns = &mut self.ranks[rank as usize];
-        let (_, jobs) = turns.sources.entry(source).or_insert_with(|| {
-            turns.order.insert(number, source);
+        let queued = &mut self.ranks[rank as usize];
+        let (_, jobs) = queued.sources.entry(source).or_insert_with(|| {
+            queued.order.insert(number, source);
             (number, BTreeMap::new())
         });
         jobs.insert(number, job);
@@ -78,43 +78,43 @@ impl<J> Queue<J> {
 
     /// Takes a job back, unless it was popped.
     pub(super) fn remove(&mut self, ticket: Ticket) -> Option<J> {
-        let turns = &mut self.ranks[ticket.rank as usize];
-        let (turn, jobs) = turns.sources.get_mut(&ticket.source)?;
+        let queued = &mut self.ranks[ticket.rank as usize];
+        let (position, jobs) = queued.sources.get_mut(&ticket.source)?;
         let job = jobs.remove(&ticket.number)?;
         if jobs.is_empty() {
-            turns.order.remove(turn);
-            turns.sources.remove(&ticket.source);
+            queued.order.remove(position);
+            queued.sources.remove(&ticket.source);
         }
         Some(job)
     }
 
     pub(super) fn pop(&mut self) -> Option<J> {
-        let waits = |turns: &Turns<J>| !turns.order.is_empty();
+        let waits = |queued: &RoundRobin<J>| !queued.order.is_empty();
         let lowest = self.ranks.iter().rposition(waits)?;
         self.next += 1;
         let (higher, rest) = self.ranks.split_at_mut(lowest);
-        for turns in higher.iter_mut().filter(|turns| waits(turns)) {
-            if turns.in_a_row < IN_A_ROW {
-                turns.in_a_row += 1;
-                return turns.pop(self.next);
+        for queued in higher.iter_mut().filter(|queued| waits(queued)) {
+            if queued.in_a_row < IN_A_ROW {
+                queued.in_a_row += 1;
+                return queued.pop(self.next);
             }
-            turns.in_a_row = 0;
+            queued.in_a_row = 0;
         }
         rest.first_mut()?.pop(self.next)
     }
 }
 
-impl<J> Turns<J> {
-    /// Takes the oldest job of the source whose turn it is. The next turn of that source is
+impl<J> RoundRobin<J> {
+    /// Takes the oldest job of the source whose turn it is. The next position of that source is
     /// `again`.
     fn pop(&mut self, again: u64) -> Option<J> {
         let (_, source) = self.order.pop_first()?;
-        let (turn, jobs) = self.sources.get_mut(&source)?;
+        let (position, jobs) = self.sources.get_mut(&source)?;
         let (_, job) = jobs.pop_first()?;
         if jobs.is_empty() {
             self.sources.remove(&source);
         } else {
-            *turn = again;
+            *position = again;
             self.order.insert(again, source);
         }
         Some(job)
@@ -174,6 +174,6 @@ mod tests {
         let back = [0, 1, 2].map(|at| queue.remove(tickets[at]));
         assert_eq!(back, [None, Some('a'), Some('b')]);
         assert_eq!(order(&mut queue), "c");
-        assert!(queue.ranks.iter().all(|turns| turns.sources.is_empty()));
+        assert!(queue.ranks.iter().all(|queued| queued.sources.is_empty()));
     }
 }

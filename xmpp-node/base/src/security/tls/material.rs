@@ -250,8 +250,8 @@ fn pair(
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
 ) -> Result<CertifiedKey, Vec<Fault>> {
-    if let Some(place) = misplaced(&chain, &key) {
-        let reason = format!("{}: {}", paths.0.display(), misplaced_text(place));
+    if let Some(position) = misplaced(&chain, &key) {
+        let reason = format!("{}: {}", paths.0.display(), misplaced_text(position));
         return Err(vec![Fault::new(keys.0, reason)]);
     }
     CertifiedKey::from_der(chain, key, &provider()).map_err(|error| {

@@ -37,14 +37,14 @@ pub(super) enum Need {
     Overdue,
 }
 
-/// This member's way to its next snapshot.
+/// Decides when this member writes its next snapshot.
 #[derive(Debug, Default)]
-pub(super) struct Turn {
+pub(super) struct SnapshotSchedule {
     pub(super) phase: Phase,
     due_since: Option<Instant>,
 }
 
-impl Turn {
+impl SnapshotSchedule {
     /// Moves on. `is_next` says that this member was waiting, and has found nobody before it.
     pub(super) fn advance(&mut self, need: Need, is_next: bool, now: Instant) -> Phase {
         let since = self.due_since.unwrap_or(now);
@@ -68,7 +68,7 @@ mod tests {
 
     #[test]
     fn a_member_waits_for_its_turn_within_bounds() {
-        let (mut turn, start) = (Turn::default(), Instant::now());
+        let (mut schedule, start) = (SnapshotSchedule::default(), Instant::now());
         for (second, need, is_next, expected) in [
             (0, Need::Due, false, Waiting),
             (1, Need::Due, true, Writing),
@@ -81,7 +81,11 @@ mod tests {
             (52, Need::Overdue, false, Writing),
         ] {
             let now = start + Duration::from_secs(second);
-            assert_eq!(turn.advance(need, is_next, now), expected, "at {second}");
+            assert_eq!(
+                schedule.advance(need, is_next, now),
+                expected,
+                "at {second}"
+            );
         }
     }
 

@@ -81,6 +81,7 @@ impl Terms {
                 });
             }
         }
+
         if let (Some(term), Some(batch)) = (self.0.last_mut(), batch)
             && term.first_batch == FirstBatch::Awaited
         {

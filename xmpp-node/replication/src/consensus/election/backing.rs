@@ -71,8 +71,8 @@ impl Backing {
         self.backed.is_some_and(|(backed, _)| backed.id() == id)
     }
 
-    /// The candidate that was backed last, and when its turn ends.
-    pub(super) fn turn(&self, round_trip: Duration) -> Option<(Rank, Instant)> {
+    /// The candidate that was backed last, and when that backing ends.
+    pub(super) fn current(&self, round_trip: Duration) -> Option<(Rank, Instant)> {
         let (backed, since) = self.backed?;
         Some((backed, since + round_trip))
     }

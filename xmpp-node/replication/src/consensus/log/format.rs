@@ -222,30 +222,32 @@ pub(super) struct Read {
 
 /// Damage, and its offset in the segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Fault {
+pub(super) struct Corruption {
     pub(super) offset: u64,
     pub(super) damage: Damage,
 }
 
 /// Reads the group at `at`; entries share the segment's memory.
-pub(super) fn read_group(segment: &Bytes, at: usize, salt: u32) -> Result<Read, Fault> {
-    let fault = |offset: usize, damage| Fault {
+pub(super) fn read_group(segment: &Bytes, at: usize, salt: u32) -> Result<Read, Corruption> {
+    let corruption = |offset: usize, damage| Corruption {
         offset: offset as u64,
         damage,
     };
-    let header = group_header(segment, at, salt).ok_or_else(|| fault(at, Damage::Group))?;
+    let header = group_header(segment, at, salt).ok_or_else(|| corruption(at, Damage::Group))?;
     let mut offset = at + GROUP_HEADER_BYTES;
     let end = offset + header.body;
     if end > segment.len() {
-        return Err(fault(at, Damage::Record));
+        return Err(corruption(at, Damage::Record));
     }
+
     let mut records = Vec::new();
     while offset < end {
         let (next, record) =
-            read_record(segment, offset, end, salt).map_err(|damage| fault(offset, damage))?;
+            read_record(segment, offset, end, salt).map_err(|damage| corruption(offset, damage))?;
         records.push((offset as u64, record));
         offset = next;
     }
+
     Ok(Read {
         end,
         durable: header.durable,
@@ -295,10 +297,12 @@ fn read_record(
     if end > limit {
         return Err(Damage::Record);
     }
+
     let crc = checksum(record_salt(salt, at as u64), &[&segment[at + 4..end]]);
     if u32_at(segment, at) != crc {
         return Err(Damage::Record);
     }
+
     let mut body = segment.slice(body..end);
     let record = match segment[at + 8] {
         ENTRY => {

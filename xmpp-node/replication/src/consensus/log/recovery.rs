@@ -13,7 +13,7 @@ use openraft::LogIdOptionExt as _;
 
 use super::error::{Damage, LogError};
 use super::format::{
-    CLEAN_END, Fault, Group, HEAD_BYTES, Head, Record, SEAL, read_group, was_durable,
+    CLEAN_END, Corruption, Group, HEAD_BYTES, Head, Record, SEAL, read_group, was_durable,
 };
 use super::memory::Memory;
 use super::segment::{Segment, list, list_with, path_of, remove, sync_dir};
@@ -64,6 +64,7 @@ pub(super) fn recover(dir: &Path, must_exist: bool) -> Result<Recovered, LogErro
         }
         return create(dir, &mut group);
     };
+
     let (leftovers, numbers) = split(&numbers);
     let (replay, scan, unsealed) = replay(dir, numbers, last)?;
 
@@ -75,6 +76,7 @@ pub(super) fn recover(dir: &Path, must_exist: bool) -> Result<Recovered, LogErro
     if let Some(before) = unsealed {
         before.reopen()?.seal(&mut group)?;
     }
+
     let recovery = Recovery {
         created: false,
         segments: numbers.len() as u64,
@@ -138,6 +140,7 @@ fn replay(
         scan.run(&mut replay)?;
         before = Some(scan);
     }
+
     let Some(scan) = before else {
         return Err(LogError::Missing {
             path: path_of(dir, last),
@@ -149,11 +152,12 @@ fn replay(
         });
     }
     scan.check_tail()?;
+
     if replay.lacks_entries() {
         // Segments are deleted only after a durable purge mark. If it is missing, it was in the
         // tail that looked unfinished.
-        return Err(match scan.fault {
-            Some(fault) => scan.damaged(fault.offset, fault.damage),
+        return Err(match scan.corruption {
+            Some(corruption) => scan.damaged(corruption.offset, corruption.damage),
             None => LogError::Missing {
                 path: path_of(dir, number_before(numbers)),
             },
@@ -198,7 +202,7 @@ struct Scan {
     sealed: bool,
     clean_end: bool,
     /// The damage at `end`, if anything was written there.
-    fault: Option<Fault>,
+    corruption: Option<Corruption>,
 }
 
 impl Scan {
@@ -209,22 +213,19 @@ impl Scan {
         if head.number != number {
             return Err(damaged(Damage::Number(head.number)));
         }
-        let end = HEAD_BYTES;
+
         let zeros = file.iter().rev().take_while(|byte| **byte == 0).count();
         let written = file.len() - zeros;
-        let sealed = false;
-        let clean_end = false;
-        let fault = None;
         Ok(Self {
             path,
             file,
             head,
             written,
-            end,
+            end: HEAD_BYTES,
             durable: 0,
-            sealed,
-            clean_end,
-            fault,
+            sealed: false,
+            clean_end: false,
+            corruption: None,
         })
     }
 
@@ -240,20 +241,22 @@ impl Scan {
         while self.end < self.written {
             let group = match read_group(&self.file, self.end, self.head.salt) {
                 Ok(group) => group,
-                Err(fault) => {
-                    self.fault = Some(fault);
+                Err(corruption) => {
+                    self.corruption = Some(corruption);
                     break;
                 }
             };
+
             if group.flags & SEAL != 0 {
                 self.sealed = group.end >= self.written;
                 let offset = self.end as u64;
-                self.fault = (!self.sealed).then_some(Fault {
+                self.corruption = (!self.sealed).then_some(Corruption {
                     offset,
                     damage: Damage::Group,
                 });
                 break;
             }
+
             let at_start = self.end == HEAD_BYTES;
             if at_start != matches!(group.records.first(), Some((_, Record::State(_)))) {
                 return Err(self.damaged(self.end as u64, Damage::State));
@@ -263,12 +266,15 @@ impl Scan {
                     .apply(record)
                     .map_err(|damage| self.damaged(offset, damage))?;
             }
+
             self.end = group.end;
             self.durable = group.durable;
             self.clean_end = group.flags & CLEAN_END != 0;
         }
-        if self.end == HEAD_BYTES && self.fault.is_none() {
-            self.fault = Some(Fault {
+
+        // Every segment is created with a first group, so a bare head is damage.
+        if self.end == HEAD_BYTES && self.corruption.is_none() {
+            self.corruption = Some(Corruption {
                 offset: self.end as u64,
                 damage: Damage::Group,
             });
@@ -284,11 +290,11 @@ impl Scan {
         let found = self.end as u64;
         let behind = Damage::Length(end);
         if found < end {
-            let fault = self.fault.unwrap_or(Fault {
+            let corruption = self.corruption.unwrap_or(Corruption {
                 offset: found,
                 damage: behind,
             });
-            return Err(self.damaged(fault.offset, fault.damage));
+            return Err(self.damaged(corruption.offset, corruption.damage));
         }
         if found > end {
             return Err(self.damaged(end, behind));
@@ -301,16 +307,16 @@ impl Scan {
 
     /// Checks the end of the last segment: only what was never durable may be incomplete.
     fn check_tail(&self) -> Result<(), LogError> {
-        let Some(fault) = self.fault else {
+        let Some(corruption) = self.corruption else {
             return Ok(());
         };
         let torn = self.end > HEAD_BYTES
-            && fault.damage.may_be_torn()
+            && corruption.damage.may_be_torn()
             && !was_durable(&self.file, self.end, self.head.salt);
         if torn {
             Ok(())
         } else {
-            Err(self.damaged(fault.offset, fault.damage))
+            Err(self.damaged(corruption.offset, corruption.damage))
         }
     }
 

@@ -107,6 +107,7 @@ impl Segment {
             allocated: 0,
             ahead: 0,
         };
+
         let head = Head {
             number,
             previous_end,
@@ -122,6 +123,7 @@ impl Segment {
         group.state(state);
         segment.append(group, 0)?;
         segment.sync()?;
+
         fs::rename(&unfinished, &segment.path).map_err(LogError::io("renaming", &unfinished))?;
         sync_dir(dir)?;
         Ok(segment)
@@ -141,6 +143,7 @@ impl Segment {
     ) -> Result<Self, LogError> {
         let opened = OpenOptions::new().write(true).open(&path);
         let mut file = opened.map_err(LogError::io("opening", &path))?;
+
         let len = content.len() as u64;
         let doubtful = durable.min(len);
         let written = file
@@ -148,6 +151,7 @@ impl Segment {
             .and_then(|()| file.seek(SeekFrom::Start(doubtful)))
             .and_then(|_| file.write_all(&content[doubtful as usize..]));
         written.map_err(LogError::io("writing", &path))?;
+
         let mut segment = Self {
             file,
             path,

@@ -125,10 +125,12 @@ impl Shared {
                 "cannot append more than 1 GiB to the log at once",
             ));
         }
+
         let mut inner = self.open()?;
         let before = inner.memory.state.last;
         for entry in &entries {
             if let Err(gap) = inner.memory.push(entry.clone()) {
+                // An append takes effect as a whole or not at all.
                 inner.memory.truncate_after(before);
                 return Err(io::Error::new(io::ErrorKind::InvalidInput, gap));
             }
@@ -231,7 +233,7 @@ impl Shared {
         }
     }
 
-    /// Waits for work, and if something is `unsettled` for no longer than `idle`.
+    /// Waits for work. While written data is `unsettled`, it waits for at most `idle`.
     pub(super) fn next_work(&self, unsettled: bool, idle: Duration) -> Work {
         let mut inner = self.inner.lock();
         let mut timed_out = false;
@@ -249,6 +251,7 @@ impl Shared {
                     committed: inner.take_committed(),
                 };
             }
+
             if unsettled || inner.committed_changed {
                 inner.waiting = Waiting::Briefly;
                 timed_out = self.work.wait_for(&mut inner, idle).timed_out();

@@ -11,7 +11,7 @@ use super::writer::{Serving, Writer};
 use crate::simulation::Machine;
 
 /// Between two looks at the queue.
-const LOOK: Duration = Duration::from_millis(1);
+const POLL_PERIOD: Duration = Duration::from_millis(1);
 
 /// Writes until the log is closed.
 pub(super) async fn run(writer: Writer, machine: &dyn Machine) {
@@ -19,8 +19,8 @@ pub(super) async fn run(writer: Writer, machine: &dyn Machine) {
     let mut quiet = Duration::ZERO;
     loop {
         if serving.shared.is_quiet() {
-            quiet += LOOK;
-            sleep(LOOK).await;
+            quiet += POLL_PERIOD;
+            sleep(POLL_PERIOD).await;
             if quiet < serving.idle {
                 continue;
             }

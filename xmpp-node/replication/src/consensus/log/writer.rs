@@ -98,6 +98,7 @@ impl Serving {
             synced,
             must_exist: _,
         } = options;
+
         let mut files = Files {
             dir,
             active,
@@ -111,6 +112,7 @@ impl Serving {
             trash: Trash::default(),
         };
         files.active.write_ahead(ahead_bytes);
+
         Self {
             shared,
             files,
@@ -131,10 +133,11 @@ impl Serving {
         if !matches!(work, Work::Write { .. }) {
             self.shared.answer_all();
         }
+
         let is_sync =
             |operation: &Operation| matches!(operation, Operation::Sync { rolls: false, .. });
         let (operations, result) = match work {
-            // These are no syncs that a stanza waits for, so they stay out of the statistics.
+            // No stanza waits for these syncs, so they stay out of the statistics.
             Work::Write {
                 operations,
                 committed: None,
@@ -158,6 +161,7 @@ impl Serving {
                 failed @ Err(_) => (Vec::new(), failed),
             },
         };
+
         match result {
             Ok(()) => {
                 let end = self.files.state.last.next_index();
@@ -209,6 +213,7 @@ impl Files {
         if self.active.len() >= self.segment_bytes || operations.iter().any(rolls) {
             self.roll()?;
         }
+
         self.active.begin(&mut self.group);
         for operation in operations {
             self.add(operation);
@@ -218,6 +223,7 @@ impl Files {
         self.sync()?;
         let entries = operations.iter().flat_map(Operation::entries);
         trace::passed(Step::Synced, entries.map(encoding::payload));
+
         let voted = operations
             .iter()
             .any(|operation| matches!(operation, Operation::Vote { .. }));
@@ -304,10 +310,12 @@ impl Files {
         if self.active.is_dirty() {
             self.sync()?;
         }
+
         let number = self.active.number() + 1;
         let end = self.active.len();
         let mut next = Segment::create(&self.dir, number, end, &self.state, &mut self.group)?;
         next.write_ahead(self.ahead_bytes);
+
         let full = std::mem::replace(&mut self.active, next);
         let path = full.path().to_path_buf();
         full.seal(&mut self.group)?;
@@ -325,6 +333,7 @@ impl Files {
         let purged_end = self.state.purged.next_index();
         let mut deleted = false;
         while let Some(segment) = self.sealed.pop_front_if(|it| it.live_end <= purged_end) {
+            // The open file keeps its blocks, so that the trash can free them in steps.
             let file = File::options().write(true).open(&segment.path);
             remove(&segment.path)?;
             if let Ok(file) = file {

@@ -64,6 +64,7 @@ impl Memory {
                 self.run
             )
         };
+
         if answer.twin {
             return Some("another process runs as the same member".to_owned());
         }
@@ -76,6 +77,7 @@ impl Memory {
         {
             return Some(later(logged.0));
         }
+
         let known = answer.known.as_ref()?;
         let same = known.run == self.run && known.is_process(self.process);
         if known.run >= self.run && !same {
