@@ -108,7 +108,8 @@ impl Bridge {
             }
             return;
         };
-        let (host, node) = (stream.host, stream.node.upgrade());
+        let host = stream.host;
+        let node = stream.node.upgrade();
         let Some(node) = node else {
             self.stream = None;
             return;
@@ -184,7 +185,8 @@ impl Bridge {
         if *node.streams.welcome.borrow() == Welcome::Shut {
             return false;
         }
-        let (applied, proposals) = (&node.streams.applied, &node.streams.proposals);
+        let applied = &node.streams.applied;
+        let proposals = &node.streams.proposals;
         let router = applied.router();
         let found = router.session(stream.session);
         let served = found.filter(|found| found.is_served_by(applied.run(), stream.request));
@@ -212,7 +214,8 @@ impl Bridge {
             stream.cursor = Some(session.queue.confirmed());
             if !stream.resumes {
                 self.session = Some(stream.session);
-                (self.received, self.confirmed) = (0, 0);
+                self.received = 0;
+                self.confirmed = 0;
                 // Nobody knows what became of them. If they were sent again, they might be doubled.
                 self.unconfirmed.clear();
                 around.oracle.new_session(self.name);
@@ -257,7 +260,8 @@ impl Bridge {
                 let to = around.names[around.random.usize(0..around.names.len())];
                 let number = around.oracle.next_number();
                 let body = "x".repeat(around.random.usize(0..400));
-                let (from, to) = (domain(self.name), domain(to));
+                let from = domain(self.name);
+                let to = domain(to);
                 let text = format!(
                     "<message from='{from}' to='{to}' id='{number}'><body>{body}</body></message>"
                 );
@@ -276,7 +280,8 @@ impl Bridge {
 impl Stream {
     /// The node notices that the stream is over.
     fn detach(&self, node: &Node) {
-        let (applied, proposals) = (&node.streams.applied, &node.streams.proposals);
+        let applied = &node.streams.applied;
+        let proposals = &node.streams.proposals;
         applied.unwatch_session(self.session, &self.signal);
         if self.cursor.is_none() && proposals.withdraw(self.request) {
             return;

@@ -161,7 +161,8 @@ impl Chat {
             send("<presence/>", None);
         } else if talks && user.sent < MESSAGES && self.random.u8(..20) == 0 {
             user.sent += 1;
-            let (to, body) = (USERS[(at + 1) % USERS.len()], format!("{at}-{}", user.sent));
+            let to = USERS[(at + 1) % USERS.len()];
+            let body = format!("{at}-{}", user.sent);
             send(
                 &format!(
                     "<message type='chat' to='{to}@{DOMAIN}'><body>{body}</body></message><r xmlns='{}'/>",
@@ -242,7 +243,8 @@ impl Chat {
                         "the archive of {} lacks {lost:?}",
                         USERS[at]
                     );
-                    (self.users[at].has_page, self.pages) = (true, self.pages + 1);
+                    self.users[at].has_page = true;
+                    self.pages += 1;
                 }
                 _ => {}
             }
@@ -272,7 +274,8 @@ impl Chat {
             let chat = world.chat.as_mut().expect("it chats");
             chat.only = Some(host);
             for user in &mut chat.users {
-                (user.stream, user.has_page) = (None, false);
+                user.stream = None;
+                user.has_page = false;
             }
             world.until("each archive is read", 30_000, |world| {
                 world

@@ -61,7 +61,8 @@ fn a_cluster_at_rest_leaves_heartbeats_out_only_if_its_timeouts_allow_it() {
         });
         let follower = &world.hosts[(leader + 1) % world.hosts.len()];
         let contact = Arc::clone(&follower.node().expect("it runs").streams.contact);
-        let (clock, mut longest) = (follower.handle().expect("it runs"), 0);
+        let clock = follower.handle().expect("it runs");
+        let mut longest = 0;
         for _ in 0..MILLISECONDS {
             world.step(false);
             let _its_time = clock.enter();
@@ -165,7 +166,8 @@ fn a_follower_that_gets_committed_entries_syncs_several_at_once() {
     let (mut world, leader) = settled(Timing::default());
     let slower = (leader + 1) % world.hosts.len();
     let node = Arc::clone(world.hosts[slower].node().expect("it runs"));
-    let (from, to) = (world.hosts[slower].address, world.hosts[leader].address);
+    let from = world.hosts[slower].address;
+    let to = world.hosts[leader].address;
     for host in &mut world.hosts {
         host.has_slow_syncs = false;
     }
@@ -192,7 +194,8 @@ fn a_follower_that_gets_committed_entries_syncs_several_at_once() {
     }
 
     let after = counts();
-    let (syncs, entries) = (after.0 - before.0, after.1 - before.1);
+    let syncs = after.0 - before.0;
+    let entries = after.1 - before.1;
     println!("{syncs} syncs for {entries} entries");
     assert!(4 * syncs < 3 * entries);
 }

@@ -45,7 +45,8 @@ fn node(world: &World, host: usize) -> Arc<Node> {
 /// Nothing gets from this machine to the distant ones, or back.
 fn cut_off_from_far(world: &World, host: usize) {
     for far in FAR {
-        let (one, other) = (world.hosts[host].address, world.hosts[far].address);
+        let one = world.hosts[host].address;
+        let other = world.hosts[far].address;
         world.network.way(one, other, |way| way.blocked = true);
         world.network.way(other, one, |way| way.blocked = true);
     }

@@ -108,7 +108,8 @@ impl Faults {
             self.calm_since = now;
         }
         let calm = now - self.calm_since >= CALM;
-        let (happens, mut random) = (self.random.u64(0..self.gap) == 0, self.random.fork());
+        let happens = self.random.u64(0..self.gap) == 0;
+        let mut random = self.random.fork();
         self.tell(world, calm, &mut random);
         let wants_calm = match self.story {
             Story::Copied { at, .. } => now > at + 3000,
@@ -184,7 +185,8 @@ impl Faults {
                 "joins"
             }
             84..100 if matches!(self.story, Story::Untold) && up => {
-                let (from, to) = (&world.hosts[host].dir, copied(world));
+                let from = &world.hosts[host].dir;
+                let to = copied(world);
                 copy(from, &to).expect("a copy");
                 self.story = Story::Copied { host, at: now };
                 return;

@@ -37,10 +37,12 @@ fn nodes_with_different_histories_do_not_all_serve() {
 /// Makes two histories, and lets them meet. Returns a summary.
 fn part(seed: u64) -> String {
     let mut random = fastrand::Rng::with_seed(seed);
-    let (short, long) = (random.usize(1..10), random.usize(20..40));
-    let (first, second) = match seed.is_multiple_of(2) {
-        true => (long, short),
-        false => (short, long),
+    let short = random.usize(1..10);
+    let long = random.usize(20..40);
+    let (first, second) = if seed.is_multiple_of(2) {
+        (long, short)
+    } else {
+        (short, long)
     };
     let mut world = World::of(seed, Some(3), Setup::default());
     // The level rises, and all members get that on their disks.
@@ -50,10 +52,8 @@ fn part(seed: u64) -> String {
     world.hosts[FORGETS].kill();
     add_user(&mut world, KEEPS, Liveness::USER);
     world.hosts.iter_mut().for_each(Host::kill);
-    let (dir, old) = (
-        world.hosts[FORGETS].dir.clone(),
-        world.dir.path().join("copy"),
-    );
+    let dir = world.hosts[FORGETS].dir.clone();
+    let old = world.dir.path().join("copy");
     copy(&dir, &old).expect("a copy");
     write(&mut world, KEEPS, "first", first);
     world.hosts.iter_mut().for_each(Host::kill);

@@ -188,7 +188,8 @@ impl Host {
             .expect("a runtime");
         let stop = CancellationToken::new();
         let ended = Arc::new(Mutex::new(None));
-        let (result, shutdown) = (Arc::clone(&ended), stop.clone());
+        let result = Arc::clone(&ended);
+        let shutdown = stop.clone();
         runtime.spawn(async move {
             let how = xmpp_node::run(settings, shutdown).await;
             *result.lock() = Some(how);

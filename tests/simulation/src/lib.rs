@@ -142,7 +142,8 @@ struct Announce(u64);
 impl Drop for Announce {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            let (seed, thread) = (self.0, std::thread::current());
+            let seed = self.0;
+            let thread = std::thread::current();
             let test = thread.name().unwrap_or("simulation");
             eprintln!(
                 "seed {seed} failed: XMPP_SIM_SEED={seed} XMPP_SIM_SEEDS=1 cargo test --lib {test}"

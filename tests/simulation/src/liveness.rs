@@ -114,9 +114,10 @@ impl Liveness {
 
     /// The nodes that serve a client, once no client is logging in.
     pub(super) fn clients(&self) -> usize {
-        match self.visitors.iter().all(Visitor::is_in) {
-            true => self.visitors.len(),
-            false => 0,
+        if self.visitors.iter().all(Visitor::is_in) {
+            self.visitors.len()
+        } else {
+            0
         }
     }
 
@@ -157,23 +158,27 @@ impl Liveness {
             "a majority can talk, and no node has served for {} ms",
             self.outage
         );
-        let (round_trips, recovery) = (network.distances().round_trips, self.limit(RECOVERY));
+        let round_trips = network.distances().round_trips;
+        let recovery = self.limit(RECOVERY);
         let (known, used_to) = &mut self.distances;
         if *known != round_trips {
-            (*known, *used_to) = (round_trips, now + recovery);
+            *known = round_trips;
+            *used_to = now + recovery;
         }
         let faultless = verdict.all && now >= *used_to;
         self.stability(now, hosts, &ready, faultless)?;
-        match now.is_multiple_of(PERIOD) {
-            true => self.states(hosts, &ready),
-            false => Ok(()),
+        if now.is_multiple_of(PERIOD) {
+            self.states(hosts, &ready)
+        } else {
+            Ok(())
         }
     }
 
     /// Keeps a client at each node, and checks that clients get in and may stay.
     fn streams(&mut self, hosts: &[Host], ready: &[bool], verdict: &Verdict) -> Result<()> {
         for mut visitor in std::mem::take(&mut self.visitors) {
-            let (at, name) = (visitor.host, &hosts[visitor.host].name);
+            let at = visitor.host;
+            let name = &hosts[visitor.host].name;
             if let Some(end) = visitor.step() {
                 ensure!(
                     !verdict.healthy[at],
@@ -187,9 +192,10 @@ impl Liveness {
                 "{name} has said \"ready\" for {} ms, and has not let a client in",
                 visitor.waited
             );
-            match visitor.leaves && visitor.is_in() {
-                true => visitor.leave(),
-                false => self.visitors.push(visitor),
+            if visitor.leaves && visitor.is_in() {
+                visitor.leave()
+            } else {
+                self.visitors.push(visitor)
             }
         }
         for (at, ready) in ready.iter().enumerate() {
@@ -213,7 +219,9 @@ impl Liveness {
         let Some(node) = host.node() else {
             return Ok(false);
         };
-        let (name, most, longest) = (&host.name, self.limit(READY), self.limit(SERVICE));
+        let name = &host.name;
+        let most = self.limit(READY);
+        let longest = self.limit(SERVICE);
         let watched = self.nodes.entry(at).or_default();
         if !watched.node.ptr_eq(&Arc::downgrade(node)) {
             *watched = Watched {
@@ -313,7 +321,8 @@ impl Liveness {
             }
             if let Some(time) = self.differing.get_mut(&pair) {
                 *time += PERIOD * u64::from(ready[one] && ready[other]);
-                let (one, other) = (&hosts[one].name, &hosts[other].name);
+                let one = &hosts[one].name;
+                let other = &hosts[other].name;
                 ensure!(
                     *time <= most,
                     "{one} and {other} have said \"ready\" for {time} ms with different states"

@@ -271,7 +271,8 @@ impl Inner {
                 continue;
             }
             if self.loses(there.loss(true)) || self.loses(back.loss(false)) {
-                (call.due, call.again) = (self.now + call.again, 2 * call.again);
+                call.due = self.now + call.again;
+                call.again *= 2;
                 self.calls.push(call);
                 continue;
             }
@@ -314,7 +315,8 @@ impl Inner {
                 let Some(connection) = self.connections.get(&id) else {
                     break;
                 };
-                let (from, to) = (connection.ends[1 - end].at, connection.ends[end].at);
+                let from = connection.ends[1 - end].at;
+                let to = connection.ends[end].at;
                 let way = self.way_between(from, to);
                 let now = self.now;
                 if way.blocked || !self.connections[&id].ends[end].is_due(now) {
@@ -367,7 +369,8 @@ impl Inner {
         let Some(connection) = self.connections.get(&id) else {
             return;
         };
-        let (from, to) = (connection.ends[end].at, connection.ends[1 - end].at);
+        let from = connection.ends[end].at;
+        let to = connection.ends[1 - end].at;
         let due = self.arrival(from, to);
         if let Some(connection) = self.connections.get_mut(&id) {
             connection.ends[end].open = false;

@@ -207,7 +207,8 @@ impl Remote {
     }
 
     fn end_fault(&mut self, world: &World) {
-        (self.fault_until, self.has_disappeared) = (None, false);
+        self.fault_until = None;
+        self.has_disappeared = false;
         self.set_ways(world, false);
         self.cut.clear();
         if !self.host.is_up() {
@@ -226,9 +227,10 @@ impl Remote {
     fn start_links(&mut self, world: &World) {
         let mut records = self.internet.records.lock();
         records.insert(DOMAIN, world.hosts.iter().map(|it| it.address).collect());
-        match self.has_disappeared {
-            true => records.remove(REMOTE),
-            false => records.insert(REMOTE, vec![self.host.address]),
+        if self.has_disappeared {
+            records.remove(REMOTE)
+        } else {
+            records.insert(REMOTE, vec![self.host.address])
         };
         drop(records);
         self.started.retain(|it| it.strong_count() > 0);
@@ -242,7 +244,8 @@ impl Remote {
                 continue;
             }
             self.started.push(Arc::downgrade(node));
-            let (node, address) = (Arc::clone(node), SocketAddr::new(host.address, PORT));
+            let node = Arc::clone(node);
+            let address = SocketAddr::new(host.address, PORT);
             let internet = Arc::clone(&self.internet);
             host.run(async move {
                 let links = Links::new(Arc::clone(&node.federation), internet);
@@ -265,7 +268,8 @@ impl Remote {
             all_nodes(it, is_drained)
         });
         for user in &mut of_mut(world).users {
-            (user.stream, user.reads) = (None, true);
+            user.stream = None;
+            user.reads = true;
         }
         world.until("the users have read their messages", 30_000, |world| {
             all_nodes(world, |node| {
@@ -276,7 +280,8 @@ impl Remote {
             })
         });
         let Self { users, faults, .. } = of(world);
-        let (mut delivered, mut duplicates) = (0, 0);
+        let mut delivered = 0;
+        let mut duplicates = 0;
         for (sender, recipient) in users.iter().zip(users.iter().rev()) {
             let mut seen = BTreeSet::new();
             let first: Vec<_> = recipient
@@ -364,9 +369,11 @@ async fn listen(node: &Node, address: SocketAddr) {
         let Some((permit, unauthenticated)) = admitted.filter(|_| is_open) else {
             continue;
         };
-        let (federation, stop) = (Arc::clone(&node.federation), node.stop.clone());
+        let federation = Arc::clone(&node.federation);
+        let stop = node.stop.clone();
         tokio::spawn(stop.run_until_cancelled_owned(async move {
-            let (_permit, deadline) = (permit, Instant::now() + Duration::from_secs(10));
+            let _permit = permit;
+            let deadline = Instant::now() + Duration::from_secs(10);
             let securing = incoming::secure(socket, false, &federation, &unauthenticated);
             if let Ok(Ok(Some(socket))) = timeout_at(deadline, securing).await {
                 let chain = socket.get_ref().1.peer_certificates().unwrap_or_default();

@@ -166,7 +166,8 @@ fn a_leader_that_hears_one_follower_again_before_the_other_ends_no_stream() {
         let leader = trial.leader();
         let block = |trial: &Trial, distance: usize, blocked: bool| {
             let World { hosts, network, .. } = &trial.world;
-            let (from, to) = (&hosts[(leader + distance) % 3], &hosts[leader]);
+            let from = &hosts[(leader + distance) % 3];
+            let to = &hosts[leader];
             network.way(from.address, to.address, |way| way.blocked = blocked);
         };
 
@@ -284,7 +285,8 @@ fn a_flood_of_log_ins_causes_no_election() {
 #[test]
 fn a_flood_of_log_ins_gets_in_while_the_leader_is_replaced() {
     let mut trial = cluster(Distances::equal(40));
-    let (leader, follower) = (trial.leader(), trial.follower());
+    let leader = trial.leader();
+    let follower = trial.follower();
     trial.cause(Fault::Flood, follower, 0);
     trial.pass(50);
     trial.cause(Fault::PowerCut, leader, 3000);

@@ -78,9 +78,10 @@ impl Trial {
     pub(super) fn run(seed: u64) -> String {
         let mut random = fastrand::Rng::with_seed(seed);
         let distances = |random: &mut fastrand::Rng| {
-            let distances = match random.bool() {
-                true => Distances::any(random),
-                false => Distances::default(),
+            let distances = if random.bool() {
+                Distances::any(random)
+            } else {
+                Distances::default()
             };
             println!("{distances:?}");
             distances
@@ -195,7 +196,8 @@ impl Trial {
         }
         world.network.heal();
         for (fault, host, start, _) in &self.faults {
-            let (count, one) = (world.hosts.len(), world.hosts[*host].address);
+            let count = world.hosts.len();
+            let one = world.hosts[*host].address;
             for distance in 1..count {
                 let other = world.hosts[(host + distance) % count].address;
                 let (out, into) = fault.losses(now - start, distance == 1);

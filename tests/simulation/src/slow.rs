@@ -22,10 +22,12 @@ fn a_slow_member_neither_keeps_the_log_nor_the_others_waiting() {
     let mut world = World::new(1);
     let leader = world.leader().expect("the cluster is complete");
     let slow = (leader + 1) % world.hosts.len();
-    let (from, to) = (world.hosts[leader].address, world.hosts[slow].address);
+    let from = world.hosts[leader].address;
+    let to = world.hosts[slow].address;
     world.network.way(from, to, |way| way.rate = RATE);
     let end = world.now + SLOW;
-    let (mut longest, mut written) = (0, 0);
+    let mut longest = 0;
+    let mut written = 0;
     while world.now < end {
         let before = world.read();
         for _ in 0..1000 {
@@ -81,7 +83,8 @@ fn snapshots_to_catch_up(away: usize) -> usize {
             node.consensus.configure(&put).await.expect("a user");
         }
     });
-    let (from, to) = (world.hosts[leader].address, world.hosts[slow].address);
+    let from = world.hosts[leader].address;
+    let to = world.hosts[slow].address;
     world.hosts[slow].kill();
     (0..away).for_each(|_| world.step(true));
     assert!(world.read() > 1000, "the other two do not serve");
@@ -122,7 +125,8 @@ fn a_new_leader_changes_no_members_before_an_entry_of_its_term_is_committed() {
     world.hosts[gone].kill();
     world.hosts[leader].kill();
     // The only other voter answers heartbeats long before it has the new leader's first entry.
-    let (from, to) = (world.hosts[leader].address, world.hosts[behind].address);
+    let from = world.hosts[leader].address;
+    let to = world.hosts[behind].address;
     world.network.way(from, to, |way| way.rate = 5 * RATE);
     world.start(leader);
     world.start(behind);

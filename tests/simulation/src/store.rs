@@ -35,7 +35,8 @@ struct Content {
 
 /// Opens the store of the running node in this directory.
 pub(crate) fn open(dir: &Path) -> Result<Arc<dyn Database>, Error> {
-    let (file, mut content) = (dir.join("batches"), Content::default());
+    let file = dir.join("batches");
+    let mut content = Content::default();
     let bytes = fs::read(&file).unwrap_or_default();
     let mut rest = &bytes[..];
     while !rest.is_empty() {
@@ -66,9 +67,10 @@ impl Content {
 
 impl Simulated {
     fn content(&self) -> Result<MutexGuard<'_, Content>, Error> {
-        match here(|here| here.now < here.store.fails) {
-            true => Err(Error::Failed("a simulated error".to_owned())),
-            false => Ok(self.1.lock()),
+        if here(|here| here.now < here.store.fails) {
+            Err(Error::Failed("a simulated error".to_owned()))
+        } else {
+            Ok(self.1.lock())
         }
     }
 }

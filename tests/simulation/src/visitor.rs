@@ -87,9 +87,10 @@ impl Visitor {
     /// Goes on with the log-in, and leaves what comes after it to the caller. Returns whether the
     /// stream is still open.
     pub(super) fn goes_on(&mut self) -> bool {
-        match self.is_in() {
-            true => self.client.end.is_none() && self.node.strong_count() > 0,
-            false => self.step().is_none(),
+        if self.is_in() {
+            self.client.end.is_none() && self.node.strong_count() > 0
+        } else {
+            self.step().is_none()
         }
     }
 

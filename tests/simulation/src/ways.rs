@@ -90,9 +90,10 @@ impl Way {
 
     /// Percent of the packets that are lost, of those to the peer port or of the others.
     pub(super) fn loss(&self, to_port: bool) -> u8 {
-        match to_port && self.firewall == Firewall::Drops {
-            true => 100,
-            false => self.loss,
+        if to_port && self.firewall == Firewall::Drops {
+            100
+        } else {
+            self.loss
         }
     }
 }
@@ -121,9 +122,10 @@ impl Retransmission {
     /// Milliseconds until the packet comes again, unless it arrives now.
     pub(super) fn delay(&mut self, packet: &Packet) -> Option<u64> {
         let timeout = RTO_MIN + packet.round_trip;
-        self.unacknowledged = match packet.is_acknowledged {
-            true => None,
-            false => self.unacknowledged.or(Some(packet.now)),
+        self.unacknowledged = if packet.is_acknowledged {
+            None
+        } else {
+            self.unacknowledged.or(Some(packet.now))
         };
         // After its timeout, a sender repeats its oldest packet and sends nothing new.
         let timed_out = |since| packet.now > since + timeout;
@@ -132,9 +134,10 @@ impl Retransmission {
             return None;
         }
         self.losses += 1;
-        Some(match self.losses == 1 && packet.is_overtaken {
-            true => packet.round_trip,
-            false => timeout << (self.losses - 1).min(9),
+        Some(if self.losses == 1 && packet.is_overtaken {
+            packet.round_trip
+        } else {
+            timeout << (self.losses - 1).min(9)
         })
     }
 }

@@ -70,9 +70,10 @@ impl World {
     /// A cluster at rest, of so many new nodes.
     pub(super) fn of(seed: u64, nodes: Option<usize>, setup: Setup) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
-        let dir = match has_room(MEMORY) {
-            true => tempfile::tempdir_in(MEMORY),
-            false => tempfile::tempdir(),
+        let dir = if has_room(MEMORY) {
+            tempfile::tempdir_in(MEMORY)
+        } else {
+            tempfile::tempdir()
         };
         let mut world = Self {
             now: 0,
@@ -180,7 +181,8 @@ impl World {
         let original = &self.hosts[host];
         let tls = Arc::clone(&original.tls);
         let mut twin = Host::new(&original.name, address, dir, tls, &self.network, random);
-        (twin.newest, twin.region) = (original.newest, original.region);
+        twin.newest = original.newest;
+        twin.region = original.region;
         let seeds: Vec<SocketAddr> = self.hosts.iter().map(Host::peer).collect();
         twin.start(&self.setup, &seeds);
         self.twin = Some(twin);
@@ -256,7 +258,8 @@ impl World {
         faults.end(&mut self);
 
         // A removal that was asked for just before may still be under way.
-        let (began, mut complete_since) = (self.now, self.now);
+        let began = self.now;
+        let mut complete_since = self.now;
         while self.now < (complete_since + STEADY).min(began + REST / 2) {
             self.step(false);
             if !self.is_complete() {
@@ -268,13 +271,15 @@ impl World {
         }
         self.until("all are members again", REST / 2, Self::is_complete);
         let settled = self.now - began - STEADY;
-        let chat = match self.chat.is_some() {
-            true => Chat::end(&mut self) + ", ",
-            false => String::new(),
+        let chat = if self.chat.is_some() {
+            Chat::end(&mut self) + ", "
+        } else {
+            String::new()
         };
-        let remote = match self.remote.is_some() {
-            true => Remote::end(&mut self) + ", ",
-            false => String::new(),
+        let remote = if self.remote.is_some() {
+            Remote::end(&mut self) + ", "
+        } else {
+            String::new()
         };
         format!(
             "{chat}{remote}{}, in order after {settled} ms; {faults}",

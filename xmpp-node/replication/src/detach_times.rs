@@ -76,27 +76,29 @@ impl DetachTimes {
 
     /// The times of Jitsi's clients on a node with these times.
     pub fn for_jitsi(self) -> Self {
-        match self.extends {
-            true => Self {
+        if self.extends {
+            Self {
                 usual: JITSI_TIMEOUT,
                 most: self.most.max(JITSI_TIMEOUT),
                 extends: false,
                 ..self
-            },
-            false => self,
+            }
+        } else {
+            self
         }
     }
 
     /// The times of jicofo and the videobridges on a node with these times.
     pub fn for_jitsi_programs(self) -> Self {
-        match self.extends {
-            true => Self {
+        if self.extends {
+            Self {
                 usual: JITSI_PROGRAM_TIMEOUT,
                 most: self.most.max(JITSI_TIMEOUT),
                 after_failure: JITSI_TIMEOUT.as_secs() as u32,
                 ..self
-            },
-            false => self,
+            }
+        } else {
+            self
         }
     }
 
@@ -116,18 +118,20 @@ impl DetachTimes {
     /// granted, or that another node left it with; 0 if it began at a level without such times.
     pub fn attached(&self, had: u32) -> u32 {
         let had = self.detached(had);
-        match self.extends && (had == 0 || had == self.granted(None)) {
-            true => self.after_failure,
-            false => had,
+        if self.extends && (had == 0 || had == self.granted(None)) {
+            self.after_failure
+        } else {
+            had
         }
     }
 
     /// Like [`Self::attached`], for a session that may have got the short default before chat was
     /// enabled.
     pub fn resumed(&self, had: u32) -> u32 {
-        match self.extends && u64::from(had) == Timing::default().detach_timeout.as_secs() {
-            true => self.after_failure,
-            false => self.attached(had),
+        if self.extends && u64::from(had) == Timing::default().detach_timeout.as_secs() {
+            self.after_failure
+        } else {
+            self.attached(had)
         }
     }
 
@@ -135,18 +139,20 @@ impl DetachTimes {
     /// time it has asked for.
     pub fn left(&self, attached: u32, can_sleep: bool) -> u32 {
         let is_long = self.extends && self.usual == LONG_TIMEOUT;
-        match is_long && (can_sleep || attached == AFTER_NODE_FAILURE) {
-            true => AFTER_NODE_FAILURE,
-            false => self.detached(attached),
+        if is_long && (can_sleep || attached == AFTER_NODE_FAILURE) {
+            AFTER_NODE_FAILURE
+        } else {
+            self.detached(attached)
         }
     }
 
     /// The time of a session whose stream ends while this node is healthy. A client can rely on it,
     /// so `<enabled/>` announces it.
     pub fn detached(&self, attached: u32) -> u32 {
-        match attached == AFTER_NODE_FAILURE || attached == self.after_failure {
-            true => self.granted(None),
-            false => attached,
+        if attached == AFTER_NODE_FAILURE || attached == self.after_failure {
+            self.granted(None)
+        } else {
+            attached
         }
     }
 }

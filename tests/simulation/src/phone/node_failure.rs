@@ -151,7 +151,8 @@ fn log_in(client: &mut Client, world: &mut World, host: usize, then: &str) {
 
 /// A client of juliet that has enabled XEP-0198 with these attributes.
 fn bound(world: &mut World, host: usize, resource: &str, attributes: &str) -> Client {
-    let (bind, sm) = (ns::BIND, ns::SM);
+    let bind = ns::BIND;
+    let sm = ns::SM;
     let announced = match attributes {
         RESUMABLE => "max='30'",
         _ => "<enabled",

@@ -16,7 +16,8 @@ pub(super) fn cluster() -> (World, usize, [Client; 3]) {
     Client::new().listen(&mut world, 2);
     let leader = world.leader().expect("the cluster is complete");
     let clients = [0, 1, 2].map(|number| {
-        let (user, host) = (format!("user{number}"), (leader + number) % 3);
+        let user = format!("user{number}");
+        let host = (leader + number) % 3;
         add_user(&mut world, host, &user);
         let mut client = Client::new();
         client.play(&script("desk", &user), &mut world, host, &mut Client::new());
@@ -28,7 +29,8 @@ pub(super) fn cluster() -> (World, usize, [Client; 3]) {
 /// One client writes to another, once in `apart` milliseconds. Returns the longest latency.
 fn write(world: &mut World, clients: &mut [Client; 3], [from, to]: [usize; 2], apart: u64) -> u64 {
     clients[to].bodies.clear();
-    let (mut sent, mut took) = (Vec::new(), Vec::new());
+    let mut sent = Vec::new();
+    let mut took = Vec::new();
     let end = world.now + TIMEOUT_MS;
     while took.len() < MESSAGES {
         if sent.len() < MESSAGES && world.now.is_multiple_of(apart) {

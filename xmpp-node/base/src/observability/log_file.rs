@@ -70,7 +70,8 @@ mod tests {
     #[test]
     fn a_file_is_continued_up_to_its_bound_and_is_never_left_open_to_others() {
         let dir = tempfile::tempdir().expect("a directory");
-        let (path, last) = (dir.path().join("n.log"), dir.path().join("n.log.1"));
+        let path = dir.path().join("n.log");
+        let last = dir.path().join("n.log.1");
         let size = |path: &Path| fs::metadata(path).map(|it| it.len()).ok();
         for (found, mode, now, kept) in [
             (None, 0, 0, None),

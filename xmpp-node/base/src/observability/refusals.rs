@@ -289,7 +289,8 @@ mod tests {
     #[test]
     fn the_same_failure_counts_up_and_another_one_begins_anew() {
         let refusals = Refusals::default();
-        let (one, two) = (source("10.0.0.1"), source("2001:db8::7"));
+        let one = source("10.0.0.1");
+        let two = source("2001:db8::7");
         refusals.note("cb1.test", WrongSecret, one, 1_000);
         refusals.note("cb1.test", WrongSecret, one, 2_000);
         // Not looked at, so the cause stays the one that is known.
@@ -312,7 +313,8 @@ mod tests {
     #[test]
     fn whose_secret_it_was_is_told_and_looked_for_one_at_a_time() {
         let refusals = Refusals::default();
-        let (from, elsewhere) = (source("10.0.0.1"), source("10.0.0.2"));
+        let from = source("10.0.0.1");
+        let elsewhere = source("10.0.0.2");
         refusals.note("cb1.test", WrongSecret, from, 1);
         assert!(refusals.may_search(Duration::ZERO));
         assert!(!refusals.may_search(Duration::ZERO));

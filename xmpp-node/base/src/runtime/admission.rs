@@ -117,7 +117,8 @@ impl Admission {
     /// stay open.
     pub fn set_connections(&self, total: usize, per_source: usize) {
         let bounds = &mut self.table().bounds;
-        (bounds.connections, bounds.connections_per_source) = (total, per_source);
+        bounds.connections = total;
+        bounds.connections_per_source = per_source;
     }
 
     /// Admits the connection of a bridge.
@@ -260,9 +261,10 @@ impl Table {
         let bounds = &self.bounds;
         let connections = self.per_source.get(&source).copied().unwrap_or_default();
         if connections >= bounds.connections_per_source {
-            return Err(Refused::Limit(match connections >= bounds.connections {
-                true => "connections",
-                false => "connections_per_address",
+            return Err(Refused::Limit(if connections >= bounds.connections {
+                "connections"
+            } else {
+                "connections_per_address"
             }));
         }
         let most = bounds.unauthenticated_per_source;

@@ -287,9 +287,10 @@ pub fn remove(path: &Path) -> Result<(), IdentityError> {
     {
         remove(&target)?;
     }
-    let removed = match path.is_dir() {
-        true => fs::remove_dir_all(path),
-        false => fs::remove_file(path),
+    let removed = if path.is_dir() {
+        fs::remove_dir_all(path)
+    } else {
+        fs::remove_file(path)
     };
     match removed {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(at(path)(error)),
@@ -351,9 +352,10 @@ fn forget(dir: &Path) -> Result<(), IdentityError> {
 /// Makes the creation of a file or directory durable.
 pub fn sync_parent(path: &Path) -> io::Result<()> {
     let parent = path.parent().unwrap_or(path);
-    let parent = match parent.as_os_str().is_empty() {
-        true => Path::new("."),
-        false => parent,
+    let parent = if parent.as_os_str().is_empty() {
+        Path::new(".")
+    } else {
+        parent
     };
     match File::open(parent) {
         // Then it was not created by this user.

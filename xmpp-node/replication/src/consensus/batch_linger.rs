@@ -104,8 +104,12 @@ mod tests {
     fn play(mut coming: Vec<(u64, usize)>, again: Option<fn(usize) -> u64>) -> (usize, u64) {
         let start = Instant::now();
         let mut linger = Linger::new(start);
-        let (mut gathered, mut in_flight) = (Vec::new(), (0, Vec::new()));
-        let (mut chunks, mut entries, mut paused, mut longest) = (0, 0, 0, 0);
+        let mut gathered = Vec::new();
+        let mut in_flight = (0, Vec::new());
+        let mut chunks = 0;
+        let mut entries = 0;
+        let mut paused = 0;
+        let mut longest = 0;
         let amount = |chunks: &[(u64, usize)]| Amount {
             chunks: chunks.len(),
             bytes: chunks.iter().map(|(_, bytes)| bytes).sum(),
@@ -126,7 +130,8 @@ mod tests {
             longest = longest.max(paused);
             if pause.is_none() {
                 linger.proposed(amount(&gathered), at(now));
-                (chunks, entries) = (chunks + gathered.len(), entries + 1);
+                chunks += gathered.len();
+                entries += 1;
                 in_flight = (now + COMMIT, std::mem::take(&mut gathered));
             }
         }

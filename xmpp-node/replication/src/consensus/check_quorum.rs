@@ -112,9 +112,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             Some(Remedy::HandOver(reason))
                 if now >= next_handover && consensus.is_dispensable() =>
             {
-                doublings = match now < next_handover + MAX_PAUSE {
-                    true => doublings.saturating_add(1),
-                    false => 0,
+                doublings = if now < next_handover + MAX_PAUSE {
+                    doublings.saturating_add(1)
+                } else {
+                    0
                 };
                 next_handover = now + backoff::delay(MIN_PAUSE, MAX_PAUSE, doublings);
                 consensus.hand_over(reason).await;
@@ -175,7 +176,9 @@ mod tests {
     #[test]
     fn a_leader_gives_up_only_after_a_time_that_grows_with_the_round_trip() {
         let ms = Duration::from_millis;
-        let (stays, steps_down, hands_over) = (None, Some(true), Some(false));
+        let stays = None;
+        let steps_down = Some(true);
+        let hands_over = Some(false);
         for (round_trip, lasting, expected) in [
             (0, [1100, 2300, 500, 4900], stays),
             (0, [1200, 0, 600, 0], steps_down),

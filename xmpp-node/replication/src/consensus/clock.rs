@@ -33,7 +33,8 @@ impl Clocks {
 
     /// In milliseconds since 1970.
     pub(super) fn now(&self) -> u64 {
-        let (told, now) = (self.0.lock(), Instant::now());
+        let told = self.0.lock();
+        let now = Instant::now();
         let others = told
             .values()
             .map(|(time, at)| time.saturating_add((now - *at).as_millis() as u64));
@@ -59,7 +60,9 @@ mod tests {
 
     #[test]
     fn one_wrong_clock_does_not_count() {
-        let (right, ahead, behind) = (1_000_000, 9_000_000, 5);
+        let right = 1_000_000;
+        let ahead = 9_000_000;
+        let behind = 5;
         for (own, others, expected) in [
             (ahead, &[][..], ahead),
             (right + 900, &[right, right], right + 900),

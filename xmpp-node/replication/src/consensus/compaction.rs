@@ -92,7 +92,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             queued,
         );
         if at_snapshot.0 != snapshot {
-            (at_snapshot, is_next) = ((snapshot, replies), false);
+            at_snapshot = (snapshot, replies);
+            is_next = false;
             *consensus.compaction.schedule.lock() = SnapshotSchedule::default();
         }
         let work = replies.saturating_sub(at_snapshot.1) * REPLY_BYTES;
@@ -121,10 +122,12 @@ fn need(consensus: &Consensus, snapshot: Option<u64>, grown: u64, enough: u64) -
         && consensus.comparison.may_compact()
         && !consensus.lagging.needs_log(snapshot);
 
-    match is_due {
-        false => Need::None,
-        true if grown > enough + enough / 2 || consensus.lagging.is_log_full() => Need::Overdue,
-        true => Need::Due,
+    if !is_due {
+        Need::None
+    } else if grown > enough + enough / 2 || consensus.lagging.is_log_full() {
+        Need::Overdue
+    } else {
+        Need::Due
     }
 }
 

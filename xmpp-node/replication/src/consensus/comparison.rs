@@ -225,9 +225,10 @@ impl Consensus {
         let mut known = self.comparison.known.lock();
         known.isolated = replies.is_empty() && members.len() > 1 && !self.contact.is_open();
         for reply in replies {
-            match reply.relation.differs() || reply.answer.stopped {
-                true => known.missing.insert(reply.id),
-                false => known.missing.remove(&reply.id),
+            if reply.relation.differs() || reply.answer.stopped {
+                known.missing.insert(reply.id)
+            } else {
+                known.missing.remove(&reply.id)
             };
         }
         known.missing.retain(|id| members.contains(id));

@@ -79,9 +79,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let failed = term.saturating_sub(last_led_term).clamp(1, MAX_TIMEOUTS);
         let timeout = timeout * u32::try_from(failed).unwrap_or(1);
         let first = alone && !consensus.election.backs(consensus.local.id);
-        let due = match first {
-            true => since,
-            false => since.max(consensus.lease_end().unwrap_or(since)) + timeout,
+        let due = if first {
+            since
+        } else {
+            since.max(consensus.lease_end().unwrap_or(since)) + timeout
         };
         let due = due.max(consensus.end_of_rival_backing().unwrap_or(due));
 
@@ -98,7 +99,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             }
         }
 
-        (since, jitter) = (Instant::now(), random.f64());
+        since = Instant::now();
+        jitter = random.f64();
     }
 }
 
@@ -107,7 +109,8 @@ impl Consensus {
     pub(super) fn renew_lease(&self, vote: &Vote) {
         if self.log.vote().is_none_or(|own| *vote >= own) {
             let mut remembered = self.election.remembered.lock();
-            (remembered.heartbeat, remembered.released) = (Some(Instant::now()), None);
+            remembered.heartbeat = Some(Instant::now());
+            remembered.released = None;
             remembered.backing.reset_chances();
         }
     }

@@ -93,9 +93,10 @@ impl FailureDetector {
         let suspect = |(node, since): (&u64, &Instant)| {
             // This node closes a silent link itself, to dial again. The member may only have
             // paused.
-            let patience = match consensus.peers.fell_silent(*node) {
-                true => consensus.contact.silence(),
-                false => CLOSED,
+            let patience = if consensus.peers.fell_silent(*node) {
+                consensus.contact.silence()
+            } else {
+                CLOSED
             };
             let over = consensus.is_silent(*node) || now - *since >= patience;
             let router = over.then(|| consensus.applied.router())?;
@@ -155,7 +156,8 @@ mod tests {
 
     #[test]
     fn a_member_without_sessions_is_searched_again_only_after_a_further_request() {
-        let (mut router, mut vacated) = (Router::new(), Vacated::default());
+        let mut router = Router::new();
+        let mut vacated = Vacated::default();
         for (index, (run, first)) in (1..).zip([(1, 1), (1, 2), (2, 1)]) {
             let header = ChunkHeader {
                 node: 7,

@@ -108,7 +108,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             _ = tick.tick(), if consensus.proposals.waiting().0 > 0 => {
                 let now_applied = consensus.applied.last_request();
                 if now_applied != applied || !consensus.proposals.is_in_flight() {
-                    (applied, last_progress) = (now_applied, Instant::now());
+                    applied = now_applied;
+                    last_progress = Instant::now();
                 } else if last_progress.elapsed() >= consensus.times().patience(STALL) {
                     debug!("proposals were not applied in time; resending them");
                     consensus.proposals.rewind();

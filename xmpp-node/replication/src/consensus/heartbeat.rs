@@ -64,9 +64,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 /// heartbeats.
 fn at_rest(timing: &Timing, period: Duration) -> Duration {
     let fits = BEATS_IN_TIMEOUT * 2 * timing.heartbeat <= timing.silence.min(timing.election_max);
-    match fits && period <= timing.heartbeat {
-        true => 2 * period,
-        false => period,
+    if fits && period <= timing.heartbeat {
+        2 * period
+    } else {
+        period
     }
 }
 
@@ -86,9 +87,10 @@ impl Consensus {
 
     /// Waits until work with this period is due, which is less often at rest.
     pub async fn next_tick(&self, period: Duration) {
-        let period = match self.rests.load(Ordering::Relaxed) {
-            true => at_rest(&self.timing, period),
-            false => period,
+        let period = if self.rests.load(Ordering::Relaxed) {
+            at_rest(&self.timing, period)
+        } else {
+            period
         };
         ticks::next(period).await;
     }

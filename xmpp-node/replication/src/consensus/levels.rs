@@ -334,7 +334,8 @@ mod tests {
 
     #[test]
     fn one_wait_covers_all_steps_and_starts_again_with_another_target() {
-        let (mut wait, start) = (Wait::default(), Instant::now());
+        let mut wait = Wait::default();
+        let start = Instant::now();
         for (second, target, due) in [
             (0, Some(4), None),
             (9, Some(6), None),

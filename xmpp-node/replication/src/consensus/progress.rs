@@ -118,12 +118,11 @@ impl Consensus {
         }
         // Until the others have confirmed it, it proposes nothing, and they may not know its
         // address.
-        let obstacle = match self.contact.is_open() && self.is_confirmed_member() {
-            true => {
-                let watched = self.progress.watched.lock();
-                watched.obstacle(&times)?
-            }
-            false => reason::NO_CONTACT,
+        let obstacle = if self.contact.is_open() && self.is_confirmed_member() {
+            let watched = self.progress.watched.lock();
+            watched.obstacle(&times)?
+        } else {
+            reason::NO_CONTACT
         };
         let hangs = syncing >= times.silence;
         Some(if hangs { reason::DISK_HANGS } else { obstacle })
@@ -137,7 +136,8 @@ mod tests {
 
     /// The obstacle after looks that are 100 ms apart, for so many milliseconds.
     fn after(milliseconds: u64, look: impl Fn(u64) -> Look) -> Option<&'static str> {
-        let (mut watched, start) = (Watched::default(), Instant::now());
+        let mut watched = Watched::default();
+        let start = Instant::now();
         for at in (0..=milliseconds).step_by(100) {
             watched.observe(look(at), start + Duration::from_millis(at));
         }
@@ -173,7 +173,8 @@ mod tests {
 
     #[test]
     fn a_pause_of_the_process_hardly_counts() {
-        let (mut lasting, start) = (Lasting::default(), Instant::now());
+        let mut lasting = Lasting::default();
+        let start = Instant::now();
         lasting.observe(true, start);
         let later = start + Duration::from_secs(60);
         assert_eq!(lasting.observe(true, later), MAX_SAMPLE_GAP);

@@ -45,7 +45,8 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
             (now, others.map(reached).collect())
         };
         if now.role == NodeRole::Leader && *resigned.borrow_and_update() == Some(now.term) {
-            (now.leader, now.role) = (None, NodeRole::Follower);
+            now.leader = None;
+            now.role = NodeRole::Follower;
         }
         consensus.peers.set_members(members);
         consensus.matched.set_voters(consensus.voters());

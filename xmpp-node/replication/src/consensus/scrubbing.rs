@@ -104,9 +104,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 /// The index of the last entry whose erasure must leave the disk at once. No later snapshot has
 /// that data.
 fn erased_at(router: &Router) -> u64 {
-    match router.level() >= Level::SCRUBBING {
-        true => incarnation::removed_at(router),
-        false => journal(router).erased_at(),
+    if router.level() >= Level::SCRUBBING {
+        incarnation::removed_at(router)
+    } else {
+        journal(router).erased_at()
     }
 }
 
@@ -128,9 +129,10 @@ async fn scrub(consensus: &Consensus) -> Option<()> {
         }
 
         if consensus.comparison.may_compact() && !consensus.lagging.needs_log(snapshot) {
-            match snapshot >= Some(through) {
-                true => consensus.raft.trigger().purge_log(through).await.ok()?,
-                false => consensus.compaction.request(through),
+            if snapshot >= Some(through) {
+                consensus.raft.trigger().purge_log(through).await.ok()?
+            } else {
+                consensus.compaction.request(through)
             }
         }
 

@@ -101,9 +101,10 @@ pub(super) async fn send(
 
 /// The timeout for the piece that ends at `end`.
 fn timeout(end: u64, total: u64) -> Duration {
-    match end < total {
-        true => TIMEOUT,
-        false => TIMEOUT + Duration::from_secs(total / INSTALLED_PER_SECOND),
+    if end < total {
+        TIMEOUT
+    } else {
+        TIMEOUT + Duration::from_secs(total / INSTALLED_PER_SECOND)
     }
 }
 

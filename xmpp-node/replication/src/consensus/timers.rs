@@ -172,9 +172,10 @@ impl Timers {
 
         // All occupants of a large room may be due at once, and each departure is sent to each
         // occupant. So they expire a few at a time.
-        let mut budget = match consensus.applied.last_request() < self.last_expire {
-            true => 0,
-            false => FAN_OUT,
+        let mut budget = if consensus.applied.last_request() < self.last_expire {
+            0
+        } else {
+            FAN_OUT
         };
         let expired = due(&mut self.detached, &detached, now, wait);
         for &(session, epoch, seconds) in &expired {
@@ -192,9 +193,10 @@ impl Timers {
         }
 
         let awake = u32::try_from(detached.len()).unwrap_or(u32::MAX);
-        match expired.is_empty() {
-            true => MAX_POSTPONED.min(PER_SLEEPER * sleepers + PER_AWAKE * awake),
-            false => Duration::ZERO,
+        if expired.is_empty() {
+            MAX_POSTPONED.min(PER_SLEEPER * sleepers + PER_AWAKE * awake)
+        } else {
+            Duration::ZERO
         }
     }
 
@@ -318,7 +320,8 @@ mod tests {
 
     #[test]
     fn what_is_due_is_due_again_after_a_second() {
-        let (mut times, start) = (HashMap::new(), Instant::now());
+        let mut times = HashMap::new();
+        let start = Instant::now();
         let mut due_at = |seconds, present: &[u32]| {
             let now = start + Duration::from_secs(seconds);
             due(&mut times, present, now, |_| Duration::from_secs(60))
@@ -357,7 +360,8 @@ mod tests {
     #[test]
     fn a_look_takes_time_linear_in_the_sessions() {
         let present: Vec<Key> = (0..2_000).map(Key).collect();
-        let (mut times, now) = (HashMap::new(), Instant::now());
+        let mut times = HashMap::new();
+        let now = Instant::now();
         for _ in 0..2 {
             due(&mut times, &present, now, |_| PROBE);
         }

@@ -72,7 +72,8 @@ mod tests {
     #[test]
     fn a_deleted_file_shrinks_in_steps_unless_it_has_another_name() -> anyhow::Result<()> {
         for (linked, steps) in [(false, [5, 4, 1]), (true, [5, 5, 5])] {
-            let (dir, mut trash) = (tempfile::tempdir()?, Trash::default());
+            let dir = tempfile::tempdir()?;
+            let mut trash = Trash::default();
             let path = dir.path().join("segment");
             let file = File::create(&path)?;
             file.set_len(5 * STEP_BYTES)?;

@@ -173,9 +173,10 @@ impl Account {
     /// proposed. The second, which guests, remote domains and throttled senders get, is kept
     /// until it is applied. So few answers are under way when their cost becomes known.
     pub async fn query_turn(&self) -> [Option<OwnedSemaphorePermit>; 2] {
-        let query = match self.is_guest() {
-            true => &self.shared.guest_query,
-            false => self.queries(1),
+        let query = if self.is_guest() {
+            &self.shared.guest_query
+        } else {
+            self.queries(1)
         };
 
         loop {
@@ -207,9 +208,10 @@ impl Account {
 
     /// The window that it shares with all guests, or with all remote domains.
     pub(super) fn common_window(&self) -> Option<&Arc<Semaphore>> {
-        match self.is_guest() {
-            true => Some(&self.shared.guests),
-            false => self.origin.as_ref().map(|it| &it.window),
+        if self.is_guest() {
+            Some(&self.shared.guests)
+        } else {
+            self.origin.as_ref().map(|it| &it.window)
         }
     }
 
@@ -260,7 +262,8 @@ impl Account {
             Class::Guest(_) | Class::AllRemote => (cost.total(), Duration::ZERO),
             Class::Program => (cost.excess(), cost.time),
         };
-        let (mut usage, rate) = (self.usage.lock(), self.class.rate());
+        let mut usage = self.usage.lock();
+        let rate = self.class.rate();
         usage.used += shown;
         rate.charge(&mut usage.bucket, work, now);
 

@@ -42,9 +42,10 @@ impl Bulk {
             if let Some(began) = last.began.filter(|it| *it >= asked) {
                 last.pause += 2 * began.elapsed();
             }
-            match last.pause >= MIN_PAUSE {
-                true => sleep(std::mem::take(&mut last.pause).min(MAX_PAUSE)).await,
-                false => yield_now().await,
+            if last.pause >= MIN_PAUSE {
+                sleep(std::mem::take(&mut last.pause).min(MAX_PAUSE)).await
+            } else {
+                yield_now().await
             }
             last.began = Some(Instant::now());
         };

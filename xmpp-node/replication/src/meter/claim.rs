@@ -99,9 +99,10 @@ impl Permits {
 
     /// Takes over the permits of `other`.
     pub fn merge(&mut self, other: Self) {
-        match self.is_empty() {
-            true => *self = other,
-            false => self.extend(other.0),
+        if self.is_empty() {
+            *self = other;
+        } else {
+            self.extend(other.0);
         }
     }
 }

@@ -117,7 +117,8 @@ async fn only_who_has_caused_the_work_is_throttled_and_only_for_a_while() {
 
 #[tokio::test(start_paused = true)]
 async fn one_remote_domain_cannot_get_others_throttled_and_many_have_a_common_limit() {
-    let (meter, router) = (Meter::default(), Router::new());
+    let meter = Meter::default();
+    let router = Router::new();
     let spend = |remote: &str, times| {
         let account = meter.open(&router, &federation::party_name(remote));
         (0..times).for_each(|_| account.charge(cost(MS), None, Instant::now()));
@@ -165,7 +166,8 @@ async fn large_stanzas_of_several_streams_leave_two_thirds_of_the_thread_to_othe
 
 #[tokio::test(start_paused = true)]
 async fn each_user_and_all_guests_together_have_one_query_under_way() {
-    let (meter, mut held) = (Meter::default(), Vec::new());
+    let meter = Meter::default();
+    let mut held = Vec::new();
     for (name, class, begins) in [
         ("g1@a", Class::Guest(1), true),
         ("g2@a", Class::Guest(2), false),
@@ -181,7 +183,8 @@ async fn each_user_and_all_guests_together_have_one_query_under_way() {
 
 #[tokio::test(start_paused = true)]
 async fn a_throttled_guest_waits_behind_one_of_the_crowd_in_another_room() {
-    let (meter, served) = (Meter::default(), Cell::new(0));
+    let meter = Meter::default();
+    let served = Cell::new(0);
     let enter = async |number: usize| {
         let account = meter.open_as(&format!("{number}@a"), Class::Guest(7));
         account.charge(cost(20 * MS), None, Instant::now());

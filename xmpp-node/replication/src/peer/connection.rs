@@ -224,9 +224,10 @@ impl Connection {
                     side.tick(&mut self.outbox);
                     let now = Instant::now();
                     if self.is_over(now, may_read, shared) {
-                        return End::Peer(match self.write_failed {
-                            true => DownReason::Closed,
-                            false => DownReason::Silent,
+                        return End::Peer(if self.write_failed {
+                            DownReason::Closed
+                        } else {
+                            DownReason::Silent
                         });
                     }
 

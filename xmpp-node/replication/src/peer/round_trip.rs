@@ -76,7 +76,8 @@ mod tests {
         ] {
             let mut samples = Samples::default();
             let added: Vec<bool> = probes.iter().map(|took| samples.add(ms(*took))).collect();
-            let (usual, long) = (ms(usual), ms(long));
+            let usual = ms(usual);
+            let long = ms(long);
             assert_eq!(samples.estimate(), Some(RoundTrip { usual, long }));
             assert_eq!(added.last(), Some(&hurries), "{probes:?}");
         }

@@ -182,7 +182,8 @@ impl ServiceSide {
                     return Some(Outgoing::new(header, body));
                 }
                 Poll::Ready(_) => {
-                    (stream.items, stream.answers) = (None, None);
+                    stream.items = None;
+                    stream.answers = None;
                     self.stalled.take_if(|stalled| stalled.kind == kind);
                     return Some(end_of_answers(kind, stream.id));
                 }

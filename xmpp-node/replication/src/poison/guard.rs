@@ -64,7 +64,8 @@ impl Guard {
         skipped: Vec<Fault>,
         work: impl FnOnce(&Self) -> io::Result<Result<T, Fault>> + Send + 'static,
     ) -> io::Result<Result<T, Fault>> {
-        let (guard, (done, result)) = (Self::new(skipped), mpsc::channel());
+        let guard = Self::new(skipped);
+        let (done, result) = mpsc::channel();
         let hung = done.clone();
         guard.watch(supervision::DEFAULT_TIMEOUT, move |fault| {
             drop(hung.send(Ok(Err(fault))))
@@ -210,7 +211,8 @@ struct Steps<'a> {
 impl Steps<'_> {
     fn name(&self, (command, sender): (&'static str, &str)) {
         let mut running = self.guard.running.lock();
-        (running.entry, running.command) = (self.id, command);
+        running.entry = self.id;
+        running.command = command;
         sender.clone_into(&mut running.sender);
     }
 }

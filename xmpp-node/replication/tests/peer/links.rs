@@ -75,7 +75,8 @@ async fn a_peer_that_says_bye_is_not_lost() {
     both_up(&one, &two).await;
     both_up(&two, &one).await;
 
-    let (mut events, mut others) = (one.peers.events(), two.peers.events());
+    let mut events = one.peers.events();
+    let mut others = two.peers.events();
     let link = one.link(&two).await;
     for n in 0..1000u32 {
         link.send(9, Bytes::copy_from_slice(&n.to_be_bytes()))
@@ -208,7 +209,8 @@ async fn a_removed_member_gets_a_bye_and_a_moved_one_is_found_at_its_new_address
         "a node needs no link to itself"
     );
     one.link(&two).await;
-    let (mut events, mut others) = (one.peers.events(), two.peers.events());
+    let mut events = one.peers.events();
+    let mut others = two.peers.events();
 
     let moved = Plan {
         run: 2,
@@ -332,10 +334,8 @@ async fn an_idle_pair_stays_connected_and_keeps_hearing_each_other() {
         settings: settings.clone(),
         ..Plan::new(&authority, id, name)
     };
-    let (one, two) = (
-        plan(1, "xmpp-0").start().await,
-        plan(2, "xmpp-1").start().await,
-    );
+    let one = plan(1, "xmpp-0").start().await;
+    let two = plan(2, "xmpp-1").start().await;
     one.knows(&[&two]);
     let link = one.link(&two).await;
     let mut events = one.peers.events();

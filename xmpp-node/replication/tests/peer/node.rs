@@ -186,7 +186,9 @@ impl<'a> Plan<'a> {
             run: self.run,
         };
         let peers = Peers::new(local, self.authority.node(self.certified), self.settings);
-        let (serving, service, wished) = (peers.clone(), works.clone(), self.address);
+        let serving = peers.clone();
+        let service = works.clone();
+        let wished = self.address;
         let (bound, address) = tokio::sync::oneshot::channel();
         let serve = async move {
             let listener = TcpListener::bind(wished).await.expect("a free port");
@@ -200,7 +202,8 @@ impl<'a> Plan<'a> {
             None => tokio::spawn(serve),
         };
         let address = address.await.expect("sent above");
-        let (id, name) = (self.id, self.name.to_owned());
+        let id = self.id;
+        let name = self.name.to_owned();
         Node {
             id,
             name,

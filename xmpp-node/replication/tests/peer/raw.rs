@@ -68,7 +68,8 @@ impl Raw {
     pub(crate) async fn read(&mut self) -> (u8, u8, u64, Vec<u8>) {
         let reading = async {
             let length = self.0.read_u32().await?;
-            let (tag, kind) = (self.0.read_u8().await?, self.0.read_u8().await?);
+            let tag = self.0.read_u8().await?;
+            let kind = self.0.read_u8().await?;
             let id = self.0.read_u64().await?;
             let mut body = vec![0; length as usize - 10];
             self.0.read_exact(&mut body).await?;

@@ -107,7 +107,8 @@ async fn a_node_that_dials_itself_is_refused() {
 
 #[tokio::test]
 async fn a_node_of_another_authority_gets_no_further_than_tls() {
-    let (ours, theirs) = (Authority::new(), Authority::new());
+    let ours = Authority::new();
+    let theirs = Authority::new();
     let one = Plan::new(&ours, 1, "xmpp-0").start().await;
     let two = Plan::new(&theirs, 2, "xmpp-1").start().await;
     let refused = one

@@ -39,7 +39,8 @@ impl WebhookMetrics {
 
     /// Sets the gauges, and forgets removed webhooks.
     pub(super) fn observe(&self, webhooks: &[WebhookStatus]) {
-        let (mut all, now) = (self.0.lock(), Timestamp::now());
+        let mut all = self.0.lock();
+        let now = Timestamp::now();
         all.retain(|name, _| webhooks.iter().any(|it| it.application == *name));
 
         for status in webhooks {

@@ -88,10 +88,8 @@ mod tests {
 
     #[test]
     fn each_cause_has_its_own_rate_and_is_forgotten_after_a_while() {
-        let (mut refusals, from) = (
-            ClientRefusals::default(),
-            Source::from(std::net::IpAddr::from([192, 0, 2, 1])),
-        );
+        let mut refusals = ClientRefusals::default();
+        let from = Source::from(std::net::IpAddr::from([192, 0, 2, 1]));
         let at = Timestamp::from_unix_ms;
         let mut note = |cause, ms| refusals.note(cause, from, "why", at(ms));
         let told = [

@@ -20,10 +20,10 @@ pub(super) fn take_from_others(dir: &Path) -> io::Result<()> {
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
         let found = entry.metadata()?;
-        match found.is_dir() {
-            true => take_from_others(&entry.path())?,
-            false if found.is_file() => close(&entry.path(), &found)?,
-            false => {}
+        if found.is_dir() {
+            take_from_others(&entry.path())?;
+        } else if found.is_file() {
+            close(&entry.path(), &found)?;
         }
     }
     Ok(())
@@ -44,7 +44,8 @@ mod tests {
     #[test]
     fn what_an_earlier_release_left_open_is_closed() {
         let dir = tempfile::tempdir().expect("a directory");
-        let (log, segment) = (dir.path().join("log"), dir.path().join("log/1"));
+        let log = dir.path().join("log");
+        let segment = dir.path().join("log/1");
         fs::create_dir(&log).expect("made");
         fs::write(&segment, "messages").expect("written");
         for (path, mode) in [(dir.path(), 0o755), (&log, 0o755), (&segment, 0o644)] {

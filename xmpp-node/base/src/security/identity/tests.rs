@@ -15,7 +15,8 @@ fn an_id_stays_and_starts_are_counted() {
     assert_eq!(holder, format!("{}\n", std::process::id()));
     first.set_cluster_id("c1").expect("written");
     first.set_joining(Some("xmpp1:7222")).expect("written");
-    let (id, run) = (first.id(), first.run());
+    let id = first.id();
+    let run = first.run();
     drop(first);
     let mut second = Identity::open(dir.path()).expect("opens");
     assert_eq!((second.id(), second.run()), (id, run + 1));

@@ -316,9 +316,10 @@ fn read_file(path: &Path) -> Result<String> {
 fn write(dir: &Path, name: &str, text: &str) -> Result<()> {
     let path = dir.join(name);
     // Root gives the file to the owner of the directory. systemd kills a node that even tries that.
-    match geteuid().is_root() {
-        true => write_private(&path, text.as_bytes()).with_context(|| path.display().to_string()),
-        false => write_atomically(dir, name, text.as_bytes()).map_err(Into::into),
+    if geteuid().is_root() {
+        write_private(&path, text.as_bytes()).with_context(|| path.display().to_string())
+    } else {
+        write_atomically(dir, name, text.as_bytes()).map_err(Into::into)
     }
 }
 

@@ -269,9 +269,10 @@ fn pair(
 /// Why a certificate cannot be read.
 fn malformed(error: &CertificateError) -> String {
     // The kind of the error is only in its text.
-    match error.to_string().contains("UnsupportedCertVersion") {
-        true => "the certificate uses X.509 version 1, which is not supported for TLS: reissue it as version 3, with a subjectAltName".to_owned(),
-        false => format!("the certificate is malformed: {error}"),
+    if error.to_string().contains("UnsupportedCertVersion") {
+        "the certificate uses X.509 version 1, which is not supported for TLS: reissue it as version 3, with a subjectAltName".to_owned()
+    } else {
+        format!("the certificate is malformed: {error}")
     }
 }
 

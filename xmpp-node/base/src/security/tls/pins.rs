@@ -117,9 +117,10 @@ impl Pins {
             Err(error) => Err(RoleError::Identity(error).into()),
             Ok(identity) => {
                 let wanted = expected.is_none_or(|name| name == identity.name);
-                match identity.role == Role::Node && wanted {
-                    true => Ok(()),
-                    false => Err(RoleError::Refused(identity.uri()).into()),
+                if identity.role == Role::Node && wanted {
+                    Ok(())
+                } else {
+                    Err(RoleError::Refused(identity.uri()).into())
                 }
             }
         }
@@ -150,9 +151,10 @@ impl Named {
     fn judge(&self, shown: &Shown<'_>) -> Result<(), Error> {
         let parsed = shown.issued_by(&self.roots)?;
         let mut names = self.names.iter();
-        match names.any(|name| verify_server_name(&parsed, name).is_ok()) {
-            true => Ok(()),
-            false => Err(CertificateError::NotValidForName.into()),
+        if names.any(|name| verify_server_name(&parsed, name).is_ok()) {
+            Ok(())
+        } else {
+            Err(CertificateError::NotValidForName.into())
         }
     }
 }

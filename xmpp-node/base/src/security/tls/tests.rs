@@ -98,11 +98,10 @@ mod rustls_pki_pem {
 #[tokio::test]
 async fn nodes_meet_on_the_peer_port_under_their_names() {
     let pki = TestPki::new();
-    let (one, two) = (
-        Tls::load(pki.node("xmpp1", DOMAIN)),
-        Tls::load(pki.node("xmpp2", DOMAIN)),
-    );
-    let (one, two) = (one.expect("good files"), two.expect("good files"));
+    let one = Tls::load(pki.node("xmpp1", DOMAIN));
+    let two = Tls::load(pki.node("xmpp2", DOMAIN));
+    let one = one.expect("good files");
+    let two = two.expect("good files");
     let seen = open(one.peer_server(), two.peer_client("xmpp1")).await;
     assert_eq!(seen, Ok(Some(PeerIdentity::node("xmpp2"))));
     let error = open(one.peer_server(), two.peer_client("xmpp3"))

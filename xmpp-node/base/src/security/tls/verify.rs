@@ -27,9 +27,10 @@ impl Judge for RoleVerifier {
             .verify_client_cert(shown.certificate, shown.intermediates, shown.now)?;
         let identity =
             PeerIdentity::of_certificate(shown.certificate).map_err(RoleError::Identity)?;
-        match (self.accepts)(identity.role) {
-            true => Ok(()),
-            false => Err(RoleError::Refused(identity.uri()).into()),
+        if (self.accepts)(identity.role) {
+            Ok(())
+        } else {
+            Err(RoleError::Refused(identity.uri()).into())
         }
     }
 }

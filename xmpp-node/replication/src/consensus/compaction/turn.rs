@@ -68,7 +68,8 @@ mod tests {
 
     #[test]
     fn a_member_waits_for_its_turn_within_bounds() {
-        let (mut schedule, start) = (SnapshotSchedule::default(), Instant::now());
+        let mut schedule = SnapshotSchedule::default();
+        let start = Instant::now();
         for (second, need, is_next, expected) in [
             (0, Need::Due, false, Waiting),
             (1, Need::Due, true, Writing),

@@ -209,7 +209,8 @@ mod tests {
     #[test]
     fn members_that_apply_in_different_groups_take_the_same_digest() {
         let dir = tempfile::tempdir().expect("a directory");
-        let (entries, point) = (entries(), Point { index: 4, turn: 1 });
+        let entries = entries();
+        let point = Point { index: 4, turn: 1 };
         let resting = open(dir.path(), 1);
         resting.apply(entries[..4].iter()).expect("readable");
         let expected = resting.applied.router().partial_digest(1);

@@ -74,9 +74,10 @@ impl Terms {
                     number: at.term,
                     first: at.index,
                     last: at.index,
-                    first_batch: match before.is_none_or(|before| before.term < at.term) {
-                        true => FirstBatch::Awaited,
-                        false => FirstBatch::Missed,
+                    first_batch: if before.is_none_or(|before| before.term < at.term) {
+                        FirstBatch::Awaited
+                    } else {
+                        FirstBatch::Missed
                     },
                 });
             }
@@ -106,7 +107,8 @@ mod tests {
     /// The terms after these entries: term, index and batch. A snapshot has skipped the indexes
     /// that are missing, and ended in the term of the entry after it.
     fn after(entries: &[(u64, u64, &str)]) -> Terms {
-        let (mut terms, mut before) = (Terms::default(), None::<LogPosition>);
+        let mut terms = Terms::default();
+        let mut before = None::<LogPosition>;
         for &(term, index, batch) in entries {
             if before.map_or(1, |before| before.index + 1) < index {
                 let index = index - 1;

@@ -84,7 +84,9 @@ mod tests {
 
     #[test]
     fn a_rival_has_two_chances_for_each_term_and_after_each_leader() {
-        let (own, rival, now) = (Rank::new(5, None), Rank::new(2, None), Instant::now());
+        let own = Rank::new(5, None);
+        let rival = Rank::new(2, None);
+        let now = Instant::now();
         let gives_way = |backing: &mut Backing, term| {
             backing.back(own, now);
             backing.granted(rival, term, now);

@@ -60,17 +60,18 @@ impl LogError {
     /// The segment cannot be read from `offset` on: it is damaged, or a newer build wrote it.
     pub(super) fn unreadable(path: &Path, offset: u64, damage: Damage) -> Self {
         let path = path.to_path_buf();
-        match damage.is_newer() {
-            true => Self::Newer {
+        if damage.is_newer() {
+            Self::Newer {
                 path,
                 offset,
                 unknown: damage,
-            },
-            false => Self::Damaged {
+            }
+        } else {
+            Self::Damaged {
                 path,
                 offset,
                 damage,
-            },
+            }
         }
     }
 

@@ -232,7 +232,8 @@ mod tests {
 
     #[test]
     fn a_large_purge_is_freed_by_another_thread() {
-        let (mut memory, (sender, freed)) = (filled(), mpsc::channel());
+        let mut memory = filled();
+        let (sender, freed) = mpsc::channel();
         let bytes = Bytes::from_owner(Traced(vec![0; LARGE_PURGE as usize], sender));
         let mut large = batch(10, 0);
         large.payload = Payload::Normal(Batch(bytes));

@@ -142,7 +142,8 @@ impl Shared {
     pub(super) fn defer_upto(&self, index: u64) {
         let mut inner = self.inner.lock();
         let is_awaited = Arc::strong_count(&self.awaited) > 1;
-        (inner.deferred, inner.copied) = ((!is_awaited).then_some(index), None);
+        inner.deferred = (!is_awaited).then_some(index);
+        inner.copied = None;
         answer(inner);
     }
 
@@ -170,7 +171,8 @@ impl Shared {
 
     pub(super) fn hurry(&self) {
         let mut inner = self.inner.lock();
-        (inner.deferred, inner.copied) = (None, None);
+        inner.deferred = None;
+        inner.copied = None;
         self.wake(inner);
         self.answer_all();
     }

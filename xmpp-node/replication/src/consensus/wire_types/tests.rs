@@ -64,7 +64,8 @@ fn raft_values_are_written_as_every_release_writes_them() {
 fn refusals_are_written_as_every_release_writes_them() {
     type Transferred = Result<(), TransferLeaderError<TypeConfig>>;
     type Streamed = Result<Option<LogId>, AppendError<TypeConfig>>;
-    let (vote, other) = (Vote::new_committed(3, 2), Vote::new(4, 1));
+    let vote = Vote::new_committed(3, 2);
+    let other = Vote::new(4, 1);
     written(Transferred::Ok(()), &[0]);
     let changed = TransferLeaderError::VoteChanged {
         expected: vote,
@@ -91,7 +92,8 @@ fn refusals_are_written_as_every_release_writes_them() {
 
 #[test]
 fn the_answer_to_one_append_takes_its_entries_from_the_request() {
-    let (previous, last) = (Some(id(5)), Some(id(7)));
+    let previous = Some(id(5));
+    let last = Some(id(7));
     let higher = AppendError::HigherVote(Vote::new(4, 1));
     for result in [Ok(last), Err(conflict(id(5))), Err(higher)] {
         assert_eq!(Appended::new(&result).result(previous, last), Some(result));

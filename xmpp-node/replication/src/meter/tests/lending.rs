@@ -100,7 +100,8 @@ async fn a_borrower_has_several_requests_in_flight_only_if_they_are_cheap() {
 
 #[tokio::test(start_paused = true)]
 async fn throttled_senders_continue_together_however_their_work_was_spread() {
-    let (meter, times) = (Meter::default(), RefCell::new(Vec::new()));
+    let meter = Meter::default();
+    let times = RefCell::new(Vec::new());
     let eve = busy(&meter, "eve@a", Class::User).await;
     meter.shared.demand.reserve_all(Instant::now());
     eve.charge(cost(20 * MS), None, Instant::now());

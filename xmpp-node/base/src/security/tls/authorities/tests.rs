@@ -12,7 +12,8 @@ use crate::security::tls::is_valid_for;
 const DOMAIN: &str = "example.test";
 
 fn installed() -> Result<(TempDir, Authorities)> {
-    let (dir, key) = (tempfile::tempdir()?, NodeKey::generate()?);
+    let dir = tempfile::tempdir()?;
+    let key = NodeKey::generate()?;
     let authorities = Authorities::create(DOMAIN)?;
     let certificate = authorities.sign("xmpp1", &key.request()?)?;
     authorities.install(dir.path(), DOMAIN, &key, &certificate)?;
@@ -76,11 +77,13 @@ fn a_certificate_is_renewed_after_two_thirds_of_its_life_with_the_same_key() -> 
     ] {
         let (dir, _) = installed()?;
         let file = |name| read(dir.path(), name);
-        let (key, before) = (file(DOMAIN_NODE.key)?, file(DOMAIN_NODE.certificate)?);
+        let key = file(DOMAIN_NODE.key)?;
+        let before = file(DOMAIN_NODE.certificate)?;
         let then = Timestamp::now() + SignedDuration::from_hours(24 * days);
         assert_eq!(renew(dir.path(), DOMAIN, then)?, is_renewed, "{days}");
         let facts = |text| Facts::read(text).context("a certificate");
-        let (before, after) = (facts(before)?, facts(file(DOMAIN_NODE.certificate)?)?);
+        let before = facts(before)?;
+        let after = facts(file(DOMAIN_NODE.certificate)?)?;
         assert_eq!(before.serial != after.serial, is_renewed, "{days}");
         assert!(after.not_before <= then && !after.is_due(then), "{days}");
         assert_eq!(key, file(DOMAIN_NODE.key)?);
@@ -90,7 +93,8 @@ fn a_certificate_is_renewed_after_two_thirds_of_its_life_with_the_same_key() -> 
 
 #[test]
 fn a_certificate_of_another_ca_is_never_replaced() -> Result<()> {
-    let ((dir, _), (_, other)) = (installed()?, installed()?);
+    let (dir, _) = installed()?;
+    let (_, other) = installed()?;
     let foreign = other.domain.serve(
         DOMAIN,
         &KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?,
@@ -104,8 +108,10 @@ fn a_certificate_of_another_ca_is_never_replaced() -> Result<()> {
 
 #[test]
 fn a_restored_ca_issues_the_certificate_and_the_replaced_one_is_kept() -> Result<()> {
-    let ((lost, trusted), (dir, fresh)) = (installed()?, installed()?);
-    let (ca, file) = (backup::export(lost.path())?, |name| read(dir.path(), name));
+    let (lost, trusted) = installed()?;
+    let (dir, fresh) = installed()?;
+    let ca = backup::export(lost.path())?;
+    let file = |name| read(dir.path(), name);
     let internal = file(INTERNAL_CA.certificate)?;
     for has_crashed in [false, true] {
         if has_crashed {
@@ -128,7 +134,9 @@ fn a_restored_ca_issues_the_certificate_and_the_replaced_one_is_kept() -> Result
 
 #[test]
 fn a_restore_keeps_a_certificate_of_a_third_ca_and_refuses_a_ca_with_a_wrong_key() -> Result<()> {
-    let ((lost, _), (dir, _), (_, other)) = (installed()?, installed()?, installed()?);
+    let (lost, _) = installed()?;
+    let (dir, _) = installed()?;
+    let (_, other) = installed()?;
     let foreign = other.domain.serve(
         DOMAIN,
         &KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?,
@@ -154,8 +162,10 @@ fn presented(dir: &Path) -> Result<crate::security::tls::Shown> {
 
 #[test]
 fn the_shared_certificate_is_renewed_when_due_and_only_by_its_own_ca() -> Result<()> {
-    let ((dir, _), (other, _)) = (installed()?, installed()?);
-    let (dir, other) = (dir.path(), other.path());
+    let (dir, _) = installed()?;
+    let (other, _) = installed()?;
+    let dir = dir.path();
+    let other = other.path();
     let sealing = crate::security::sealing::SealingKey::generate()?;
     assert_eq!(shared::of_node(dir, &presented(other)?, &sealing)?, None);
     let old = shared::of_node(dir, &presented(dir)?, &sealing)?.context("shared")?;

@@ -156,10 +156,8 @@ mod tests {
 
     #[test]
     fn only_a_node_of_the_pinned_ca_is_shown_the_secret() -> anyhow::Result<()> {
-        let (ours, other) = (
-            Authorities::create("a.test")?,
-            Authorities::create("a.test")?,
-        );
+        let ours = Authorities::create("a.test")?;
+        let other = Authorities::create("a.test")?;
         let node = |of: &Authorities| -> anyhow::Result<_> {
             let chain = of.sign("xmpp1", &NodeKey::generate()?.request()?)?;
             Ok(pem::certificates(chain.as_bytes()).expect("PEM").remove(0))

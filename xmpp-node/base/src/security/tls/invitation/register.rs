@@ -120,7 +120,8 @@ impl Register {
             }
             None => {
                 let wrong = self.wrong.entry(source, Wrong::default());
-                (wrong.count, wrong.last_ms) = (wrong.count.saturating_add(1), now_ms);
+                wrong.count = wrong.count.saturating_add(1);
+                wrong.last_ms = now_ms;
                 Err(InvitationError::Unknown)
             }
         }

@@ -73,7 +73,8 @@ async fn nodes_meet_by_the_certificates_in_the_bundle_whoever_issued_them() {
     bundle(&pki, &NODES);
     for from in NODES {
         for to in NODES {
-            let (from, to) = (tls(&pki, from, &[]), tls(&pki, to, &[]));
+            let from = tls(&pki, from, &[]);
+            let to = tls(&pki, to, &[]);
             assert_eq!(dial(&from, &to, "whoever").await, Ok(()));
             assert!(to.admin_server().is_none(), "nobody has a role");
         }
@@ -92,7 +93,8 @@ async fn who_is_not_in_the_bundle_is_refused_by_either_end_with_subject_and_fing
     let stranger = pki.read_der("xmpp3");
     // The CA that issued all of them vouches for none.
     bundle(&pki, &["xmpp1", "xmpp2", "ca"]);
-    let (one, three) = (tls(&pki, "xmpp1", &[]), tls(&pki, "xmpp3", &[]));
+    let one = tls(&pki, "xmpp1", &[]);
+    let three = tls(&pki, "xmpp3", &[]);
     for outcome in [
         dial(&three, &one, "xmpp1").await,
         dial(&one, &three, "xmpp3").await,
@@ -157,7 +159,8 @@ async fn a_ca_in_the_bundle_vouches_for_the_listed_names_only() {
     }
     bundle(&pki, &["ca"]);
     let names = &["xmpp1.example.test", "xmpp2.example.test"];
-    let (one, two) = (tls(&pki, "xmpp1", names), tls(&pki, "xmpp2", names));
+    let one = tls(&pki, "xmpp1", names);
+    let two = tls(&pki, "xmpp2", names);
     assert_eq!(dial(&one, &two, "xmpp2").await, Ok(()));
     let three = tls(&pki, "xmpp3", names);
     let error = dial(&three, &one, "xmpp1").await.expect_err("not listed");
@@ -200,7 +203,8 @@ async fn a_certificate_added_to_the_bundle_is_trusted_after_a_reload_and_one_tak
         plain(&pki, name);
     }
     bundle(&pki, &["xmpp1", "xmpp2"]);
-    let (one, three) = (tls(&pki, "xmpp1", &[]), tls(&pki, "xmpp3", &[]));
+    let one = tls(&pki, "xmpp1", &[]);
+    let three = tls(&pki, "xmpp3", &[]);
     assert!(dial(&three, &one, "xmpp1").await.is_err());
     bundle(&pki, &NODES);
     assert_eq!(one.reload(), Ok(true));

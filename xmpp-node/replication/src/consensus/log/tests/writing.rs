@@ -233,15 +233,18 @@ async fn bytes_are_counted_for_whoever_takes_snapshots() {
 
 #[tokio::test]
 async fn a_sync_is_measured_while_it_hangs() {
-    let (dir, disk) = (new_dir(), Arc::new(std::sync::Barrier::new(2)));
-    let (hanging, first) = (Arc::clone(&disk), std::sync::Once::new());
+    let dir = new_dir();
+    let disk = Arc::new(std::sync::Barrier::new(2));
+    let hanging = Arc::clone(&disk);
+    let first = std::sync::Once::new();
     let hang = move |_| first.call_once(|| (0..2).for_each(|_| _ = hanging.wait()));
     let options = LogOptions {
         synced: Arc::new(hang),
         ..options(1 << 20)
     };
     let mut log = SegmentLog::open(dir.path(), options).expect("the log opens");
-    let (reader, vote) = (log.reader(), Vote::new(1, 1));
+    let reader = log.reader();
+    let vote = Vote::new(1, 1);
     let before = reader.syncing_for();
     assert!(log.save_vote(&vote).now_or_never().is_none());
     disk.wait();
