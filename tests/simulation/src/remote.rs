@@ -63,7 +63,9 @@ pub(super) struct Remote {
 
 /// DNS and TCP. The names have no SRV records, and one without an entry makes DNS fail.
 #[derive(Debug, Default)]
-struct Internet(Mutex<BTreeMap<&'static str, Vec<IpAddr>>>);
+struct Internet {
+    records: Mutex<BTreeMap<&'static str, Vec<IpAddr>>>,
+}
 
 #[derive(Default)]
 struct Correspondent {
@@ -205,7 +207,8 @@ impl Remote {
     }
 
     fn end_fault(&mut self, world: &World) {
-        (self.fault_until, self.has_disappeared) = (None, false);
+        self.fault_until = None;
+        self.has_disappeared = false;
         self.set_ways(world, false);
         self.cut.clear();
         if !self.host.is_up() {
@@ -222,11 +225,12 @@ impl Remote {
 
     /// Gives new nodes what a real one starts with its ports, and keeps DNS current.
     fn start_links(&mut self, world: &World) {
-        let mut records = self.internet.0.lock();
+        let mut records = self.internet.records.lock();
         records.insert(DOMAIN, world.hosts.iter().map(|it| it.address).collect());
-        match self.has_disappeared {
-            true => records.remove(REMOTE),
-            false => records.insert(REMOTE, vec![self.host.address]),
+        if self.has_disappeared {
+            records.remove(REMOTE)
+        } else {
+            records.insert(REMOTE, vec![self.host.address])
         };
         drop(records);
         self.started.retain(|it| it.strong_count() > 0);
@@ -240,7 +244,8 @@ impl Remote {
                 continue;
             }
             self.started.push(Arc::downgrade(node));
-            let (node, address) = (Arc::clone(node), SocketAddr::new(host.address, PORT));
+            let node = Arc::clone(node);
+            let address = SocketAddr::new(host.address, PORT);
             let internet = Arc::clone(&self.internet);
             host.run(async move {
                 let links = Links::new(Arc::clone(&node.federation), internet);
@@ -263,7 +268,8 @@ impl Remote {
             all_nodes(it, is_drained)
         });
         for user in &mut of_mut(world).users {
-            (user.stream, user.reads) = (None, true);
+            user.stream = None;
+            user.reads = true;
         }
         world.until("the users have read their messages", 30_000, |world| {
             all_nodes(world, |node| {
@@ -274,7 +280,8 @@ impl Remote {
             })
         });
         let Self { users, faults, .. } = of(world);
-        let (mut delivered, mut duplicates) = (0, 0);
+        let mut delivered = 0;
+        let mut duplicates = 0;
         for (sender, recipient) in users.iter().zip(users.iter().rev()) {
             let mut seen = BTreeSet::new();
             let first: Vec<_> = recipient
@@ -344,7 +351,7 @@ impl Network for Internet {
     }
 
     async fn addresses(&self, name: &str) -> io::Result<Vec<IpAddr>> {
-        let found = self.0.lock().get(name.trim_end_matches('.')).cloned();
+        let found = self.records.lock().get(name.trim_end_matches('.')).cloned();
         found.ok_or_else(|| io::Error::other("SERVFAIL"))
     }
 
@@ -359,12 +366,14 @@ async fn listen(node: &Node, address: SocketAddr) {
     while let Ok((socket, from)) = listener.accept().await {
         let is_open = *node.streams.welcome.borrow() == Welcome::Open;
         let admitted = node.admission.admit_client(from.ip().into()).ok();
-        let Some((place, unauthenticated)) = admitted.filter(|_| is_open) else {
+        let Some((permit, unauthenticated)) = admitted.filter(|_| is_open) else {
             continue;
         };
-        let (federation, stop) = (Arc::clone(&node.federation), node.stop.clone());
+        let federation = Arc::clone(&node.federation);
+        let stop = node.stop.clone();
         tokio::spawn(stop.run_until_cancelled_owned(async move {
-            let (_place, deadline) = (place, Instant::now() + Duration::from_secs(10));
+            let _permit = permit;
+            let deadline = Instant::now() + Duration::from_secs(10);
             let securing = incoming::secure(socket, false, &federation, &unauthenticated);
             if let Ok(Ok(Some(socket))) = timeout_at(deadline, securing).await {
                 let chain = socket.get_ref().1.peer_certificates().unwrap_or_default();

@@ -19,7 +19,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xmpp_base::runtime::token_bucket::TokenBucket;
 
-/// The next chunk after this time ends a wait. Without one, a timer of the runtime does, a
+/// The first chunk after this time ends a wait. If none arrives, the runtime's timer ends it a
 /// millisecond or two later.
 const WAIT: Duration = Duration::from_micros(450);
 /// Traffic is dense if chunks follow each other more closely.
@@ -86,8 +86,8 @@ impl Linger {
 
     /// Records that an entry was applied. In flight were that entry, later ones, and the waiting
     /// chunks.
-    pub(super) fn applied(&mut self, under_way: Amount) {
-        self.expected = under_way;
+    pub(super) fn applied(&mut self, in_flight: Amount) {
+        self.expected = in_flight;
     }
 }
 
@@ -104,8 +104,12 @@ mod tests {
     fn play(mut coming: Vec<(u64, usize)>, again: Option<fn(usize) -> u64>) -> (usize, u64) {
         let start = Instant::now();
         let mut linger = Linger::new(start);
-        let (mut gathered, mut in_flight) = (Vec::new(), (0, Vec::new()));
-        let (mut chunks, mut entries, mut paused, mut longest) = (0, 0, 0, 0);
+        let mut gathered = Vec::new();
+        let mut in_flight = (0, Vec::new());
+        let mut chunks = 0;
+        let mut entries = 0;
+        let mut paused = 0;
+        let mut longest = 0;
         let amount = |chunks: &[(u64, usize)]| Amount {
             chunks: chunks.len(),
             bytes: chunks.iter().map(|(_, bytes)| bytes).sum(),
@@ -126,7 +130,8 @@ mod tests {
             longest = longest.max(paused);
             if pause.is_none() {
                 linger.proposed(amount(&gathered), at(now));
-                (chunks, entries) = (chunks + gathered.len(), entries + 1);
+                chunks += gathered.len();
+                entries += 1;
                 in_flight = (now + COMMIT, std::mem::take(&mut gathered));
             }
         }

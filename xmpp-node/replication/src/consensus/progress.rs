@@ -15,7 +15,7 @@ use super::{Consensus, Times};
 
 /// One look counts for so long at most. A process that was paused has not seen what happened
 /// meanwhile.
-const LONGEST_LOOK: Duration = Duration::from_millis(250);
+const MAX_SAMPLE_GAP: Duration = Duration::from_millis(250);
 
 /// For how long a condition has held, at each look without a break.
 #[derive(Debug, Default)]
@@ -25,9 +25,9 @@ pub struct Lasting {
 }
 
 impl Lasting {
-    /// Takes a look into account. Looks must come more often than [`LONGEST_LOOK`].
+    /// Records a sample. Samples must come more often than [`MAX_SAMPLE_GAP`].
     pub fn observe(&mut self, holds: bool, now: Instant) -> Duration {
-        let since = |(at, held): (Instant, Duration)| held + (now - at).min(LONGEST_LOOK);
+        let since = |(at, held): (Instant, Duration)| held + (now - at).min(MAX_SAMPLE_GAP);
         self.seen = holds.then(|| (now, self.seen.map_or(Duration::ZERO, since)));
         self.held()
     }
@@ -39,7 +39,9 @@ impl Lasting {
 
 /// What the node has seen of its progress.
 #[derive(Debug, Default)]
-pub(super) struct Progress(Mutex<Watched>);
+pub(super) struct Progress {
+    watched: Mutex<Watched>,
+}
 
 #[derive(Debug, Default)]
 struct Watched {
@@ -102,7 +104,7 @@ impl Consensus {
             request: (self.proposals.waiting().0 > 0).then(|| self.applied.last_request()),
             index: behind.then_some(applied),
         };
-        let mut watched = self.progress.0.lock();
+        let mut watched = self.progress.watched.lock();
         watched.observe(look, Instant::now());
     }
 
@@ -116,12 +118,11 @@ impl Consensus {
         }
         // Until the others have confirmed it, it proposes nothing, and they may not know its
         // address.
-        let obstacle = match self.contact.is_open() && self.is_confirmed_member() {
-            true => {
-                let watched = self.progress.0.lock();
-                watched.obstacle(&times)?
-            }
-            false => reason::NO_CONTACT,
+        let obstacle = if self.contact.is_open() && self.is_confirmed_member() {
+            let watched = self.progress.watched.lock();
+            watched.obstacle(&times)?
+        } else {
+            reason::NO_CONTACT
         };
         let hangs = syncing >= times.silence;
         Some(if hangs { reason::DISK_HANGS } else { obstacle })
@@ -135,7 +136,8 @@ mod tests {
 
     /// The obstacle after looks that are 100 ms apart, for so many milliseconds.
     fn after(milliseconds: u64, look: impl Fn(u64) -> Look) -> Option<&'static str> {
-        let (mut watched, start) = (Watched::default(), Instant::now());
+        let mut watched = Watched::default();
+        let start = Instant::now();
         for at in (0..=milliseconds).step_by(100) {
             watched.observe(look(at), start + Duration::from_millis(at));
         }
@@ -171,10 +173,11 @@ mod tests {
 
     #[test]
     fn a_pause_of_the_process_hardly_counts() {
-        let (mut lasting, start) = (Lasting::default(), Instant::now());
+        let mut lasting = Lasting::default();
+        let start = Instant::now();
         lasting.observe(true, start);
         let later = start + Duration::from_secs(60);
-        assert_eq!(lasting.observe(true, later), LONGEST_LOOK);
+        assert_eq!(lasting.observe(true, later), MAX_SAMPLE_GAP);
         assert_eq!(lasting.observe(false, later), Duration::ZERO);
     }
 }

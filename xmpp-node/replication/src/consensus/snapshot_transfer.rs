@@ -79,6 +79,7 @@ pub(super) async fn send(
         total: data.len(),
         offset: 0,
     };
+
     loop {
         let from = data.clone();
         let offset = head.offset;
@@ -100,9 +101,10 @@ pub(super) async fn send(
 
 /// The timeout for the piece that ends at `end`.
 fn timeout(end: u64, total: u64) -> Duration {
-    match end < total {
-        true => TIMEOUT,
-        false => TIMEOUT + Duration::from_secs(total / INSTALLED_PER_SECOND),
+    if end < total {
+        TIMEOUT
+    } else {
+        TIMEOUT + Duration::from_secs(total / INSTALLED_PER_SECOND)
     }
 }
 
@@ -158,6 +160,7 @@ impl Receiver {
             let _writing = store.receiving.begin();
             collect(&store, &mut partial, from, &body)
         });
+
         let note = |received_bytes, total_bytes| {
             let progress = IncomingSnapshot {
                 received_bytes,
@@ -181,6 +184,7 @@ impl Receiver {
                 Taken::Refused
             }
         };
+
         *self.progress.lock() = None;
         rpc::encode(&taken)
     }
@@ -208,6 +212,7 @@ fn collect(
     let (Some(vote), Some(meta)) = (Vote::of(head.vote), SnapshotMeta::of(head.meta)) else {
         return Ok(Collected::Misfit);
     };
+
     let before = if head.offset == 0 {
         Some(Partial {
             sender,
@@ -227,6 +232,7 @@ fn collect(
     let Some(mut now) = before.filter(fits) else {
         return Ok(Collected::Misfit);
     };
+
     now.data.push(piece)?;
     if now.data.len() < head.total {
         let received = now.data.len();
@@ -234,6 +240,7 @@ fn collect(
         *partial = Some(now);
         return Ok(Collected::More { received, total });
     }
+
     let snapshot = SnapshotOf::<TypeConfig, _> {
         meta,
         snapshot: now.data.finish(),

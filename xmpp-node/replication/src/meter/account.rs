@@ -173,23 +173,26 @@ impl Account {
     /// proposed. The second, which guests, remote domains and throttled senders get, is kept
     /// until it is applied. So few answers are under way when their cost becomes known.
     pub async fn query_turn(&self) -> [Option<OwnedSemaphorePermit>; 2] {
-        let query = match self.is_guest() {
-            true => &self.shared.guest_query,
-            false => self.queries(1),
+        let query = if self.is_guest() {
+            &self.shared.guest_query
+        } else {
+            self.queries(1)
         };
+
         loop {
             if let Some(lane) = self.throttle(Estimate::REQUEST, WINDOW, 0).await {
                 return [None, Some(lane)];
             }
-            let place = Arc::clone(query).acquire_owned().await.ok();
+            let permit = Arc::clone(query).acquire_owned().await.ok();
+            // The bucket may have been emptied during this wait.
             if self.wait(Estimate::REQUEST).is_zero() {
                 return match &self.origin {
-                    Some(_) if self.is_guest() => [None, place],
+                    Some(_) if self.is_guest() => [None, permit],
                     Some(all) => {
                         let shared = Arc::clone(all.queries(REMOTE_QUERIES));
-                        [place, shared.acquire_owned().await.ok()]
+                        [permit, shared.acquire_owned().await.ok()]
                     }
-                    None => [place, None],
+                    None => [permit, None],
                 };
             }
         }
@@ -205,9 +208,10 @@ impl Account {
 
     /// The window that it shares with all guests, or with all remote domains.
     pub(super) fn common_window(&self) -> Option<&Arc<Semaphore>> {
-        match self.is_guest() {
-            true => Some(&self.shared.guests),
-            false => self.origin.as_ref().map(|it| &it.window),
+        if self.is_guest() {
+            Some(&self.shared.guests)
+        } else {
+            self.origin.as_ref().map(|it| &it.window)
         }
     }
 
@@ -258,15 +262,18 @@ impl Account {
             Class::Guest(_) | Class::AllRemote => (cost.total(), Duration::ZERO),
             Class::Program => (cost.excess(), cost.time),
         };
-        let (mut usage, rate) = (self.usage.lock(), self.class.rate());
+        let mut usage = self.usage.lock();
+        let rate = self.class.rate();
         usage.used += shown;
         rate.charge(&mut usage.bucket, work, now);
 
         let has = |work| rate.wait(&usage.bucket, work, now).is_zero();
-        let balance = match has(rate.burst / 2) {
-            true => Balance::Ample,
-            false if has(Duration::ZERO) => Balance::Low,
-            false => Balance::Debt,
+        let balance = if has(rate.burst / 2) {
+            Balance::Ample
+        } else if has(Duration::ZERO) {
+            Balance::Low
+        } else {
+            Balance::Debt
         };
         if balance != Balance::Ample {
             usage.per_stanza = cost.per_stanza().max(usage.per_stanza * 7 / 8);

@@ -47,8 +47,8 @@ impl Samples {
     pub(super) fn estimate(&self) -> Option<RoundTrip> {
         let last = self.0.len().checked_sub(1)?;
         let mut sorted = [Duration::MAX; SAMPLES];
-        for (place, took) in sorted.iter_mut().zip(&self.0) {
-            *place = *took;
+        for (slot, took) in sorted.iter_mut().zip(&self.0) {
+            *slot = *took;
         }
         sorted.sort_unstable();
         Some(RoundTrip {
@@ -76,7 +76,8 @@ mod tests {
         ] {
             let mut samples = Samples::default();
             let added: Vec<bool> = probes.iter().map(|took| samples.add(ms(*took))).collect();
-            let (usual, long) = (ms(usual), ms(long));
+            let usual = ms(usual);
+            let long = ms(long);
             assert_eq!(samples.estimate(), Some(RoundTrip { usual, long }));
             assert_eq!(added.last(), Some(&hurries), "{probes:?}");
         }

@@ -71,8 +71,8 @@ impl Backing {
         self.backed.is_some_and(|(backed, _)| backed.id() == id)
     }
 
-    /// The candidate that was backed last, and when its turn ends.
-    pub(super) fn turn(&self, round_trip: Duration) -> Option<(Rank, Instant)> {
+    /// The candidate that was backed last, and when that backing ends.
+    pub(super) fn current(&self, round_trip: Duration) -> Option<(Rank, Instant)> {
         let (backed, since) = self.backed?;
         Some((backed, since + round_trip))
     }
@@ -84,7 +84,9 @@ mod tests {
 
     #[test]
     fn a_rival_has_two_chances_for_each_term_and_after_each_leader() {
-        let (own, rival, now) = (Rank::new(5, None), Rank::new(2, None), Instant::now());
+        let own = Rank::new(5, None);
+        let rival = Rank::new(2, None);
+        let now = Instant::now();
         let gives_way = |backing: &mut Backing, term| {
             backing.back(own, now);
             backing.granted(rival, term, now);
