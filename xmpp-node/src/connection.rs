@@ -118,6 +118,7 @@ pub fn serve_component<S: AsyncRead + AsyncWrite + Unpin>(
         connection.certificate = certificate;
         Box::new(connection)
     });
+
     serve(split(socket), connection, unauthenticated)
 }
 
@@ -141,6 +142,7 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
     authenticate_by: Instant,
 ) -> impl Future<Output = ()> {
     let Identification { certificate, token } = identification;
+
     let connection = sealing::random().ok().map(|entropy| {
         let certified = certificate.as_ref().map(addresses).unwrap_or_default();
         let server = Server {
@@ -148,6 +150,7 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
             level: context.applied.router().level(),
             ..context.server.clone()
         };
+
         let machine = ClientStream::new(server, entropy, channel, &certified);
         let machine = Machine::Client(Box::new(machine));
         let mut connection =
@@ -156,6 +159,7 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
         connection.token = token.filter(|it| !it.is_empty());
         Box::new(connection)
     });
+
     serve(split(socket), connection, unauthenticated)
 }
 
@@ -170,14 +174,17 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     let Some(mut connection) = connection else {
         return;
     };
+
     let mut unauthenticated = Some(unauthenticated);
     let mut welcome = connection.context.welcome.subscribe();
     let mut flushed = true;
     let mut alarm = std::pin::pin!(sleep_until(connection.deadline()));
+
     loop {
         if *welcome.borrow_and_update() == Welcome::Shut && connection.has_header() {
             connection.stop();
         }
+
         let reading = connection.advance();
         if connection.authenticated {
             unauthenticated = None;
@@ -185,21 +192,28 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         if connection.finished || connection.drain_by.is_some_and(|it| it <= Instant::now()) {
             break;
         }
+
+        // Large stanzas wait for the node's meter, here before they are written, and below before
+        // they are parsed.
         if std::mem::take(&mut connection.out.has_large_stanza) && connection.takes_turns() {
             Box::pin(connection.bulk_turn()).await;
             continue;
         }
+        // A stopping node first reads what the peer has already sent.
         if reading && connection.reads_backlog() {
             match Box::pin(connection.read_backlog(&mut reader)).await {
                 true => continue,
                 false => break,
             }
         }
+
+        // TLS may still hold bytes when our own buffer is empty.
         let writing = if connection.out.is_empty() {
             !flushed
         } else {
             connection.may_write()
         };
+
         let deadline = connection.deadline();
         // Most steps postpone the deadline a little. It is cheaper to wake up too early now and
         // then than to move the timer each time.
@@ -209,6 +223,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         {
             alarm.as_mut().reset(deadline);
         }
+
         let Connection {
             framer,
             out,
@@ -254,6 +269,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             }
             () = &mut alarm => false,
         };
+
         if let Some(answer) = answer {
             connection.go_on(answer);
         }
@@ -266,15 +282,18 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             }
         }
     }
+
     let share = match &mut connection.session {
         ServedSession::Bound(bound) => {
             Box::pin(bound.last_turn(&connection.context, connection.closed_by_peer)).await
         }
         ServedSession::Nothing | ServedSession::Asked(_) => Permits::default(),
     };
+
     let detached = connection.detach();
     drop(unauthenticated);
     connection.log_end();
+
     if let Some(request) = detached
         && (connection.closed_by_peer || !share.is_empty())
     {
@@ -283,6 +302,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         let _ = timeout(ACCEPTANCE, connection.context.applied.wait_for(request)).await;
     }
     drop(share);
+
     let _ = timeout(
         CLOSE_TIMEOUT,
         close(
@@ -367,6 +387,7 @@ impl Connection {
         if matches!(machine, Machine::Client(_)) {
             framer.limit_elements();
         }
+
         Self {
             machine,
             framer,
@@ -415,6 +436,7 @@ impl Connection {
     /// Handles frames, timers and the session's queue. Returns whether the framer needs more bytes.
     fn step(&mut self) -> bool {
         self.observe();
+
         let mut is_exhausted = false;
         while !is_exhausted && self.reads() {
             let before = self.framer.buffer().len();
@@ -429,10 +451,12 @@ impl Connection {
                 self.session.submit(&self.context.proposals);
             }
         }
+
         if self.session.is_paced() {
             // We do not read, so the peer's silence means nothing.
             self.heard_at = Instant::now();
         }
+
         self.tick();
         self.session.submit(&self.context.proposals);
         if self.drain_by.is_none() {
@@ -502,6 +526,7 @@ impl Connection {
                 _ => {}
             };
         };
+
         match input {
             Input::Bound { .. } => {
                 let event = Event::Registered {
@@ -520,6 +545,7 @@ impl Connection {
     }
 
     fn input(&mut self, input: Input) {
+        // The vector is put back at the end, so that its memory is reused.
         let mut actions = std::mem::take(&mut self.actions);
         let header = match &input {
             Input::Frame(Frame::Open(header)) => Some((header.to.clone(), header.from.clone())),
@@ -528,6 +554,7 @@ impl Connection {
         if let Some((asked, from)) = header.as_ref().filter(|_| !self.has_header()) {
             self.choose_host(asked.as_deref(), from.as_deref());
         }
+
         self.machine.handle(input, &mut actions);
         if let Some((asked, _)) =
             header.filter(|_| self.machine.error() == Some(StreamCondition::HostUnknown))
@@ -538,6 +565,7 @@ impl Connection {
             self.context
                 .refuse(ClientRefusalCause::Token, self.source, &reason);
         }
+
         for action in actions.drain(..) {
             // If one of the actions ends the stream, the others must not be performed.
             if !self.finished {

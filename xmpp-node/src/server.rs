@@ -59,6 +59,7 @@ pub fn run(
 async fn run_until_shutdown(settings: Settings, shutdown: CancellationToken) -> anyhow::Result<()> {
     raise_file_limit(settings.limits.connections);
     let settings = Arc::new(settings);
+
     if let Some(fault) = supervision::inherited() {
         workers::enable();
         halted::run(&settings, fault, &shutdown).await?;
@@ -66,6 +67,7 @@ async fn run_until_shutdown(settings: Settings, shutdown: CancellationToken) -> 
             return Ok(());
         }
     }
+
     let mut seeded = true;
     let mut starting = Starting::begin(&settings);
     while let Some(removed) = live(Arc::clone(&settings), seeded, starting, &shutdown).await? {
@@ -88,6 +90,7 @@ async fn live(
 
     let tasks = TaskTracker::new();
     node.start(&tasks).await?;
+
     let mut removed = node.removed.subscribe();
     let ended = tokio::select! {
         () = shutdown.cancelled() => Ok(None),
@@ -95,6 +98,7 @@ async fn live(
         Ok(how) = removed.wait_for(Option::is_some) => Ok(how.clone()),
         fatal = node.consensus.failed() => Err(anyhow::anyhow!("fatal: {fatal}")),
     };
+
     match ended {
         Ok(None) => node.shut_down().await,
         // Commands that are still under way will not be decided here, so there is nothing to wait
@@ -102,12 +106,14 @@ async fn live(
         Ok(Some(_)) => node.redirect_streams(),
         Err(_) => {}
     }
+
     node.stop.cancel();
     node.peers.shutdown().await;
     node.consensus.shutdown().await;
     tasks.close();
     let _ = timeout(node.settings.timing.stop_timeout, tasks.wait()).await;
     node.streams.store.close().await;
+
     if let Ok(Some(how)) = &ended {
         node.rescue(how)?;
         let identity = node.identity.lock().take();
@@ -132,6 +138,7 @@ impl Node {
             limits.handshake_timeout,
             tasks.clone(),
         );
+
         let peers = self.peers.clone();
         let service = Arc::new(Answers {
             node: Arc::clone(self),
@@ -140,9 +147,11 @@ impl Node {
         });
         tasks.spawn(async move { peers.serve(peer, service).await });
         self.consensus.run(tasks, &self.stop);
+
         if let Some(ports) = ports {
             self.serve(ports, bosh, tasks).await?;
         }
+
         self.spawn(tasks, |node| Arc::clone(&node.streams.store).run());
         self.spawn(tasks, Self::belong);
         self.spawn(tasks, Self::look_for_members);
@@ -197,6 +206,7 @@ impl Node {
                 self.stop.clone(),
             ));
         }
+
         self.spawn(tasks, |node| server_ports::run(node, shared.clone()));
         self.spawn(tasks, async |node| node.admission.displace_slow().await);
         self.spawn(tasks, async move |_| bosh.displace_slow().await);
@@ -210,6 +220,7 @@ impl Node {
             self.spawn(tasks, Self::follow_acme);
             self.spawn(tasks, Self::follow_webhooks);
         }
+
         let socket = admin::listen::socket(&listen.socket)
             .await
             .with_context(|| {
@@ -224,6 +235,7 @@ impl Node {
             let control = self.clone();
             tasks.spawn(admin::serve_tls(listener, tls, control, self.stop.clone()));
         }
+
         if let Some(address) = listen.metrics {
             let listener = admin::listen::tcp(address)
                 .await
@@ -232,6 +244,7 @@ impl Node {
             let stop = self.stop.clone();
             tasks.spawn(admin::health::serve(listener, health, stop));
         }
+
         self.serve_pages(tasks).await;
         // Every 10 s, on SIGHUP, and on request (`reload`).
         tasks.spawn(tls::watch(
@@ -261,6 +274,7 @@ async fn sync_directories(node: Arc<Node>) {
     let mut applied = context.applied.index();
     let mut tasks = HashMap::new();
     applied.mark_changed();
+
     while applied.changed().await.is_ok() {
         let all: Vec<_> = {
             let router = context.applied.router();
@@ -270,6 +284,7 @@ async fn sync_directories(node: Arc<Node>) {
                 .filter_map(|name| context.domains.get(&router, name)?.directory.clone())
                 .collect()
         };
+
         let mut former = std::mem::take(&mut tasks);
         for directory in all {
             // The task keeps its directory alive, so no other one can have this address.

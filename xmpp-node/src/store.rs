@@ -215,6 +215,7 @@ impl Store {
     fn embedded_status(&self) -> Option<StoreStatus> {
         let last = (*self.applied.journal_end().borrow())?;
         let trimmed = journal(&self.applied.router()).trimmed();
+
         let shared = self.shared.lock();
         let (state, cause) = match (&shared.obstacle, &shared.damage, shared.busy_since) {
             (_, Some(damage), _) => (StoreState::Failed, Some(damage.clone())),
@@ -244,6 +245,7 @@ impl Store {
             _ if *self.written.borrow() < trimmed => (StoreState::Filling, None),
             _ => (StoreState::Complete, None),
         };
+
         Some(StoreStatus {
             backend: StoreBackend::Sqlite,
             state,

@@ -93,9 +93,11 @@ fn main() -> ExitCode {
             Err(error) => fail(&error),
         };
     }
+
     xmpp_node::identity::write_for_owner_alone();
     xmpp_node::tls::install_provider();
     let arguments = Arguments::parse();
+
     let started = Instant::now();
     // The first process of a container would not hear a signal to stop, and is started again when
     // it ends.
@@ -134,6 +136,7 @@ fn main() -> ExitCode {
             },
         }
     };
+
     if arguments.check {
         let web = settings
             .web
@@ -150,6 +153,7 @@ fn main() -> ExitCode {
             web.filter(|web| !warnings.iter().any(|told| told.ends_with(web)))
                 .collect::<Vec<_>>(),
         );
+
         for warning in warnings {
             let _ = writeln!(
                 std::io::stderr(),
@@ -162,11 +166,13 @@ fn main() -> ExitCode {
         let _ = writeln!(std::io::stdout(), "configuration is valid");
         return ExitCode::SUCCESS;
     }
+
     let filter = EnvFilter::new(&arguments.log_filter);
     xmpp_web::log::start(filter, arguments.log_format == LogFormat::Json);
     for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
         tracing::warn!("clients.token.jwks: {skipped}");
     }
+
     let origin = Origin {
         copy_of: arguments.copy_of.as_deref(),
         is_isolated: arguments.isolated,
@@ -174,6 +180,7 @@ fn main() -> ExitCode {
     if let Err(error) = copies::admit(&settings, origin) {
         return fail(&format_args!("{error:#}"));
     }
+
     supervision::enable(Duration::from_secs(arguments.apply_timeout));
     // The serving thread. Streams get further ones when they need them, and the log has its own.
     let runtime = match tokio::runtime::Builder::new_current_thread()
@@ -183,6 +190,7 @@ fn main() -> ExitCode {
         Ok(runtime) => runtime,
         Err(error) => return fail(&error),
     };
+
     let served = async {
         if let Some(file) = arguments.log_file {
             tokio::spawn(xmpp_node::log_file::keep(file));
@@ -226,6 +234,7 @@ async fn serve(settings: Settings, exit_with_parent: bool) -> anyhow::Result<()>
                 gone.cancel();
             })?;
     }
+
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let asked = shutdown.clone();
@@ -242,6 +251,7 @@ async fn serve(settings: Settings, exit_with_parent: bool) -> anyhow::Result<()>
             asked.cancel();
         }
     });
+
     xmpp_node::run(settings, shutdown).await
 }
 

@@ -128,11 +128,13 @@ impl Connection {
         else {
             return;
         };
+
         self.host = self
             .context
             .domains
             .asked_for(&router, asked)
             .unwrap_or_else(|| self.context.domains.first());
+
         let domain = self.host.settings.name.clone();
         stream.set_device_key(devices::key(&self.context));
         stream.set_host(Host {
@@ -232,11 +234,13 @@ impl Connection {
             mechanism == "OAUTHBEARER"
                 || mechanism == "PLAIN" && takes_tokens && !self.host.settings.passwords
         };
+
         let attempt = match succeeded {
             true => Attempt::Succeeded,
             false if is_token() => Attempt::TokenRefused,
             false => Attempt::Failed,
         };
+
         match credentials::count_attempt(&self.context, self.source, user, mechanism, attempt) {
             Ok(()) if succeeded => {
                 self.has_authenticated();
@@ -281,6 +285,7 @@ impl Connection {
             self.context
                 .refuse(ClientRefusalCause::TooManyFailures, self.source, detail);
         }
+
         let seconds = wait.as_secs() + 1;
         let text = format!("too many failed handshakes, try again in {seconds} s");
         self.close(StreamError::new(StreamCondition::PolicyViolation).with_text(text));

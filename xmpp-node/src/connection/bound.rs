@@ -116,6 +116,7 @@ impl Bound {
         if self.ended || !self.signal.take_change() {
             return None;
         }
+
         let router = context.applied.router();
         let run = context.applied.run();
         let Some(session) = router
@@ -132,6 +133,7 @@ impl Bound {
             );
             return Some(Input::Close(error));
         };
+
         self.more = session.queue.end() > self.confirmation.written();
         let accepted = session.accepted;
         let base = session.counter_base.accepted;
@@ -145,12 +147,14 @@ impl Bound {
             seconds => context.detach_times(self.client_kind).detached(seconds),
         };
         drop(router);
+
         self.rate_limit.set(rates);
         // A stopping stream does not defend its name, or the bridge's new stream would be refused.
         if self.signal.take_probe() && !self.is_stopping {
             self.probed = true;
             self.ask_for_life(context, start, out);
         }
+
         let news = self
             .window
             .accepted(accepted, |took| context.metrics.accepted(took));
@@ -202,6 +206,7 @@ impl Bound {
 
         let derivation = self.take_password(context, &mut stanza, &mut reject);
         context.put_invitation_ticket(&self.name, &mut stanza);
+
         let router = context.applied.router();
         xmpp_core::modules::invitations::hide_tokens(&router, &mut stanza);
         // An invalid recipient has no domain yet.
@@ -211,6 +216,7 @@ impl Bound {
             let invalid = stanza.normalise_for_rooms(has_rooms, is_own).err();
             reject = reject.or(invalid);
         }
+
         // The bridge may become a gateway before the stanza is applied.
         if self.name.local().is_none() && router.is_local(to) {
             let invalid = stanza
@@ -218,6 +224,7 @@ impl Bound {
                 .err();
             reject = reject.or(invalid);
         }
+
         let mut host = None;
         if !router.domains().is_empty() {
             stanza.remove_stanza_ids(|domain| router.is_local(domain));
@@ -227,11 +234,13 @@ impl Bound {
                 .filter(|it| it.local().is_none())
                 .and_then(|it| context.domains.get(&router, it.as_str()));
         }
+
         // A derivation must follow its request at once, and a stream has only one at a time.
         let is_metered = derivation.is_none() || stanza.sent_len() > PASSWORD_BYTES;
         let sender = (self.session, &self.account, &mut self.flood);
         let turn = pace(context, &router, sender, &stanza, is_metered);
         drop(router);
+
         match reject {
             Some(condition) => context.metrics.rejected(condition),
             None => {
@@ -246,10 +255,12 @@ impl Bound {
                 stanza.fill_in_uptime(domain, || context.started.elapsed().as_secs());
             }
         }
+
         match (turn, &mut self.turn) {
             (None, _) => {}
             (Some((Turn::Now(more), _)), Turn::Now(held)) => held.merge(more),
             (Some((turn, reason)), _) => {
+                // The stanzas that are already packed need not wait with this one.
                 self.submit(&context.proposals);
                 self.turn = turn;
                 if let Some(reason) = reason {
@@ -257,15 +268,18 @@ impl Bound {
                 }
             }
         }
+
         let to = stanza.to.as_ref().map_or(to, Jid::domain);
         let before = self.packer.len();
         self.packer.push(&stanza, to, reject);
+
         // Its bytes on the stream were counted when they were read. A short stanza from a long
         // address is long in the log.
         let grown = (self.packer.len() - before).saturating_sub(stanza.sent_len() + FREE_BYTES);
         self.rate_limit.read(grown);
         self.rate_limit.took_stanza();
         self.overhead.refund(stanza.sent_len() + FREE_BYTES);
+
         if let Some(derivation) = derivation {
             self.submit(&context.proposals);
             self.deriving = Some(tokio::spawn(derivation));
@@ -282,6 +296,7 @@ impl Bound {
             self.window
                 .submit(stanzas, bytes, request, self.turn.take());
         }
+
         if std::mem::take(&mut self.answers_again) {
             let session = self.session;
             let stream = self.stream;
@@ -291,6 +306,7 @@ impl Bound {
                 on: false,
             });
         }
+
         if let Some(upto) = self.acknowledge.take() {
             let acknowledge = Command::Acknowledge {
                 session: self.session,
@@ -346,6 +362,7 @@ impl Bound {
             self.turn.come().await;
             self.submit(&context.proposals);
             self.window.release(&context.applied).await;
+
             let fan_out = match lasts || self.ended {
                 true => 0,
                 false => context.applied.router().fan_out_of_leaving(&self.name),
@@ -355,6 +372,7 @@ impl Bound {
                 self.turn.come().await;
             }
         };
+
         let mut welcome = context.welcome.subscribe();
         tokio::select! {
             () = turns => {}

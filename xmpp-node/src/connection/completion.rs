@@ -40,6 +40,7 @@ impl Completer {
         if self.is_reading() {
             return None;
         }
+
         if self.lookup != item.lookup {
             (self.lookup, self.has_failed) = (item.lookup, false);
             self.rows = store.take_page(item.lookup);
@@ -50,6 +51,7 @@ impl Completer {
         if let Some((_, Err(Failure::Unavailable))) = self.rows {
             self.unavailable_until = self.unavailable_until.max(session.queue.end());
         }
+
         loop {
             let rows = self.rows.as_ref().map(|(query, answer)| (query, answer));
             match item.complete(router, rows) {

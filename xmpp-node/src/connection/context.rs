@@ -223,6 +223,7 @@ impl StreamContext {
             "the client requested the domain {asked:?}, but xmpp.domain is {}",
             self.server.domain
         );
+
         let further = self
             .applied
             .router()

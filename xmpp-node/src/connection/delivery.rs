@@ -51,6 +51,7 @@ pub(super) fn fill(
         if out.len() >= FILL_BYTES {
             break;
         }
+
         let Some(item) = completed(item, |it| complete(position + 1, it)) else {
             break;
         };
@@ -149,6 +150,7 @@ fn insert(router: &Router, session: &Session, item: &Item, is_late: bool, text: 
                 .empty(),
         );
     }
+
     if is_late && !item.stanza.has_child("delay", ns::DELAY) {
         let stamp =
             jiff::Timestamp::from_millisecond(i64::try_from(item.stamp).unwrap_or(i64::MAX))

@@ -115,6 +115,7 @@ impl Turn {
         {
             return Some(Self::Now(permits));
         }
+
         let turns = Arc::clone(turns);
         let line = crc32fast::hash(room.as_bytes()) as usize % LINES;
         let room = move || Arc::clone(&turns).acquire(line, kind, fan_out);

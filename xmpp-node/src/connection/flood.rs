@@ -59,9 +59,11 @@ impl Flood {
         if !self.rooms.iter().any(|known| known == room) {
             self.rooms.push(room.to_owned());
         }
+
         if self.sent < STEP {
             return false;
         }
+
         let backlog = self
             .rooms
             .drain(..)

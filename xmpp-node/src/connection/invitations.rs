@@ -45,6 +45,7 @@ impl StreamContext {
         let patience = self.contact.patience(CLUSTER_TIMEOUT);
         let caught_up = timeout(patience, self.contact.caught_up()).await;
         caught_up.map_err(|_| Refusal::Unavailable)?;
+
         let allowed = self
             .throttle
             .lock()
@@ -54,6 +55,7 @@ impl StreamContext {
             self.refuse(ClientRefusalCause::TooManyFailures, source, detail);
             return Err(Refusal::Throttled(wait.as_secs() + 1));
         }
+
         let found = invitations::find(&self.applied.router(), hash, Timestamp::now().unix_ms());
         found.ok_or_else(|| self.count_failure(source, hash, ConfigureError::Unknown))
     }
@@ -92,6 +94,7 @@ impl StreamContext {
             (checked, self.domains.max_users(&router))
         };
         checked.map_err(|error| self.count_failure(source, hash, error))?;
+
         let command = Command::Redeem {
             hash,
             sealed: self.seal_password(requester, &user, password).await?,
@@ -101,6 +104,7 @@ impl StreamContext {
         let decision = self
             .proposals
             .propose_with(&command.into(), |it| self.applied.expect_decision(it));
+
         // The change is logged even if the client does not wait for it.
         let is_reset = invitation.kind == Kind::Reset;
         let logged = user.clone();
@@ -119,6 +123,7 @@ impl StreamContext {
             }
             Some(decision)
         });
+
         match timeout(self.contact.patience(CLUSTER_TIMEOUT), decided).await {
             Ok(Ok(Some(Ok(())))) => Ok(user),
             Ok(Ok(Some(Err(error)))) => Err(self.count_failure(source, hash, error)),
@@ -140,6 +145,7 @@ impl StreamContext {
         ) else {
             return Err(Refusal::Unavailable);
         };
+
         let derive =
             move || Credentials::derive(prepared.expose(), &[first, second], DEFAULT_ITERATIONS);
         let credentials = requester.run(derive).await;
@@ -158,6 +164,7 @@ impl StreamContext {
             ConfigureError::Full => Refusal::TooManyUsers,
             _ => Refusal::InvalidToken,
         };
+
         if let Some(untold) = self.refusals.may_tell(Timestamp::now()) {
             let id = hash.id();
             let reason = refusal.to_string();

@@ -54,6 +54,7 @@ pub(super) fn why_ended(
         }
         None | Some(_) => {}
     }
+
     match router.session(session) {
         // This node was declared down, or an older request of the peer came late. The peer can
         // resume the session.

@@ -26,6 +26,7 @@ pub(crate) fn pace(
     let audience = router.audience(stanza);
     let main_room = audience.map(|room| router.main_room(room));
     let fan_out = router.fan_out(stanza);
+
     let estimate = account
         .estimate(router, stanza, fan_out)
         .filter(|_| is_metered);
@@ -34,6 +35,7 @@ pub(crate) fn pace(
         true => Some(Paced::Work),
         false => is_large(fan_out).then_some(Paced::Room),
     };
+
     let turn = Turn::ask(
         &context.turns,
         main_room.unwrap_or_default(),
@@ -41,6 +43,7 @@ pub(crate) fn pace(
         fan_out,
         claim,
     );
+
     if let Some(room) = audience {
         let backlog = |room: &str| router.backlog(room, session);
         if flood.sent(

@@ -64,6 +64,7 @@ impl Bound {
         {
             return Err(StanzaCondition::ResourceConstraint);
         }
+
         let prepared = passwords::chosen(password).map_err(|_| StanzaCondition::NotAcceptable)?;
         let (Some(key), Ok(first), Ok(second)) = (
             context.sealing.load_full(),
@@ -72,6 +73,7 @@ impl Bound {
         ) else {
             return Err(StanzaCondition::InternalServerError);
         };
+
         let session = self.session;
         let user = self.name.bare_str().to_owned();
         let proposals = Arc::clone(&context.proposals);

@@ -147,6 +147,7 @@ impl PolledStream {
         source: Source,
     ) -> Option<Self> {
         let mut connection = Connection::taking_over(Arc::clone(&context), id, source)?;
+
         let mut welcome = context.welcome.subscribe();
         while !connection.finished && matches!(connection.session, ServedSession::Asked(_)) {
             tokio::select! {
@@ -154,6 +155,7 @@ impl PolledStream {
                 _ = welcome.wait_for(|now| *now == Welcome::Shut) => break,
             }
         }
+
         let progress = connection.with_session(|_, session| {
             let polling = session.polling.as_ref()?;
             let skip = session.accepted.saturating_sub(polling.accepted);
@@ -163,6 +165,7 @@ impl PolledStream {
             connection.detach();
             return None;
         };
+
         let mut stream = Self::new(connection, id, rid.saturating_add(1), wait);
         stream.skip = skip;
         Some(stream)
@@ -198,6 +201,7 @@ impl PolledStream {
             if self.connection.finished {
                 break;
             }
+
             let Connection {
                 session, pending, ..
             } = &mut *self.connection;
@@ -221,6 +225,7 @@ impl PolledStream {
                 }
                 () = sleep_until(deadline) => {}
             }
+
             let connection = &mut *self.connection;
             is_large |= connection.with_session(|_, it| has_large_stanza(it, it.queue.confirmed()))
                 == Some(true);
@@ -228,6 +233,7 @@ impl PolledStream {
                 Box::pin(connection.bulk_turn()).await;
             }
         }
+
         let outcome = Box::pin(self.end()).await;
         inbox.close();
         let late = std::iter::from_fn(|| inbox.try_recv().ok());
@@ -255,6 +261,7 @@ impl PolledStream {
     fn advance(&mut self) -> Instant {
         self.connection.observe();
         let now = self.now();
+
         // A response may let the next request be read.
         while !self.connection.finished {
             self.prepare();
@@ -264,9 +271,11 @@ impl PolledStream {
                 break;
             }
         }
+
         for reply in self.requests.overdue(now) {
             Outcome::Unavailable.send(reply);
         }
+
         let connection = &self.connection;
         let negotiation = (!connection.machine.is_established()).then_some(connection.negotiate_by);
         let paced = match &connection.session {
@@ -274,6 +283,7 @@ impl PolledStream {
             ServedSession::Nothing | ServedSession::Asked(_) => None,
         };
         let requests = self.requests.deadline(now).map(|at| connection.start + at);
+
         if self.requests.is_abandoned(now) || negotiation.is_some_and(|by| Instant::now() >= by) {
             self.close(StreamCondition::ConnectionTimeout);
         }
@@ -288,8 +298,10 @@ impl PolledStream {
         let context = Arc::clone(&connection.context);
         connection.log_end();
         let error = connection.machine.error();
+        // A session outlives the shutdown of its node, because another node can take it over.
         let ends = error != Some(StreamCondition::SystemShutdown);
         connection.closed_by_peer = ends;
+
         let share = match &mut connection.session {
             ServedSession::Bound(bound) => bound.last_turn(&context, ends).await,
             ServedSession::Nothing | ServedSession::Asked(_) => {
@@ -299,6 +311,7 @@ impl PolledStream {
         if let Some(request) = connection.detach().filter(|_| ends || !share.is_empty()) {
             let _ = timeout(ACCEPTANCE, context.applied.wait_for(request)).await;
         }
+
         if !ends || context.applied.router().session(self.id).is_some() {
             return Outcome::Moved;
         }

@@ -182,10 +182,12 @@ impl ServedSession {
         let Self::Bound(bound) = self else {
             return;
         };
+
         bound.resumable = resumable;
         if !resumable {
             bound.confirmation.end_debounce();
         }
+
         if resumable && context.applied.router().level() >= Level::DEVICES {
             let times = context.detach_times(bound.client_kind);
             let seconds = times.attached(times.granted(max));
@@ -200,10 +202,12 @@ impl ServedSession {
         let Self::Bound(bound) = self else {
             return;
         };
+
         let level = context.applied.router().level();
         let session = bound.session;
         let stream = bound.stream;
         let conference = claims.conference;
+
         if level >= Level::TOKEN_CLAIMS {
             context.proposals.propose(&Command::Authorize {
                 session,
@@ -211,6 +215,7 @@ impl ServedSession {
                 claims,
             });
         }
+
         if level >= Level::JITSI_RULES && conference != ConferenceClaims::default() {
             let command = rules::Command::Claims {
                 session,
@@ -291,6 +296,7 @@ impl ServedSession {
                 if context.applied.last_request() < asked.request {
                     return None;
                 }
+
                 let session = router
                     .session(asked.session)
                     .filter(|session| session.is_served_by(context.applied.run(), asked.request));
@@ -309,12 +315,14 @@ impl ServedSession {
                     let condition = why_ended(&router, taken.name.bare_str(), None, asked.session);
                     return Some(Input::Close(StreamError::new(condition)));
                 };
+
                 let accepted = session.accepted;
                 let base = session.counter_base;
                 let name = session.name.clone();
                 let rates = rates(context, &router, session);
                 let user = name.entity().and_then(|user| router.user(user.as_str()));
                 let temporary = user.is_some_and(User::is_temporary);
+
                 let mode = if asked.managed {
                     Mode::Managed
                 } else {
@@ -326,16 +334,19 @@ impl ServedSession {
                 if mode == Mode::Plain && name.local().is_some() {
                     confirmation = confirmation.with_patience(start.elapsed());
                 }
+
                 let (stanzas, bytes) = session.queue_limits(&router.limits());
                 let has_long_queue = stanzas >= LONG_QUEUE.0 && bytes >= LONG_QUEUE.1;
                 if has_long_queue && session.is_client() {
                     confirmation = confirmation.with_debounce();
                 }
+
                 let overhead = if session.is_client() {
                     Rates::OVERHEAD
                 } else {
                     Rates::default()
                 };
+
                 let bound = Bound {
                     deriving: None,
                     session: asked.session,
@@ -379,6 +390,7 @@ impl ServedSession {
                     session = shown(bound.session),
                     "bound"
                 );
+
                 let session = bound.session;
                 drop(router);
                 *self = Self::Bound(Box::new(bound));
@@ -431,6 +443,7 @@ impl ServedSession {
                         None => Paced::Bridge,
                     });
                 }
+
                 bound.waits_until = bound.waits_until.max(bound.flood.waits_until());
                 bound.has_room(context)
             }
@@ -545,6 +558,7 @@ impl ServedSession {
         let Self::Bound(bound) = self else {
             return None;
         };
+
         // While we do not read, the peer may have answered.
         let deaf = !out.is_empty() || bound.is_paced();
         if bound.confirmation.tick(now - start, deaf) == Verdict::Unconfirmed {
@@ -561,10 +575,12 @@ impl ServedSession {
             });
             bound.acknowledge = Some(bound.confirmation.written());
         }
+
         if !bound.idle_asked && now >= bound.idle_at(context, heard_at) {
             bound.idle_asked = true;
             bound.ask_for_life(context, start, out);
         }
+
         let dead =
             bound.confirmation.answers() && now >= heard_at + bound.idle(context) + SIGN_OF_LIFE;
         dead.then(|| StreamError::new(StreamCondition::ConnectionTimeout))
@@ -579,17 +595,20 @@ impl ServedSession {
         let Self::Bound(bound) = self else {
             return None;
         };
+
         let idle = match bound.idle_asked {
             true => heard_at + bound.idle(context) + SIGN_OF_LIFE,
             false => bound.idle_at(context, heard_at),
         };
         let idle = (!bound.idle_asked || bound.confirmation.answers()).then_some(idle);
+
         // If the stream may not be written to now, no timer is needed: it is woken when it may.
         let question = bound
             .writes(context)
             .then(|| bound.confirmation.next_tick());
         let question = question.flatten().map(|tick| start + tick);
         let owed = bound.owed.map(|owed| owed + context.answer_timeout());
+
         [idle, question, owed, bound.waits_until]
             .into_iter()
             .flatten()
@@ -614,6 +633,7 @@ impl ServedSession {
                 bound.detach_seconds,
             ),
         };
+
         // Without a quorum, a request may not have left this node. It must not be decided when its
         // stream is gone.
         let over = match &self {
@@ -624,10 +644,12 @@ impl ServedSession {
         // Without an id, the peer cannot resume the session.
         let lasts = !matches!(&self, Self::Bound(bound) if !bound.resumable);
         let closed = closed_by_peer || !lasts;
+
         if over {
             context.applied.unwatch_session(session, signal);
             return None;
         }
+
         // A node that has lost its quorum may have lost its whole network, so its clients may not
         // learn that it closes.
         let is_shut = *context.welcome.borrow() == Welcome::Shut;
@@ -638,6 +660,7 @@ impl ServedSession {
                 propose_detach_time(context, session, stream, seconds);
             }
         }
+
         let request = context.proposals.propose(&Command::Detach {
             session,
             stream,

@@ -30,8 +30,10 @@ async fn negotiate(
     let Ok(id) = stream_id() else {
         return Ok(None);
     };
+
     let mut machine = StartTls::new(context.server.domain.clone(), id);
     let mut framer = Framer::new(context.limits.before_authentication());
+
     loop {
         let mut out = String::new();
         let mut step = Step::Continue;
@@ -46,6 +48,7 @@ async fn negotiate(
                     {
                         machine.set_domain(served.settings.name.clone());
                     }
+
                     step = machine.handle(&frame, &mut out);
                     if let Frame::Open(header) = &frame
                         && machine.error() == Some(StreamCondition::HostUnknown)
@@ -66,6 +69,7 @@ async fn negotiate(
                 }
             }
         }
+
         // Input behind <starttls/> came in plain text, and must not be taken as protected (RFC
         // 6120, 5.4.3.3). The end of a line is harmless, and some clients send one.
         if step == Step::Proceed && !framer.buffer().trim_ascii().is_empty() {
@@ -75,6 +79,7 @@ async fn negotiate(
             machine.close(&StreamError::new(StreamCondition::SystemShutdown), &mut out);
             step = Step::Close;
         }
+
         socket.write_all(out.as_bytes()).await?;
         match step {
             Step::Proceed => return Ok(Some(machine.domain().to_owned())),
@@ -84,6 +89,7 @@ async fn negotiate(
             }
             Step::Continue => {}
         }
+
         if socket.read_buf(framer.buffer()).await? == 0 {
             return Ok(None);
         }

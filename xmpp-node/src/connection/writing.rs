@@ -48,6 +48,7 @@ impl Bound {
         if !self.writes(context) {
             return;
         }
+
         if self.more && out.len() < delivery::FILL_BYTES {
             let router = context.applied.router();
             // What the queue got after another stream took over is for that one.
@@ -66,6 +67,7 @@ impl Bound {
                         completer.complete((&context.store, &router, session), position, item)
                     },
                 );
+
                 out.has_large_stanza |= has_large_stanza;
                 self.more = position < session.queue.end();
                 self.completer.take_if(|_| !self.more);
@@ -85,6 +87,7 @@ impl Bound {
                 return;
             }
         }
+
         let server = own_domain(&self.name, context);
         let peer = &self.address;
         self.confirmation
@@ -93,6 +96,7 @@ impl Bound {
         self.confirmation
             .ask(start.elapsed(), server, peer, &mut out.bytes);
         self.asked(before, out);
+
         // If delivery counts as soon as something is written, the lines above confirmed it.
         self.submit(&context.proposals);
     }

@@ -75,6 +75,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     let Some(machine) = machine(&federation, true) else {
         return;
     };
+
     let mut stream = Stream {
         machine,
         framer: Framer::for_server(context.limits.before_authentication()),
@@ -88,6 +89,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         stops_since: None,
         closed_at: None,
     };
+
     let (mut reader, mut writer) = split(socket);
     let slot = stream.intake.slot();
     let serving = async {
@@ -95,6 +97,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         if stream.has_unread_input() {
             context.metrics.remote_dropped(Dropped::Unread);
         }
+
         let patience = context.contact.patience(CLOSE_TIMEOUT);
         let accepted = stream.intake.finish(patience).await;
         stream.input(Input::Accepted(accepted));
@@ -104,6 +107,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             remote = stream.machine.remote(),
             accepted, "an incoming server stream has ended"
         );
+
         // A rejected peer keeps its permit, or it could fill all connections with streams that are
         // closing.
         let closing = connection::close(&mut reader, &mut writer, &mut stream.out, false);
@@ -113,6 +117,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             () = connection::displaced(stream.unauthenticated.as_ref()) => {}
         }
     };
+
     tokio::select! {
         biased;
         () = serving => {}
@@ -175,6 +180,7 @@ impl Stream {
         let mut policy = context.applied.federation_changes();
         welcome.mark_changed();
         self.peer.prepare().await;
+
         let mut flushed = true;
         let mut is_broken = false;
         let mut alarm = std::pin::pin!(sleep_until(self.ends_at));
@@ -183,17 +189,20 @@ impl Stream {
             if self.machine.has_ended() {
                 return;
             }
+
             // A peer may send its stanzas and close its socket at once. Its input is still read.
             if is_broken {
                 self.out.bytes.clear();
             }
             let writing = !is_broken && (!flushed || !self.out.is_empty());
+
             // Each stanza postpones the deadline. It is cheaper to wake up too early than to move
             // the timer.
             let deadline = self.deadline();
             if deadline < alarm.deadline() || alarm.is_elapsed() {
                 alarm.as_mut().reset(deadline);
             }
+
             let has_pending = self.intake.has_pending();
             let slot = self.intake.slot();
             tokio::select! {
@@ -238,6 +247,7 @@ impl Stream {
         if let Some(accepted) = self.intake.observe() {
             self.input(Input::Accepted(accepted));
         }
+
         let mut is_exhausted = false;
         let stanzas = self.intake.stanzas();
         while !is_exhausted && self.reads() {
@@ -265,6 +275,7 @@ impl Stream {
                 }
             }
         }
+
         self.intake.submit();
         if self.intake.stanzas() > stanzas {
             self.heard_stanza();

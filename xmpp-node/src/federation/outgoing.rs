@@ -151,6 +151,7 @@ impl Links {
             // The route may still need a link.
             return sleep(claims::RANK_DELAY).await;
         };
+
         let names = attachment
             .session(&self.applied.router())
             .and_then(|session| {
@@ -167,6 +168,7 @@ impl Links {
         let local = local.as_str();
         let remote = remote.as_str();
         let pair = Pair { local, remote };
+
         let deadline = Instant::now() + ATTEMPT_TIMEOUT;
         let settings = self.dial_settings(remote);
         let opened = Notify::new();
@@ -183,11 +185,13 @@ impl Links {
             drop(slot);
             std::future::pending().await
         };
+
         let dialled = tokio::select! {
             dialled = connecting => dialled,
             () = displaced => Err(Failure::new(LinkFault::Connect, DISPLACED)),
             () = attachment.ended() => return,
         };
+
         let (end, written) = match dialled {
             Ok(Dialled {
                 stream,
@@ -205,6 +209,7 @@ impl Links {
             }
             Err(failure) => (End::Failed(failure.cause, failure.detail), 0),
         };
+
         match end {
             End::Failed(cause, error) => {
                 match has_failed {

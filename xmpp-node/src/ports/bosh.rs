@@ -115,6 +115,7 @@ impl Bosh {
             );
             return Some(Outcome::Body(body));
         }
+
         let admitted = self
             .logins
             .admit_client(source)
@@ -131,6 +132,7 @@ impl Bosh {
                 return None;
             }
         }
+
         let secret = u128::from_le_bytes(sealing::random().ok()?);
         let (sid, text) = Sid::new(context.applied.run().node, secret);
         let login = Login {
@@ -140,6 +142,7 @@ impl Bosh {
             _permit: permit,
             unauthenticated: Some(unauthenticated),
         };
+
         let first = (sid.session, request.rid);
         let stream = PolledStream::create(Arc::clone(context), first, login, token);
         self.own(sid.session, async { stream });
@@ -159,6 +162,7 @@ impl Bosh {
         let (sender, inbox) = mpsc::channel(REQUESTS);
         owned.insert(id, sender);
         drop(owned);
+
         let bosh = Arc::clone(self);
         let stream = Box::pin(stream);
         self.tasks.spawn(async move {
@@ -233,9 +237,11 @@ impl Bosh {
         let context = &self.context;
         let id = visit.sid.session;
         let here = context.applied.run().node;
+
         // Two nodes that cannot reach each other must not take a session back and forth.
         let mut may_seize = true;
         let mut seizes = false;
+
         for _ in 0..ATTEMPTS {
             let place = visit.place();
             let owner = match place {
@@ -249,6 +255,7 @@ impl Bosh {
                     self.own(id, PolledStream::take_over(Arc::clone(context), id, source));
                 }
             }
+
             let attempt = async {
                 match owner == here {
                     true => self.serve_here(id, request.clone()).await,
@@ -275,6 +282,7 @@ impl Bosh {
             if !matches!(outcome, Outcome::Moved) {
                 return outcome;
             }
+
             if visit.place() == Place::Unknown {
                 // This node may not have applied the binding yet.
                 context.contact.caught_up().await;

@@ -105,11 +105,13 @@ pub async fn accept(
         proxies: Arc::new(proxies),
         shared,
     });
+
     let mut failures = Repeats::default();
     for count in 1_u64.. {
         if count.is_multiple_of(ACCEPTS) {
             yield_now().await;
         }
+
         let (socket, peer) = match stop.run_until_cancelled(listener.accept()).await {
             Some(Ok((socket, peer))) => (socket, peer.ip()),
             Some(Err(error)) => {
@@ -121,6 +123,7 @@ pub async fn accept(
             }
             None => return,
         };
+
         let Shared {
             admission, tasks, ..
         } = &listening.shared;
@@ -210,6 +213,7 @@ impl Listening {
             ..
         } = &self.shared;
         let source = Source::from(address);
+
         let (permit, unauthenticated) = loop {
             let admitted = match self.port {
                 Port::Component(_) => admission.admit(source),
@@ -229,6 +233,7 @@ impl Listening {
                 Err(Refused::Limit(name)) => return self.refuse_at_limit(name, source),
             }
         };
+
         let keepalive = match self.port {
             Port::Component(_) => KEEPALIVE,
             Port::Server { .. } => SERVER_KEEPALIVE,
@@ -237,6 +242,7 @@ impl Listening {
         if let Err(error) = prepare(&socket, keepalive) {
             debug!(%address, %error, "cannot set socket options");
         }
+
         let newcomer = Accepted {
             peer,
             address,

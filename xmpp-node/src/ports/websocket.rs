@@ -62,8 +62,10 @@ pub(super) async fn serve_stream(
         () = unauthenticated.placed() => {}
         () = unauthenticated.displaced() => return context.displace(unauthenticated.source()),
     }
+
     // A proxy may have opened the connection long before a browser needed it.
     let authenticate_by = Instant::now() + handshake;
+
     let most = context.limits.framer.max_stanza_bytes + SLACK;
     let at_first = context.limits.before_authentication().max_stanza_bytes + SLACK;
     let now: SizeLimit = Arc::new(AtomicUsize::new(at_first));
@@ -74,6 +76,7 @@ pub(super) async fn serve_stream(
         .max_message_size(Some(most))
         .max_frame_size(Some(most));
     let socket = Messages::new(socket, config);
+
     let (near, far) = Pipe::pair(BUFFER_BYTES);
     // A proxy may end TLS, so the channel says nothing about the client.
     let channel = Channel::default();
@@ -88,6 +91,7 @@ pub(super) async fn serve_stream(
         unauthenticated,
         authenticate_by,
     );
+
     let mut translation = Box::pin(translate(socket, far, || {
         now.store(most, Ordering::Relaxed)
     }));
@@ -109,6 +113,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
     // What is wrong with a message that no stream can answer (RFC 6455, 7.4.1).
     let fault = OnceLock::new();
     let (pinged, mut pings) = mpsc::channel(1);
+
     let incoming = async {
         while let Some(message) = source.next().await {
             let message = match message {
@@ -118,6 +123,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
                     break;
                 }
             };
+
             let text = match &message {
                 Message::Text(text) => to_stream(text),
                 // The library answers pings, and would keep any number of answers. So wait until
@@ -140,6 +146,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
         // Without its closing tag the stream has ended by accident, and its session can be resumed.
         let _ = writer.shutdown().await;
     };
+
     let outgoing = async {
         let mut framer = Framer::for_output();
         // Without its closing tag the stream was ended so that the browser resumes its session
@@ -184,6 +191,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
                 }
             }
         };
+
         if let Some(code) = code {
             let frame = CloseFrame {
                 code,
@@ -194,6 +202,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
         // If the browser has closed first, the library has an answer ready instead.
         let _ = timeout(CLOSE_TIMEOUT, sink.flush()).await;
     };
+
     let mut incoming = Box::pin(incoming);
     let mut outgoing = Box::pin(outgoing);
     tokio::select! {

@@ -114,6 +114,7 @@ impl Store {
                     false => Some(journal(&router).last()),
                 }
             };
+
             match last {
                 // The store that was read may be further than this node.
                 None => {

@@ -120,6 +120,7 @@ impl Embedded {
         if old.is_some() && old == fs::canonicalize(target).ok() {
             return Ok(());
         }
+
         if let Some(old) = old.as_ref().filter(|_| !target.join(Sqlite::FILE).exists()) {
             info!(from = %old.display(), to = %target.display(), "moving the store");
             let part = target.with_extension("part");
@@ -132,13 +133,16 @@ impl Embedded {
             fs::rename(&part, target)?;
             sync_parent(target)?;
         }
+
         create(target)?;
         if let Some(old) = &old {
             require_copy(old, target)?;
         }
+
         old.map_or(Ok(()), fs::remove_dir_all)?;
         absent_is_fine(fs::remove_file(&self.dir))?;
         symlink(target, &self.dir)?;
+
         let neighbours = fs::read_dir(target.parent().unwrap_or(target))?.flatten();
         for other in neighbours.filter(|it| {
             it.file_name().to_string_lossy().starts_with(STORE_PREFIX) && it.path() != *target

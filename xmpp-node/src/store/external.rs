@@ -230,6 +230,7 @@ impl Store {
         if known.bytes == *wanted.borrow() {
             return known;
         }
+
         let cluster = self.applied.router().cluster().to_owned();
         let bytes = wanted.borrow().clone();
         let external = |server: &Server| {
@@ -252,6 +253,7 @@ impl Store {
                     })
                 })
         };
+
         let backend = Backend::decode(&bytes);
         let plan = Arc::new(Plan {
             present: backend.present.server().map(external),
@@ -264,6 +266,7 @@ impl Store {
             backend,
             bytes,
         });
+
         // What was given up for one move is not given up for the next.
         self.shared.lock().waived = 0;
         // All callers must share one view of each database.
@@ -314,6 +317,7 @@ impl Store {
             ),
             (None, None) => (None, None),
         };
+
         let mut status = StoreStatus { moving, ..embedded };
         if let Some(present) = &plan.present {
             let (obstacle, trimmed) = (
@@ -330,6 +334,7 @@ impl Store {
             (status.state, status.cause) =
                 obstacle.map_or((StoreState::Complete, None), |it| (it.0, Some(it.1)));
         }
+
         if status.state == StoreState::Complete {
             let left = plan
                 .former

@@ -55,6 +55,7 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
         },
         look_at: Instant::now(),
     };
+
     let mut leadership = store.consensus.leadership();
     loop {
         let leads = leadership.borrow_and_update().leader == Some(store.consensus.local.id);
@@ -65,6 +66,7 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
         } else {
             feeder.watch().await
         };
+
         match turn {
             Ok(true) => continue,
             Ok(false) => {}
@@ -83,6 +85,7 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
                 continue;
             }
         }
+
         let is_hindered = external.seen().obstacle.is_some();
         let records = async {
             // The sender lives as long as the store.
@@ -95,6 +98,7 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
             );
             ticks::next(if is_hindered { RETRY } else { PERIOD }).await;
         };
+
         tokio::select! {
             () = records, if leads => {}
             () = feeder.indexing.due(), if leads && feeder.is_open => {}
@@ -133,6 +137,7 @@ impl Feeder<'_> {
         let cursor = found.cursor.unwrap_or(0);
         self.found = found;
         self.look_at = Instant::now() + LOOK;
+
         // Usually this node has only not applied those records yet.
         if cursor > self.journal().1
             && timeout(QUERY_TIMEOUT, self.store.contact.caught_up())
@@ -142,6 +147,7 @@ impl Feeder<'_> {
         {
             self.external.seen().ahead = Some(cursor);
         }
+
         let mut seen = self.external.seen();
         seen.bytes = Some(bytes);
         if let Some(cursor) = seen.ahead {
@@ -163,6 +169,7 @@ impl Feeder<'_> {
         if !self.is_open {
             self.store.be_current(self.plan).await;
         }
+
         let after = self.external.cursor();
         let next = match self.store.next_batch(after) {
             Ok(next) if self.is_target || self.found.cursor.is_some() => Some(next),
@@ -176,6 +183,7 @@ impl Feeder<'_> {
             (self.is_open, self.look_at) = (false, Instant::now() + RETRY);
             return Ok(false);
         };
+
         // The first write takes the database for the present epoch.
         if batch.through > after || !self.is_open || self.found.cursor.is_none() {
             self.write(batch).await?;
@@ -183,11 +191,13 @@ impl Feeder<'_> {
             self.is_open = true;
         }
         self.external.seen().waived = None;
+
         if self.is_target && !has_more {
             self.finish().await;
         } else {
             self.external.set_obstacle(None);
         }
+
         if self.must_purge {
             self.must_purge = self.external.work(|it| it.purge()).await?;
             self.indexing.note_change();

@@ -64,6 +64,7 @@ impl Writer<'_> {
             )));
             return self.write(batch).await;
         }
+
         store.shared.lock().behind_since = None;
         let mut sources = store.others();
         sources.retain(|it| it.cursor() > after);
@@ -80,6 +81,7 @@ impl Writer<'_> {
                 return Ok(is_written);
             }
         }
+
         // A member that has only missed one request still has the records.
         let is_lost = sources
             .iter()
@@ -93,6 +95,7 @@ impl Writer<'_> {
             let batch = store.work(move || gap.batch(&*database, after)).await?;
             return self.write(batch).await;
         }
+
         let is_gap = self.stuck_since.get_or_insert_with(Instant::now).elapsed() >= GAP_AFTER;
         // A member that has just joined has not heard from the others yet.
         let (state, lack) = match is_gap {

@@ -33,6 +33,7 @@ impl Writer<'_> {
             }
             shared.erased_ahead.unwrap_or(0).max(self.written)
         };
+
         let trimmed = journal(&self.store.applied.router()).trimmed();
         // While the other stores have space, the journal drops erasures before this one has seen
         // them.
@@ -44,6 +45,7 @@ impl Writer<'_> {
         if done < trimmed && dropped.is_none() && self.store.others().iter().any(may_give) {
             return Ok(false);
         }
+
         let is_erasure = |it: &&Record| !matches!(it.change, Change::Put(..) | Change::Replace(..));
         let (erasures, through): (Vec<_>, _) = if let Some(batch) = &dropped {
             (
@@ -62,6 +64,7 @@ impl Writer<'_> {
                 journal.last(),
             )
         };
+
         if !erasures.is_empty() {
             let database = Arc::clone(&self.database);
             if !self
@@ -73,6 +76,7 @@ impl Writer<'_> {
             }
             self.purge_at = Some(Instant::now());
         }
+
         self.store.shared.lock().erased_ahead = Some(through);
         Ok(dropped.is_some())
     }

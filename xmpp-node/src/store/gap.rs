@@ -45,6 +45,7 @@ impl Gap {
                 records: Vec::new(),
             });
         }
+
         let stored = if after == 0 {
             Vec::new()
         } else {
@@ -58,6 +59,7 @@ impl Gap {
             .map(|(number, change)| Record { number, change })
             .collect();
         records.reverse();
+
         warn!(
             first = after + 1,
             last = through,

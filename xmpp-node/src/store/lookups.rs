@@ -65,6 +65,7 @@ pub(super) async fn run(store: &Store) {
     let mut asked = store.applied.lookups_begun();
     let mut served = BTreeSet::new();
     let mut rounds = FuturesUnordered::new();
+
     loop {
         asked.mark_unchanged();
         let mut is_any_elsewhere = false;
@@ -78,6 +79,7 @@ pub(super) async fn run(store: &Store) {
                 }
             }
         }
+
         loop {
             tokio::select! {
                 Some(session) = rounds.next() => {

@@ -36,6 +36,7 @@ pub(super) async fn run(store: &Store) {
         changes.mark_unchanged();
         let plan = store.plan();
         store.hurry.notify_one();
+
         let tasks = join4(
             OptionFuture::from(
                 plan.present
@@ -50,6 +51,7 @@ pub(super) async fn run(store: &Store) {
             await_members(store, &plan),
             release(store, &plan),
         );
+
         // The sender lives as long as the store.
         tokio::select! {
             biased;
@@ -87,6 +89,7 @@ async fn release(store: &Store, plan: &Plan) {
     let Some(former) = plan.former.first() else {
         return;
     };
+
     let database = &former.server.place;
     let mut since = None;
     loop {
@@ -103,6 +106,7 @@ async fn release(store: &Store, plan: &Plan) {
         if !is_complete || !store.leads() {
             continue;
         }
+
         store.be_current(plan).await;
         match former.work(|it| it.release()).await {
             Ok(()) => info!(database, "emptied the store's previous database"),
@@ -114,6 +118,7 @@ async fn release(store: &Store, plan: &Plan) {
                 warn!(database, %error, "the store's previous database was not emptied; drop its tables manually")
             }
         }
+
         let mut next = plan.backend.clone();
         next.former.remove(0);
         // If this fails, it is all repeated.
@@ -245,6 +250,7 @@ impl Store {
                 sleep(PERIOD).await;
             }
             let _ = blocking(move || Ok(database.map(drop))).await;
+
             self.contact.caught_up().await;
             changes.mark_unchanged();
             let plan = self.plan();
@@ -260,6 +266,7 @@ impl Store {
                 sleep(RETRY).await;
                 continue;
             }
+
             *self.shared.lock() = super::Shared::default();
             self.written.send_replace(0);
             let embedded = self.embedded.clone();

@@ -70,6 +70,7 @@ impl Store {
                 sleep(RETRY).await;
             }
         };
+
         let (by, answer) = timeout_at(end, attempts)
             .await
             .unwrap_or(("", Err(Failure::Unavailable)));
@@ -93,6 +94,7 @@ impl Store {
             _ if query.limit == 0 || query.peer.is_some() => &self.lanes.scans,
             _ => &self.lanes.pages,
         };
+
         let attempt = async {
             let external = self.plan().present.clone();
             let unwritten = match &external {
@@ -114,6 +116,7 @@ impl Store {
                     None
                 }
             };
+
             let query = query.clone();
             self.read(external, lane, move |database| match unwritten {
                 Some(unwritten) => database.query_with(&unwritten, &query),
@@ -121,6 +124,7 @@ impl Store {
             })
             .await
         };
+
         let answer = timeout(ATTEMPT, attempt).await.ok()??;
         // A plain page runs out of time only if the machine stalls, so another attempt is
         // worthwhile.

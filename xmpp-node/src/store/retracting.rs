@@ -22,6 +22,7 @@ pub(super) async fn run(store: &Store) {
         // The senders live as long as the store.
         drop(leadership.wait_for(|it| it.leader == Some(own)).await);
         journal_end.mark_unchanged();
+
         let next = {
             let router = store.applied.router();
             Search::after(&router, last).map(|it| (it, journal(&router).last()))
@@ -34,6 +35,7 @@ pub(super) async fn run(store: &Store) {
             }
             continue;
         };
+
         // A search that fails is repeated after the others.
         last = search.number();
         if finish(store, search, cursor).await.is_none() {

@@ -90,6 +90,7 @@ impl Client {
             max_backoff: Duration::from_secs(10),
             base: 2.5,
         };
+
         let store = builder
             .with_bucket_name(&settings.bucket)
             .with_region(&settings.region)

@@ -33,16 +33,19 @@ pub(super) async fn run(store: &Store) {
     let mut leadership = consensus.leadership();
     let mut end = store.applied.journal_end();
     let trimmed = || journal(&store.applied.router()).trimmed();
+
     loop {
         // The senders live as long as the store.
         drop(leadership.wait_for(|it| it.leader == Some(own)).await);
         let before = trimmed();
         drop(end.wait_for(|end| *end > Some(before)).await);
         ticks::next(PERIOD).await;
+
         if store.is_journal_filling() {
             // A member that does not answer in time counts with what it said before.
             let _ = timeout(PERIOD, consensus.ask_all()).await;
         }
+
         let voters = consensus.voters();
         let plan = store.plan();
         let told = consensus.members().into_iter().filter_map(|(id, _)| {
@@ -60,6 +63,7 @@ pub(super) async fn run(store: &Store) {
             })
         });
         let told: Vec<Told> = told.collect();
+
         let budget = budget(&store.applied.router());
         let has_space = budget.used < budget.limit / 2;
         let through = match &plan.present {
@@ -73,6 +77,7 @@ pub(super) async fn run(store: &Store) {
                 external.trimmable(budget).min(held.unwrap_or(u64::MAX))
             }
         };
+
         if through > trimmed() && consensus.leader() == Some(own) {
             let request = store
                 .proposals

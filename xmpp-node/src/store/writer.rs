@@ -60,6 +60,7 @@ pub(super) async fn run(store: &Store) {
         store.await_embedded().await;
         let served = async { Writer::open(store).await?.serve().await };
         let Err(error) = served.await else { continue };
+
         let state = if matches!(error, Error::Full(_)) {
             StoreState::Full
         } else {
@@ -71,6 +72,7 @@ pub(super) async fn run(store: &Store) {
         if let Error::Damaged(_) | Error::Foreign(_) = error {
             store.note_damage(&error);
         }
+
         // Closing may wait for the disk.
         let database = store.shared.lock().database.take();
         let _ = store
@@ -79,6 +81,7 @@ pub(super) async fn run(store: &Store) {
                 Ok(())
             })
             .await;
+
         if store.is_replaceable() {
             let embedded = store.embedded.clone();
             match store.work(move || embedded.set_aside()).await {
@@ -109,10 +112,12 @@ impl<'a> Writer<'a> {
             Ok((database.sync()?, database.bytes()?, database))
         });
         let (written, bytes, database) = opened.await?;
+
         let mut shared = store.shared.lock();
         (shared.database, shared.synced, shared.bytes) =
             (Some(Arc::clone(&database)), written, bytes);
         store.written.send_replace(written);
+
         let now = Instant::now();
         Ok(Self {
             store,
@@ -141,6 +146,7 @@ impl<'a> Writer<'a> {
                 self.store.shared.lock().damage.clone().unwrap_or_default(),
             ));
         }
+
         let began = Instant::now();
         // A purge takes many turns, and each batch would be copied from the journal in vain.
         let next = match self.is_still_full().await {
@@ -161,6 +167,7 @@ impl<'a> Writer<'a> {
             }
             Some(Err(trimmed)) => self.fill(trimmed).await?,
         };
+
         has_more |= self.erase_ahead().await?;
         self.mend().await?;
         if self.synced.0 < self.written && self.is_sync_due(began) {
@@ -170,6 +177,7 @@ impl<'a> Writer<'a> {
             self.purge().await?;
         }
         self.index().await?;
+
         if !has_more {
             self.wait().await;
         }
@@ -191,6 +199,7 @@ impl<'a> Writer<'a> {
         if batch.through <= self.written {
             return Ok(true);
         }
+
         let erases = batch
             .records
             .iter()
@@ -212,6 +221,7 @@ impl<'a> Writer<'a> {
             }
             Err(error) => return Err(error),
         }
+
         self.store.shared.lock().erased_ahead = None;
         self.store.written.send_replace(self.written);
         self.indexing.note_change();
@@ -296,6 +306,7 @@ impl<'a> Writer<'a> {
                 shared.damage.is_some() || !shared.bad_rows.is_empty(),
             )
         };
+
         let records = async {
             if self.synced.0 == self.written && !is_hindered && !is_damaged {
                 // The sender lives as long as the store.
@@ -314,6 +325,7 @@ impl<'a> Writer<'a> {
                 ticks::next(PERIOD).await;
             }
         };
+
         tokio::select! {
             () = records => {}
             () = self.store.hurry.notified() => {}

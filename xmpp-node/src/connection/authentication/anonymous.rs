@@ -17,6 +17,7 @@ impl Connection {
         let requester = self.requester.clone();
         let left = self.negotiate_by.saturating_duration_since(Instant::now());
         self.negotiate_by = Instant::now() + QUEUED;
+
         self.pending = Pending::new(async move {
             let claims = match tokens.zip(token) {
                 Some((tokens, token)) => tokens.fetch_and_check(&token, &requester).await,

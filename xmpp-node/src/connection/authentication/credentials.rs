@@ -83,6 +83,7 @@ pub(super) fn find(context: &StreamContext, source: Source, user: &str) -> Resul
             accounts::account(&router, &address).cloned(),
         )
     };
+
     let own = sealed.as_ref().and_then(|sealed| {
         let opened = context
             .sealing
@@ -94,6 +95,7 @@ pub(super) fn find(context: &StreamContext, source: Source, user: &str) -> Resul
     });
     // A user with empty credentials has no password, but may have a certificate.
     let sealed = sealed.filter(|it| own.is_some() || it.sealed.is_empty());
+
     Ok(Found {
         own,
         decoy: Credentials::decoy(
@@ -130,6 +132,7 @@ pub(super) fn count_attempt(
 ) -> Result<(), Duration> {
     let address = address(context, user);
     let now = Instant::now();
+
     let mut throttle = context.throttle.lock();
     let outcome = throttle.check(source, &address, now).map(|()| {
         if attempt == Attempt::Succeeded {
@@ -145,6 +148,7 @@ pub(super) fn count_attempt(
         }
     });
     drop(throttle);
+
     if outcome == Ok(Outcome::Failed)
         && jitsi::site(&context.applied.router()).is_some_and(|it| it.accounts.contains(&address))
     {
@@ -154,6 +158,7 @@ pub(super) fn count_attempt(
             &format!("wrong password for {address}"),
         );
     }
+
     if outcome == Ok(Outcome::Proved) {
         info!(user, mechanism, from = %source, "authenticated");
     } else if outcome == Ok(Outcome::Failed)
@@ -170,6 +175,7 @@ pub(super) fn count_attempt(
             "wrong password, or no such user"
         );
     }
+
     context
         .metrics
         .handshake(outcome.unwrap_or(Outcome::Throttled));

@@ -98,12 +98,14 @@ impl Connection {
         if let Err(wait) = allowed(&self.context, self.source, name) {
             return self.too_early(wait);
         }
+
         let user = address(name, &self.context.server.domain);
         let (generation, tokens) = {
             let router = self.context.applied.router();
             let generation = router.user(name).map_or(0, User::generation);
             (generation, devices::tokens(&router, &user, device))
         };
+
         // A token does not outlast the login method by which it was obtained.
         let has_method = |token: &Token| match token.is_of_directory {
             true => self.host.directory.is_some(),
@@ -117,6 +119,7 @@ impl Connection {
                 secret: secret(&self.context, &user, device, it.nonce),
                 is_expired: it.expires <= Timestamp::now().unix_ms(),
             });
+
         let answer = Answer::Tokens(generation, known.collect());
         self.input(Input::Device(answer));
     }
@@ -131,6 +134,7 @@ impl Connection {
         let device = agent.id;
         let nonce = u64::from_le_bytes(sealing::random()?);
         let present = devices::tokens(&self.context.applied.router(), user.as_str(), device);
+
         let login = Login {
             user: user.clone(),
             generation,
@@ -142,11 +146,13 @@ impl Connection {
         };
         let command = Command::LogIn(Box::new(login)).into();
         let request = self.context.proposals.propose(&command);
+
         self.recording = Some(Box::new(Recording {
             user,
             device,
             nonce,
         }));
+
         let applied = Arc::clone(&self.context.applied);
         self.pending = Pending::new(async move {
             applied.wait_for(request).await;

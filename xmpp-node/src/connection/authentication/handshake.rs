@@ -101,6 +101,7 @@ fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) ->
         Err(wait) => Proof::TooEarly(wait),
     };
     drop(throttle);
+
     // The peer gets the same answer for all reasons. Administrators see the reason in the status.
     let known = || context.applied.router().bridge(domain).is_some();
     let reason = match proof {
@@ -113,6 +114,7 @@ fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) ->
     if let Some(reason) = reason {
         context.refusals.refused(domain, reason, source);
     }
+
     context.metrics.handshake(match proof {
         Proof::Right(_) => Outcome::Proved,
         Proof::Wrong | Proof::Uncertified => Outcome::Failed,
@@ -136,6 +138,7 @@ fn compare(context: &StreamContext, handshake: &Handshake<'_>) -> Option<u32> {
         .bridge(domain)
         .map(|bridge| bridge.secrets.clone())
         .unwrap_or_default();
+
     let mut found = None;
     for at in 0..SECRETS.max(secrets.len()) {
         let secret = secrets.get(at);

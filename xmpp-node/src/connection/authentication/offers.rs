@@ -25,6 +25,7 @@ pub(super) fn lacks(
         .peekable();
     // If both are lacking, SHA-1 stays, which every client has.
     let of_domain = *lacking.peek()?;
+
     let from = from.and_then(|it| Jid::parse(it).ok());
     let Some(user) = from.filter(|it| it.local().is_some() && it.domain() == domain) else {
         return Some(of_domain);
@@ -32,6 +33,7 @@ pub(super) fn lacks(
     if let Some(account) = accounts::account(router, user.bare_str()) {
         return account.lacks;
     }
+
     // A name that does not exist gets one of the offers that users get, always the same.
     let random = derived(context, &format!("mechanisms of {}", user.bare_str()));
     lacking.find(|hash| {

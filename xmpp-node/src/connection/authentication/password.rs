@@ -21,6 +21,7 @@ impl Connection {
         let now = Instant::now();
         let left = self.negotiate_by.saturating_duration_since(now);
         self.negotiate_by = now + QUEUED;
+
         let context = Arc::clone(&self.context);
         let host = Arc::clone(&self.host);
         let source = self.source;
@@ -29,6 +30,7 @@ impl Connection {
             let is_local = host.directory.is_none()
                 || host.settings.passwords && found.account.subject.is_none();
             let is_guess = is_local && found.own.is_some();
+
             let (own, password) = if host.settings.passwords {
                 let local = local.clone();
                 requester
@@ -37,6 +39,7 @@ impl Connection {
             } else {
                 (None, password)
             };
+
             // A local user's wrong password is no token.
             let report = |cause: ClientRefusalCause, detail: &str| {
                 if !is_guess || cause != ClientRefusalCause::OidcToken {
@@ -57,6 +60,7 @@ impl Connection {
                 }
                 (own, _) => own.unwrap_or(Login::Refused(String::new())),
             };
+
             if login == Login::Unavailable && is_guess {
                 // Otherwise an outage would allow any number of guesses at the password of a local
                 // user.

@@ -25,6 +25,7 @@ impl Connection {
                 return self.answer_registration(&reply.outcome(Err(Refusal::NoToken)), None);
             }
         };
+
         let context = Arc::clone(&self.context);
         let host = Arc::clone(&self.host);
         let source = self.source;
@@ -42,6 +43,7 @@ impl Connection {
                     .map(drop),
             }
         };
+
         self.pending = Pending::new(async move {
             let outcome = attempt.await;
             Done::Registration(reply.outcome(outcome), outcome.ok().map(|()| hash))

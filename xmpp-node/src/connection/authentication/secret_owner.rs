@@ -35,6 +35,7 @@ pub(super) fn search(
     if !context.refusals.may_search(REST) {
         return;
     }
+
     let context = Arc::clone(context);
     let domain = domain.to_owned();
     let stream = stream.to_owned();

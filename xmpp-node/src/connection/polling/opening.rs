@@ -46,9 +46,11 @@ impl Connection {
                 router.polling_resumption(id)?,
             )
         };
+
         let machine = Machine::Client(Box::new(machine.established(id, name.clone())));
         let peer = (source, Requester::new(Rank::Client, Some(source)));
         let mut connection = Box::new(Self::new(context, machine, peer, Instant::now()));
+
         let Self {
             context,
             framer,
@@ -58,10 +60,12 @@ impl Connection {
         } = &mut *connection;
         *authenticated = true;
         framer.allow_stanzas_of(context.limits.framer.max_stanza_bytes);
+        // The client sent its stream header to the other node, but this framer needs one too.
         framer
             .buffer()
             .extend_from_slice(stream_header(ns::CLIENT).start_tag().as_bytes());
         framer.next_frame().ok()?;
+
         *session = ServedSession::resume(context, name.bare_str(), generation, id, h);
         Some(connection)
     }

@@ -32,6 +32,7 @@ impl Prepared {
         let responded = session.responded();
         self.stanzas.retain(|position, _| *position > confirmed);
         self.end = self.end.max(confirmed);
+
         let unsent = self.stanzas.range(responded + 1..);
         let mut bytes: usize = unsent.map(|(_, it)| it.bytes.len()).sum();
         for item in session.queue.after(self.end) {
@@ -51,6 +52,7 @@ impl Prepared {
             }
             self.end = position;
         }
+
         self.completer = None;
     }
 

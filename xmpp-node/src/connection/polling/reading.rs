@@ -18,11 +18,13 @@ impl PolledStream {
         let is_exhausted = self.begin() && self.frames();
         let connection = &mut *self.connection;
         connection.session.submit(&connection.context.proposals);
+
         if let Some(login) = self.login.as_mut().filter(|_| connection.authenticated)
             && login.unauthenticated.take().is_some()
         {
             connection.negotiate_by = Instant::now() + login.handshake;
         }
+
         let Some((rid, purpose)) = self.reading.take_if(|_| is_exhausted) else {
             return false;
         };
@@ -48,6 +50,7 @@ impl PolledStream {
             return false;
         };
         self.reading = Some((request.rid, request.purpose));
+
         let text = match (request.purpose, &self.login) {
             (Purpose::Open, Some(login)) => &login.creation.header,
             (Purpose::Open, None) => {
@@ -56,6 +59,7 @@ impl PolledStream {
             }
             (Purpose::Exchange | Purpose::Terminate | Purpose::Fault(_), _) => &request.payload,
         };
+
         let connection = &mut *self.connection;
         connection
             .framer
@@ -88,6 +92,7 @@ impl PolledStream {
                 connection.session.submit(&connection.context.proposals);
             }
         }
+
         // Only responses empty this buffer, and the request gets none before it is read.
         if self.connection.out.len() > UNREAD_BYTES {
             self.close(StreamCondition::PolicyViolation);
@@ -105,6 +110,7 @@ impl PolledStream {
         if self.skip == 0 {
             return connection.input(Input::Frame(frame));
         }
+
         // Only the machine knows which elements are stanzas for the log.
         let mut actions = Vec::new();
         connection.machine.handle(Input::Frame(frame), &mut actions);
@@ -122,6 +128,7 @@ impl PolledStream {
         self.skip = 0;
         let connection = &mut *self.connection;
         connection.framer.release();
+
         let written = std::mem::take(&mut connection.out.bytes);
         if !written.is_empty() {
             let login = self.login.as_deref_mut();
@@ -132,6 +139,7 @@ impl PolledStream {
             self.written.push_back((rid, response));
         }
         self.written.retain(|(of, _)| rid - of <= OPEN_REQUESTS);
+
         let ServedSession::Bound(bound) = &mut connection.session else {
             return;
         };
@@ -139,6 +147,7 @@ impl PolledStream {
         let stream = bound.stream;
         let wait = self.wait;
         let proposals = &connection.context.proposals;
+
         if self.login.take().is_some() {
             // A client notices a silent node only when a request has had its time.
             let seconds = u32::from(wait) + INACTIVITY.as_secs() as u32;
@@ -149,6 +158,7 @@ impl PolledStream {
             });
             bound.enable(proposals);
         }
+
         let step = Poll::Request { rid, wait };
         proposals.propose(&Command::Poll {
             session,

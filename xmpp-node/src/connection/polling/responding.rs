@@ -30,6 +30,7 @@ impl PolledStream {
         let Some(rid) = self.requests.held() else {
             return false;
         };
+
         let next = match self.login {
             // Before a resource is bound, nothing comes unasked.
             Some(_) => Some(Next::Respond),
@@ -50,9 +51,11 @@ impl PolledStream {
             }
             (Some(Next::Hold | Next::Record(_)) | None, _) => return false,
         }
+
         let Some(body) = self.response(rid, "") else {
             return false;
         };
+
         let receipt = Receipt::default();
         if self.recording.take().is_some() {
             self.receipt = receipt.clone();
@@ -80,6 +83,7 @@ impl PolledStream {
             }
             return;
         }
+
         let body = self.response(request.rid, &request.payload);
         body.map_or(Outcome::Moved, Outcome::Body).send(reply);
     }
@@ -103,6 +107,7 @@ impl PolledStream {
         if self.recording.is_some() || self.written.iter().any(|(of, _)| *of == rid) {
             return Next::Respond;
         }
+
         let previous = rid.checked_sub(1).and_then(|it| session.response_to(it));
         let end = session.next_response(FILL_BYTES);
         let end = end.map(|it| it.min(self.prepared.end));
@@ -120,6 +125,7 @@ impl PolledStream {
         if let Some((_, body)) = self.written.iter().find(|(of, _)| *of == rid) {
             return Some(body.clone());
         }
+
         let mut text = BytesMut::new();
         if self.login.is_none() {
             let unused = self.connection.with_session(|router, session| {
@@ -134,6 +140,7 @@ impl PolledStream {
                 }
                 (session.accepted == 0).then(|| session.name.clone())
             })?;
+
             // The answer was lost with another node. The client must log in again.
             if unused.is_some() && bosh::authenticates(payload) {
                 self.close(StreamCondition::Reset);
@@ -142,6 +149,7 @@ impl PolledStream {
             let result = unused.and_then(|name| bosh::bound_again(payload, &name));
             text.extend_from_slice(result.unwrap_or_default().as_bytes());
         }
+
         let response = bosh::try_response(&text);
         if let Err(error) = response {
             let name = self.connection.with_session(|_, it| it.name.to_string());

@@ -62,11 +62,13 @@ async fn starttls(
     let Some(mut machine) = super::machine(federation, false) else {
         return Ok(None);
     };
+
     let peer = Peer::new(Arc::clone(federation), Vec::new(), unauthenticated);
     let mut framer = Framer::for_server(federation.context.limits.before_authentication());
     let mut actions = Vec::new();
     let mut local = None;
     let mut total = 0;
+
     while !machine.has_ended() {
         let input = match framer.next_frame() {
             Ok(Some(frame)) => Input::Frame(frame),
@@ -85,10 +87,12 @@ async fn starttls(
                 continue;
             }
         };
+
         machine.handle(input, &peer, &mut actions);
         if machine.has_ended() {
             machine.finish(&mut actions);
         }
+
         let mut out = String::new();
         for action in actions.drain(..) {
             match action {
@@ -103,6 +107,7 @@ async fn starttls(
                 | Action::Submit { .. } => {}
             }
         }
+
         // Input after <starttls/> came in plain text, and must not be taken as protected (RFC 6120,
         // 5.4.3.3).
         if local.is_some() && !framer.buffer().trim_ascii().is_empty() {
@@ -110,6 +115,7 @@ async fn starttls(
         }
         socket.write_all(out.as_bytes()).await?;
     }
+
     if local.is_none() {
         socket.shutdown().await?;
     }

@@ -148,6 +148,7 @@ impl Senders {
             return;
         }
         table.open += usize::from(is_first);
+
         // An entry outlives its streams, so that a new connection does not clear a debt.
         table
             .senders
@@ -165,12 +166,14 @@ impl Senders {
         if !sender.streams.iter().any(|it| Arc::ptr_eq(it, stream)) {
             sender.streams.push_back(Arc::clone(stream));
         }
+
         if sender.streams.len() > self.max_streams
             && let Some(oldest) = sender.streams.pop_front()
         {
             table.evict(oldest, Eviction::Domain);
         }
         table.evict_excess();
+
         let excess = table.closing.len().saturating_sub(table.capacity.closing);
         for slow in table.closing.drain(..excess) {
             slow.aborted.cancel();

@@ -48,11 +48,13 @@ pub(super) async fn run(links: Arc<Links>) {
     let mut attempts = Attempts::default();
     let (mut tasks, mut served) = (JoinSet::new(), HashMap::<Id, Served>::new());
     let mut capacities = links.capacity.subscribe();
+
     loop {
         changes.mark_unchanged();
         let busy: HashSet<SessionId> = served.values().map(|it| it.route).collect();
         let capacity = *capacities.borrow_and_update();
         wanted = scan(&links, &wanted);
+
         let now = Instant::now();
         let is_ready = !links.is_shut() && links.contact.is_open();
         let free = wanted
@@ -63,6 +65,7 @@ pub(super) async fn run(links: Arc<Links>) {
         due.sort_unstable_by_key(|(id, it)| (it.is_unknown, it.claim_at, **id));
         let due = due.into_iter().map(|(route, it)| (it.sender, (*route, it)));
         let mut due = VecDeque::from(capacity::in_turns(due, by_sender(&served)));
+
         while let Some(&(_, (route, &Wanted { epoch, sender, .. }))) = due.front()
             && served.len() < capacity.links
             && let Some(slot) = attempts.begin(capacity.attempts, now)
@@ -82,6 +85,7 @@ pub(super) async fn run(links: Arc<Links>) {
             );
             due.pop_front();
         }
+
         if !due.is_empty() || served.len() > capacity.links {
             next = Some(now + RANK_DELAY);
         }
@@ -95,6 +99,7 @@ pub(super) async fn run(links: Arc<Links>) {
                 turn,
             );
         }
+
         let is_waiting = !is_ready && !wanted.is_empty();
         tokio::select! {
             _ = changes.changed() => {}
@@ -106,6 +111,7 @@ pub(super) async fn run(links: Arc<Links>) {
                 served.remove(&ended.map_or_else(|error| error.id(), |(id, ())| id));
             }
         }
+
         // A scan reads all routes.
         if wanted.len() + served.len() > FEW_ROUTES {
             sleep(SCAN_INTERVAL).await;
@@ -158,6 +164,7 @@ fn scan(links: &Links, known: &HashMap<SessionId, Wanted>) -> HashMap<SessionId,
         let Some(since) = session.wants_link() else {
             continue;
         };
+
         let same = known
             .get(&id)
             .filter(|it| (it.epoch, it.since) == (session.epoch, since));

@@ -67,6 +67,7 @@ impl Destination {
         let mut dns_error = None;
         let targets = self.targets(network, &mut dns_error).await;
         let answers = join_all(targets.iter().map(|it| addresses(network, &it.host))).await;
+
         let mut candidates = Vec::new();
         let mut refused = None;
         for (target, answer) in targets.iter().zip(answers) {
@@ -84,12 +85,14 @@ impl Destination {
                 direct_tls: target.direct_tls,
             }));
         }
+
         if !candidates.is_empty() {
             return Ok(Discovered {
                 candidates,
                 dns_error,
             });
         }
+
         let domain = &self.domain;
         Err(match (dns_error, refused, targets.first()) {
             (Some(error), ..) => Failure::new(LinkFault::Dns, error),
@@ -119,6 +122,7 @@ impl Destination {
             port: DEFAULT_PORT,
             direct_tls: false,
         };
+
         if let Some(fixed) = &self.fixed {
             return vec![fixed.clone()];
         }
@@ -128,6 +132,7 @@ impl Destination {
         let Some(name) = ascii_name(&self.domain) else {
             return Vec::new();
         };
+
         let owners = ["_xmpps-server", "_xmpp-server"].map(|it| format!("{it}._tcp.{name}."));
         let (direct, starttls) = tokio::join!(
             bounded(&owners[0], network.services(&owners[0])),
@@ -142,6 +147,7 @@ impl Destination {
         if direct.is_empty() && starttls.is_empty() {
             return vec![at_default_port(format!("{name}."))];
         }
+
         let records = direct.iter().take(MAX_RECORDS);
         let records = records.chain(starttls.iter().take(MAX_RECORDS));
         let mut records: Vec<Target> = records.filter(|it| it.host != ".").cloned().collect();

@@ -98,6 +98,7 @@ pub(super) async fn serve(
     let Some((epoch, confirmed)) = attachment.session(&links.applied.router()).map(state) else {
         return (End::Detached, 0);
     };
+
     let (mut reader, mut writer) = split(stream.socket);
     let mut link = Link {
         attachment,
@@ -121,6 +122,7 @@ pub(super) async fn serve(
         closing: None,
         broken: None,
     };
+
     let mut gate = links.contact.watch();
     let mut alarm = std::pin::pin!(sleep_until(link.start));
     let mut outdated = std::pin::pin!(outdated);
@@ -129,11 +131,13 @@ pub(super) async fn serve(
         if let Err(end) = link.advance() {
             break end;
         }
+
         let deadline = link.start + link.deadline();
         // It is cheaper to wake up too early now and then than to move the timer for each stanza.
         if deadline < alarm.deadline() || alarm.is_elapsed() {
             alarm.as_mut().reset(deadline);
         }
+
         let writes = links.contact.is_open() && !link.is_sent() && link.broken.is_none();
         tokio::select! {
             read = receive(&mut reader, &mut link.framer) => if let Err(end) = link.count(read) {
@@ -154,6 +158,7 @@ pub(super) async fn serve(
             () = &mut alarm => {}
         }
     };
+
     if !matches!(end, End::Detached) && links.contact.is_open() {
         let goodbye = async {
             while !link.out.put(&mut writer).await? {}
@@ -232,6 +237,7 @@ impl Link<'_> {
                 false => self.lost(&fault.to_string()),
             });
         };
+
         self.out.bytes.extend_from_slice(text.as_bytes());
         if let Some(position) = confirmed {
             self.attachment.acknowledge(position);
@@ -273,6 +279,7 @@ impl Link<'_> {
                 false => Ok(()),
             };
         }
+
         let is_stopping = self.is_outdated || self.attachment.links.is_shut();
         if let Some((reason, until)) = &mut self.closing {
             if is_stopping {
@@ -283,6 +290,7 @@ impl Link<'_> {
                 false => Ok(()),
             };
         }
+
         let is_unanswered = self.in_flight.timeout_at().is_some_and(|it| now >= it);
         if is_stopping {
             if self.negotiated.mode == Mode::Managed {

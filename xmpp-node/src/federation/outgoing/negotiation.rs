@@ -66,6 +66,7 @@ impl Stream {
             framer: framer(),
             machine: OutgoingStream::new(pair.local, pair.remote),
         };
+
         let securing = async move {
             if !candidate.direct_tls {
                 stream.start(false).await?;

@@ -41,6 +41,7 @@ impl Links {
     /// Appends what each of [`STEPS`] has shown, as far as that is known.
     async fn try_steps(&self, pair: Pair<'_>, details: &mut Vec<String>) -> Result<(), Failure> {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
+
         // A domain that federates only for push accepts streams only from domains to which it has a
         // route. Dialback needs one too.
         let route = SessionId::of_route(pair.local, pair.remote);
@@ -49,9 +50,11 @@ impl Links {
             remote: pair.remote.to_owned(),
         };
         self.proposals.propose(&Command::Route { route, step });
+
         let discovered = self.discover(pair.remote).await?;
         let count = discovered.candidates.len();
         details.extend([describe(&discovered), format!("{count} allowed")]);
+
         let Dialled {
             mut stream,
             negotiated,
@@ -59,6 +62,7 @@ impl Links {
         } = self
             .dial(pair, &discovered, deadline, &Notify::new())
             .await?;
+
         let tls = if candidate.direct_tls {
             "direct TLS"
         } else {
@@ -79,6 +83,7 @@ impl Links {
             format!("valid for {}", pair.remote),
             format!("{method}; stanzas are confirmed by {confirmation}"),
         ]);
+
         let began = Instant::now();
         let answer = timeout_at(began + ANSWER_TIMEOUT, self.ping(pair, &mut stream)).await;
         let elapsed = began.elapsed().as_millis();

@@ -84,6 +84,7 @@ impl Forwarding {
         let (sender, outcome) = oneshot::channel();
         self.waiting.lock().insert(ticket, (sender, String::new()));
         let _waiting = Waiting(self, ticket);
+
         let mut events = self.peers.events();
         let failure = async {
             let message = Message::Request(ticket, id, request.clone());
@@ -93,6 +94,7 @@ impl Forwarding {
             lost(&mut events, owner).await;
             Outcome::Moved
         };
+
         tokio::select! {
             biased;
             outcome = outcome => outcome.unwrap_or(Outcome::Moved),
@@ -180,6 +182,7 @@ impl Bosh {
                 .ok_or(Outcome::Moved),
             Err(_) => Err(Outcome::Unavailable),
         };
+
         let refusal = taken.err().and_then(|it| postcard::to_allocvec(&it).ok());
         refusal.unwrap_or_default().into()
     }

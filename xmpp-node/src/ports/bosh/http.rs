@@ -56,6 +56,7 @@ impl Bosh {
                 response
             }
         };
+
         if !stays_open {
             let close = HeaderValue::from_static("close");
             response.headers_mut().insert(header::CONNECTION, close);
@@ -73,6 +74,7 @@ impl Bosh {
         let mut bytes = Vec::new();
         let at_first = limits.before_authentication().max_stanza_bytes;
         let mut is_whole = read(&mut body, &mut bytes, at_first).await?;
+
         let head = match Head::parse(&bytes) {
             Ok(head) => head,
             Err(condition) => return Some(Outcome::terminal(condition)),
@@ -81,6 +83,7 @@ impl Bosh {
             true => head.request(&bytes),
             false => head.fault(Condition::PolicyViolation),
         };
+
         let sid = match &head.session {
             Ok(sid) => *sid,
             Err(creation) => {
@@ -94,6 +97,7 @@ impl Bosh {
                     .await;
             }
         };
+
         let visit = self.visit(sid)?;
         if !is_whole && visit.place() == Place::Unknown {
             // This node may not have applied the binding yet.
@@ -108,6 +112,7 @@ impl Bosh {
             )
             .await?;
         }
+
         let request = request(bytes, is_whole);
         let bound = || client.admitted.notify_one();
         let outcome = self.dispatch(&visit, &request, client.source, bound).await;

@@ -61,7 +61,9 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
     let handshake = shared.handshake;
     let stopwatch = &unauthenticated.requester().stopwatch;
     let source = unauthenticated.source();
+    // Channel binding needs to know which certificate the client sees.
     let before = shown.in_force();
+
     let securing = async {
         let acceptor = match port {
             Port::Component(None) => return Some(Secured::Plain(socket)),
@@ -73,6 +75,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
             | Port::StartTls(acceptor)
             | Port::WebSocket(acceptor) => Some(acceptor),
         };
+
         wait_for_place(&socket, &unauthenticated, &context).await?;
         let fits = listening.check_protocol(&mut socket, source).await?;
         let Some(acceptor) = acceptor else {
@@ -99,6 +102,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
             Err(_) => None,
         }
     };
+
     let secured = tokio::select! {
         secured = securing => secured,
         () = stopwatch.reaches(handshake) => return debug!(%address, "the TLS handshake timed out"),
@@ -107,6 +111,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
     let Some(secured) = secured else {
         return debug!(%address, "connection closed before its stream started");
     };
+
     let authenticate_by = stopwatch.deadline(handshake);
     if matches!(port, Port::WebSocket(_) | Port::Http) {
         let browser = Browser {
@@ -121,6 +126,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
         };
         return;
     }
+
     let (stream, of_domain) = match secured {
         Secured::Tls(stream, of_domain) => (*stream, of_domain),
         Secured::Plain(socket) => {
@@ -138,6 +144,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
             return;
         }
     };
+
     let tls = stream.get_ref().1;
     let certificate = certificate(stream.get_ref().1);
     if matches!(port, Port::Component(_)) {
@@ -154,6 +161,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
         });
         return;
     }
+
     // If the certificate was replaced meanwhile, it is not known which one the client has seen.
     let seen = of_domain.is_some() || Arc::ptr_eq(&before, &shown.in_force());
     let exporter = exported(tls);
@@ -172,6 +180,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
             .filter(|_| offered),
         exporter,
     };
+
     stream_threads::spawn(tasks, async move {
         connection::serve_client(
             stream,
@@ -230,16 +239,19 @@ async fn negotiate(
         domain = Some(connection::starttls(&mut socket, context, unauthenticated.source()).await?);
         socket.readable().await.ok()?;
     }
+
     let has_choice =
         !matches!(port, Port::Component(_)) && Domains::has_certificates(&context.applied.router());
     // The configuration of that port has further choices.
     let is_for_browsers = matches!(port, Port::WebSocket(_));
     let acceptor = acceptor.clone();
     let context = Arc::clone(context);
+
     let accept = async move |socket| {
         if !has_choice {
             return Ok(Secured::Tls(Box::new(acceptor.accept(socket).await?), None));
         }
+
         let begun = LazyConfigAcceptor::new(Acceptor::default(), socket).await?;
         let indicated = begun.client_hello().server_name().map(str::to_owned);
         let name = domain.or(indicated).and_then(|it| Jid::parse(&it).ok());
@@ -250,6 +262,7 @@ async fn negotiate(
                 named => named,
             }
         };
+
         let config = shown.as_ref().map_or_else(
             || Arc::clone(acceptor.config()),
             |it| it.instead(acceptor.config()),
@@ -259,6 +272,7 @@ async fn negotiate(
             shown,
         ))
     };
+
     let handshake = async move {
         // A peer that has given up while its job was in the queue is not worth a signature.
         let ready = socket.ready(Interest::READABLE).await.ok()?;
@@ -296,6 +310,7 @@ impl Listening {
             return Some(true);
         };
         self.refuse(cause, source, &detail);
+
         if !protocols::is_http(&first) {
             return Some(false);
         }

@@ -32,6 +32,7 @@ pub(super) fn mismatch(port: &Port, first: &[u8]) -> Option<(ClientRefusalCause,
             }
     );
     let key = port.key();
+
     Some(match first.first()? {
         _ if proxies::is_header(first) => (
             ClientRefusalCause::ProxyProtocol,

@@ -29,6 +29,7 @@ pub(super) async fn secure(
     let shared = &listening.shared;
     let source = unauthenticated.source();
     let stopwatch = &unauthenticated.requester().stopwatch;
+
     let securing = async {
         wait_for_place(&socket, &unauthenticated, &shared.context).await?;
         let fits = listening.check_protocol(&mut socket, source).await?;
@@ -53,6 +54,7 @@ pub(super) async fn secure(
             Err(_) => None,
         }
     };
+
     let secured = tokio::select! {
         secured = securing => secured,
         () = stopwatch.reaches(shared.handshake) => return debug!(%address, "the TLS handshake timed out"),
@@ -61,6 +63,7 @@ pub(super) async fn secure(
     let Some(stream) = secured else {
         return debug!(%address, "connection closed before its stream started");
     };
+
     let authenticate_by = stopwatch.deadline(shared.handshake);
     let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
     let chain: Vec<_> = chain.iter().map(|it| it.clone().into_owned()).collect();

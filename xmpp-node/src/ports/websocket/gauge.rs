@@ -62,11 +62,13 @@ impl Frames {
                 bytes = &bytes[usize::try_from(skipped).unwrap_or(bytes.len())..];
                 continue;
             }
+
             self.head.push(*first);
             bytes = rest;
             let Some(length) = length(&self.head) else {
                 continue;
             };
+
             // Control frames stand between the parts of a message. Any other one but a continuation
             // begins one.
             match self.head[0] & 0x0f {

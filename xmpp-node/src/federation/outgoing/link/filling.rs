@@ -21,10 +21,12 @@ impl Link<'_> {
         let Some(route) = session.route() else { return };
         let clock = self.attachment.links.applied.stamp();
         self.is_draining &= !self.in_flight.is_empty();
+
         for item in session.queue.after(self.in_flight.written()) {
             if self.is_draining || !self.in_flight.has_room() || self.out.len() >= FILL_BYTES {
                 break;
             }
+
             let position = self.in_flight.written() + 1;
             let mut completed = None;
             if let Some(deferred) = Deferred::of(&item.stanza) {
@@ -37,6 +39,7 @@ impl Link<'_> {
                 completed.insert(item.clone()).stanza = stanza;
             }
             let item = completed.as_ref().unwrap_or(item);
+
             let delay = delay(item, clock);
             // A delay must not make a stanza too large.
             let written = self.write(item, &delay).or_else(|| self.write(item, ""));
@@ -54,6 +57,7 @@ impl Link<'_> {
                 }
                 None => self.is_draining = true,
             }
+
             if self.is_draining {
                 self.in_flight.hurry();
             }
