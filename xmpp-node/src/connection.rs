@@ -201,10 +201,11 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         }
         // A stopping node first reads what the peer has already sent.
         if reading && connection.reads_backlog() {
-            match Box::pin(connection.read_backlog(&mut reader)).await {
-                true => continue,
-                false => break,
+            let is_open = Box::pin(connection.read_backlog(&mut reader)).await;
+            if !is_open {
+                break;
             }
+            continue;
         }
 
         // TLS may still hold bytes when our own buffer is empty.

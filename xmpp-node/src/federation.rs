@@ -120,7 +120,8 @@ impl Federation {
     /// in this order: those of the name and of its parent domains, of the first domain, of the
     /// node, and of all other domains.
     pub(crate) fn certificate(&self, local: &str) -> Option<Arc<CertifiedKey>> {
-        let (name, router) = (ascii_name(local)?, self.context.applied.router());
+        let name = ascii_name(local)?;
+        let router = self.context.applied.router();
         let of = |domain: &str| {
             self.context
                 .domains

@@ -140,7 +140,8 @@ pub fn status() -> NodeStatus {
         leader.address = Some(address(1));
     }
     for peer in &mut status.peers {
-        (peer.address, peer.since) = (address(peer.id.0), since);
+        peer.address = address(peer.id.0);
+        peer.since = since;
     }
     NodeStatus {
         term: 4,

@@ -33,7 +33,8 @@ impl OnSocket {
         let listener = listen::socket(&dir.path().join("admin.sock"))
             .await
             .expect("a free path");
-        let (control, stop) = (Arc::new(TestControl::default()), CancellationToken::new());
+        let control = Arc::new(TestControl::default());
+        let stop = CancellationToken::new();
         let task = tokio::spawn(serve_socket(listener, control.clone(), stop.clone()));
         Self {
             dir,

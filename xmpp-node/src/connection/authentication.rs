@@ -124,11 +124,11 @@ impl Connection {
     /// Tells the stream of a client which domain it is for, and how one logs in there. The stream
     /// itself refuses an unknown one.
     pub(super) fn choose_host(&mut self, asked: Option<&str>, from: Option<&str>) {
-        let (Machine::Client(stream), router) = (&mut self.machine, self.context.applied.router())
-        else {
+        let Machine::Client(stream) = &mut self.machine else {
             return;
         };
 
+        let router = self.context.applied.router();
         self.host = self
             .context
             .domains
@@ -235,10 +235,12 @@ impl Connection {
                 || mechanism == "PLAIN" && takes_tokens && !self.host.settings.passwords
         };
 
-        let attempt = match succeeded {
-            true => Attempt::Succeeded,
-            false if is_token() => Attempt::TokenRefused,
-            false => Attempt::Failed,
+        let attempt = if succeeded {
+            Attempt::Succeeded
+        } else if is_token() {
+            Attempt::TokenRefused
+        } else {
+            Attempt::Failed
         };
 
         match credentials::count_attempt(&self.context, self.source, user, mechanism, attempt) {
@@ -271,7 +273,8 @@ impl Connection {
 
     /// The peer may go on: it has proved who it is, or need not.
     pub(super) fn has_authenticated(&mut self) {
-        (self.authenticated, self.token) = (true, None);
+        self.authenticated = true;
+        self.token = None;
         self.context.refusals.logged_in();
         let most = self.context.limits.framer.max_stanza_bytes;
         self.framer.allow_stanzas_of(most);

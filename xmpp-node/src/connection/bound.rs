@@ -316,12 +316,13 @@ impl Bound {
             let stanzas = upto - std::mem::replace(&mut self.acknowledged, upto).min(upto);
             // A peer that resumes its session says again what it has, so it sees nothing twice if
             // this node fails meanwhile.
-            match self.has_long_queue
+            if self.has_long_queue
                 && self.confirmation.mode() == Mode::Managed
                 && stanzas < FEW_STANZAS
             {
-                true => proposals.propose_idly(&acknowledge),
-                false => proposals.propose_lazily(&acknowledge),
+                proposals.propose_idly(&acknowledge);
+            } else {
+                proposals.propose_lazily(&acknowledge);
             }
         }
     }
@@ -363,9 +364,10 @@ impl Bound {
             self.submit(&context.proposals);
             self.window.release(&context.applied).await;
 
-            let fan_out = match lasts || self.ended {
-                true => 0,
-                false => context.applied.router().fan_out_of_leaving(&self.name),
+            let fan_out = if lasts || self.ended {
+                0
+            } else {
+                context.applied.router().fan_out_of_leaving(&self.name)
             };
             if let Some(turn) = Turn::ask(&context.turns, "", Kind::Presence, fan_out, None) {
                 self.turn = turn;

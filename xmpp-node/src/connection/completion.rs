@@ -42,7 +42,8 @@ impl Completer {
         }
 
         if self.lookup != item.lookup {
-            (self.lookup, self.has_failed) = (item.lookup, false);
+            self.lookup = item.lookup;
+            self.has_failed = false;
             self.rows = store.take_page(item.lookup);
         }
         if self.has_failed {
@@ -57,7 +58,8 @@ impl Completer {
             match item.complete(router, rows) {
                 Completion::Ready(stanza) => return Some(stanza),
                 Completion::Failed(error) => {
-                    (self.rows, self.has_failed) = (None, true);
+                    self.rows = None;
+                    self.has_failed = true;
                     return Some(error);
                 }
                 Completion::Needs(query) if position <= self.unavailable_until => {

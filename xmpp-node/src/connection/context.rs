@@ -97,9 +97,10 @@ pub(super) fn rates(context: &StreamContext, router: &Router, session: &Session)
                 .any(|account| account == session.name.bare_str())
         })
     };
-    match session.is_client() && !is_program() {
-        true => context.client_rates,
-        false => session.limits.into(),
+    if session.is_client() && !is_program() {
+        context.client_rates
+    } else {
+        session.limits.into()
     }
 }
 
@@ -158,9 +159,10 @@ impl StreamContext {
     /// The timeouts of a client that has not said yet who it is.
     pub(crate) fn initial_timing(&self) -> ClientTiming {
         let router = self.applied.router();
-        match phones::is_chat_domain(&router, router.domain()) {
-            true => self.chat_timing,
-            false => self.client_timing,
+        if phones::is_chat_domain(&router, router.domain()) {
+            self.chat_timing
+        } else {
+            self.client_timing
         }
     }
 

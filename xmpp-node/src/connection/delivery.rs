@@ -136,9 +136,10 @@ fn insert(router: &Router, session: &Session, item: &Item, is_late: bool, text: 
         router.domain()
     };
 
-    let by = match session.is_client() && router.level() >= Level::DEVICES {
-        true => archive::issuer(router, session, &item.stanza),
-        false => Some(domain),
+    let by = if session.is_client() && router.level() >= Level::DEVICES {
+        archive::issuer(router, session, &item.stanza)
+    } else {
+        Some(domain)
     };
     if let Some(by) = by {
         let id = router.stanza_id(item.index, item.offset);

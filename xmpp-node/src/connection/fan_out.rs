@@ -163,7 +163,8 @@ mod tests {
         let turns = Arc::default();
         let large =
             |stanzas| Turn::ask(&turns, "hall", Kind::Message, stanzas, None).expect("large");
-        let (mut first, mut huge) = (large(1000), large(10 * FAN_OUT));
+        let mut first = large(1000);
+        let mut huge = large(10 * FAN_OUT);
         assert!(comes(&mut first) && !comes(&mut huge));
         let mut last = large(1000);
         assert!(

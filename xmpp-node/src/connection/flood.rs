@@ -98,7 +98,8 @@ mod tests {
     /// each. The last of each hundred goes to a room without a backlog.
     fn seconds(bytes: usize, pause: u64, backlog: f64) -> u64 {
         let start = Instant::now();
-        let (mut flood, mut now) = (Flood::new(start), start);
+        let mut flood = Flood::new(start);
+        let mut now = start;
         for number in 1..=1000 {
             now += Duration::from_millis(pause);
             let room = if number % 100 == 0 { "quiet" } else { "hall" };

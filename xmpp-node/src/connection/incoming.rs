@@ -56,7 +56,8 @@ mod tests {
         let header = "<stream:stream xmlns:stream='http://etherx.jabber.org/streams'>";
         let stanza = format!("<message>{}</message>", "x".repeat(50_000));
         let (mut peer, mut socket) = duplex(1 << 20);
-        let (mut framer, mut last) = (Framer::new(Limits::default()), None);
+        let mut framer = Framer::new(Limits::default());
+        let mut last = None;
 
         for part in [header, &stanza[..5], &stanza[5..30_000], &stanza[30_000..]] {
             peer.write_all(part.as_bytes()).await?;

@@ -89,7 +89,8 @@ impl StreamContext {
 
         // `apply` decides. This check only saves the derivation.
         let (checked, most) = {
-            let (router, now) = (self.applied.router(), Timestamp::now().unix_ms());
+            let router = self.applied.router();
+            let now = Timestamp::now().unix_ms();
             let checked = invitations::check_user(&router, invitation, bare, now);
             (checked, self.domains.max_users(&router))
         };

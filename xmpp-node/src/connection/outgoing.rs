@@ -69,7 +69,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_written_buffer_has_no_memory() -> io::Result<()> {
-        let (mut out, mut socket) = (Outgoing::default(), Vec::new());
+        let mut out = Outgoing::default();
+        let mut socket = Vec::new();
         out.bytes.resize(100_000, b' ');
 
         assert!(out.put(&mut socket).await?);

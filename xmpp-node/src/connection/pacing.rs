@@ -31,9 +31,10 @@ pub(crate) fn pace(
         .estimate(router, stanza, fan_out)
         .filter(|_| is_metered);
     let claim = estimate.map(|it| account.claim(it, context.contact.round_trip()));
-    let reason = match claim.as_ref().is_some_and(Claim::is_throttled) {
-        true => Some(Paced::Work),
-        false => is_large(fan_out).then_some(Paced::Room),
+    let reason = if claim.as_ref().is_some_and(Claim::is_throttled) {
+        Some(Paced::Work)
+    } else {
+        is_large(fan_out).then_some(Paced::Room)
     };
 
     let turn = Turn::ask(

@@ -122,7 +122,8 @@ mod tests {
     fn read(rates: Rates, bytes: usize, seconds: u64) -> u32 {
         let start = Instant::now();
         let mut limit = RateLimit::new(rates, start);
-        let (mut now, mut count) = (start, 0);
+        let mut now = start;
+        let mut count = 0;
         let end = start + Duration::from_secs(seconds);
         while now < end && count < 1_000_000 {
             match limit.waits_until(now) {

@@ -596,9 +596,10 @@ impl ServedSession {
             return None;
         };
 
-        let idle = match bound.idle_asked {
-            true => heard_at + bound.idle(context) + SIGN_OF_LIFE,
-            false => bound.idle_at(context, heard_at),
+        let idle = if bound.idle_asked {
+            heard_at + bound.idle(context) + SIGN_OF_LIFE
+        } else {
+            bound.idle_at(context, heard_at)
         };
         let idle = (!bound.idle_asked || bound.confirmation.answers()).then_some(idle);
 

@@ -99,17 +99,19 @@ impl Connection {
     /// Ends the step whose time is over.
     pub(super) fn tick_stop(&mut self, now: Instant) {
         if self.stop.is_some_and(|it| it.deadline() <= now) {
-            match self.lingers() {
-                true => self.finished = true,
-                false => self.linger(),
+            if self.lingers() {
+                self.finished = true;
+            } else {
+                self.linger();
             }
         }
     }
 
     fn linger(&mut self) {
-        let (Some(stop), ServedSession::Bound(bound), false) =
-            (&mut self.stop, &mut self.session, self.finished)
-        else {
+        if self.finished {
+            return;
+        }
+        let (Some(stop), ServedSession::Bound(bound)) = (&mut self.stop, &mut self.session) else {
             return;
         };
 

@@ -71,9 +71,10 @@ impl Bound {
                 out.has_large_stanza |= has_large_stanza;
                 self.more = position < session.queue.end();
                 self.completer.take_if(|_| !self.more);
-                let confirmed = match may_stay_queued(&router, session, cursor..position) {
-                    true => self.confirmation.wrote_presences(position),
-                    false => self.confirmation.wrote(position),
+                let confirmed = if may_stay_queued(&router, session, cursor..position) {
+                    self.confirmation.wrote_presences(position)
+                } else {
+                    self.confirmation.wrote(position)
                 };
                 drop(router);
                 self.acknowledge = confirmed.or(self.acknowledge);

@@ -385,7 +385,8 @@ impl Stream {
     fn close(&mut self, error: Option<StreamError>) {
         if self.closed_at.is_none() {
             let now = Instant::now();
-            (self.closed_at, self.ends_at) = (Some(now), now + LINGER);
+            self.closed_at = Some(now);
+            self.ends_at = now + LINGER;
             self.input(Input::Close(error));
         }
     }

@@ -212,21 +212,22 @@ impl Links {
 
         match end {
             End::Failed(cause, error) => {
-                match has_failed {
-                    true => debug!(
+                if has_failed {
+                    debug!(
                         local,
                         remote,
                         cause = cause.as_str(),
                         error,
                         "outgoing link failed again"
-                    ),
-                    false => info!(
+                    );
+                } else {
+                    info!(
                         local,
                         remote,
                         cause = cause.as_str(),
                         error,
                         "outgoing link failed"
-                    ),
+                    );
                 }
                 attachment.fail(cause, error, written);
             }
@@ -237,7 +238,8 @@ impl Links {
     /// A hash of the settings that decide where a link to this domain leads, and whether that
     /// server is trusted.
     fn dial_settings(&self, remote: &str) -> u64 {
-        let (router, mut hasher) = (self.applied.router(), DefaultHasher::new());
+        let router = self.applied.router();
+        let mut hasher = DefaultHasher::new();
         let settings = federation::settings(&router);
         let address = settings.addresses.get(remote);
         let address = address.map(|it| (&it.host, it.port, it.direct_tls));

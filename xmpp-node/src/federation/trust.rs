@@ -304,9 +304,10 @@ pub(crate) fn check_usable(
         }
         let is_named =
             Naming::of(certificate, domain).is_some() || names::has_subdomain(&parsed, domain);
-        match may_issue(&parsed) || is_named {
-            true => Ok(()),
-            false => Err(CertificateFault::WrongName(domain.to_owned())),
+        if may_issue(&parsed) || is_named {
+            Ok(())
+        } else {
+            Err(CertificateFault::WrongName(domain.to_owned()))
         }
     };
     let results = certificates.iter().map(check);

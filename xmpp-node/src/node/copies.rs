@@ -148,7 +148,8 @@ mod tests {
     #[test]
     fn a_copied_volume_needs_the_word_of_the_operator_until_it_has_taken_over() {
         let dir = tempfile::tempdir().expect("a directory");
-        let (dir, untold) = (dir.path(), Origin::default());
+        let dir = dir.path();
+        let untold = Origin::default();
         let copy = |is_isolated| Origin {
             copy_of: Some("chat/xmpp"),
             is_isolated,

@@ -153,7 +153,8 @@ impl Node {
                     }
                 }
                 MembershipState::Member => {
-                    (denied, replaced) = (0, 0);
+                    denied = 0;
+                    replaced = 0;
                     self.remember();
                 }
                 MembershipState::Removed | MembershipState::Unknown => denied = 0,

@@ -23,10 +23,8 @@ impl Node {
     /// The cluster's current version of the accounts, and its changes after version `after`. An
     /// account that cannot be unsealed is refused.
     pub(crate) fn web_account_changes(&self, after: u64) -> (u64, Vec<Change>) {
-        let (key, router) = (
-            self.streams.sealing.load_full(),
-            self.streams.applied.router(),
-        );
+        let key = self.streams.sealing.load_full();
+        let router = self.streams.applied.router();
         let open = |record: &Record| {
             let line = key.as_ref()?.open(LABEL, record.sealed.as_ref()?).ok()?;
             Account::parse(str::from_utf8(line.expose_secret()).ok()?)

@@ -217,7 +217,11 @@ impl Bosh {
     fn visit(&self, sid: Sid) -> Option<Visit<'_>> {
         let mut open = self.open.lock();
         let count = open.entry(sid.session).or_default();
-        (*count < REQUESTS).then(|| *count += 1)?;
+        if *count >= REQUESTS {
+            return None;
+        }
+
+        *count += 1;
         Some(Visit {
             bosh: self,
             sid,
@@ -257,9 +261,10 @@ impl Bosh {
             }
 
             let attempt = async {
-                match owner == here {
-                    true => self.serve_here(id, request.clone()).await,
-                    false => self.forwarding.forward(owner, id, request).await,
+                if owner == here {
+                    self.serve_here(id, request.clone()).await
+                } else {
+                    self.forwarding.forward(owner, id, request).await
                 }
             };
             // A task of this node notices by itself that its session has left.

@@ -127,9 +127,10 @@ impl Listener {
             federation: Arc::clone(&node.federation),
             is_direct: self.status.direct_tls,
         };
-        let bound = match self.is_floating {
-            true => bind_floating(self.status.address),
-            false => bind(self.status.address, port.key()),
+        let bound = if self.is_floating {
+            bind_floating(self.status.address)
+        } else {
+            bind(self.status.address, port.key())
         };
         let socket = match bound {
             Ok(socket) => socket,

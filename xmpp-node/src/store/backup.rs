@@ -103,15 +103,12 @@ impl Store {
         loop {
             let last = {
                 let router = self.applied.router();
-                match journal(&router).trimmed() <= cursor {
-                    true if is_current => {
-                        return Part::State(
-                            Box::new(router.clone()),
-                            *self.applied.index().borrow(),
-                        );
-                    }
-                    true => None,
-                    false => Some(journal(&router).last()),
+                if journal(&router).trimmed() > cursor {
+                    Some(journal(&router).last())
+                } else if is_current {
+                    return Part::State(Box::new(router.clone()), *self.applied.index().borrow());
+                } else {
+                    None
                 }
             };
 

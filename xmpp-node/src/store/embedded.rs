@@ -291,7 +291,8 @@ mod tests {
             tempfile::tempdir()?,
             tempfile::tempdir()?,
         ];
-        let (node, name) = (node.path(), format!("{STORE_PREFIX}1"));
+        let node = node.path();
+        let name = format!("{STORE_PREFIX}1");
         store(node, None, 1).accept_gap(
             "c",
             Gap {
@@ -314,7 +315,8 @@ mod tests {
     #[test]
     fn a_store_moves_to_another_volume_and_shares_the_fate_of_its_node() -> anyhow::Result<()> {
         let [node, volume] = [tempfile::tempdir()?, tempfile::tempdir()?];
-        let (node, volume) = (node.path(), volume.path());
+        let node = node.path();
+        let volume = volume.path();
         store(node, None, 1).accept_gap(
             "c",
             Gap {

@@ -320,10 +320,8 @@ impl Store {
 
         let mut status = StoreStatus { moving, ..embedded };
         if let Some(present) = &plan.present {
-            let (obstacle, trimmed) = (
-                present.obstacle(),
-                journal(&self.applied.router()).trimmed(),
-            );
+            let obstacle = present.obstacle();
+            let trimmed = journal(&self.applied.router()).trimmed();
             status.backend = StoreBackend::Postgresql;
             // The leader has seen what it has dropped, which may be later than this node's last
             // look.

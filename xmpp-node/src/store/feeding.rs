@@ -180,7 +180,8 @@ impl Feeder<'_> {
         };
         let Some((batch, has_more)) = next else {
             self.external.set_obstacle(Some(self.gap(self.journal().0)));
-            (self.is_open, self.look_at) = (false, Instant::now() + RETRY);
+            self.is_open = false;
+            self.look_at = Instant::now() + RETRY;
             return Ok(false);
         };
 

@@ -88,19 +88,18 @@ impl Writer<'_> {
             .all(|it| it.store.state == StoreState::Failed);
         let waived = store.shared.lock().waived;
         if is_lost && waived.min(trimmed) > after {
-            let (gap, database) = (
-                Gap::new(&store.applied.router(), waived),
-                Arc::clone(&self.database),
-            );
+            let gap = Gap::new(&store.applied.router(), waived);
+            let database = Arc::clone(&self.database);
             let batch = store.work(move || gap.batch(&*database, after)).await?;
             return self.write(batch).await;
         }
 
         let is_gap = self.stuck_since.get_or_insert_with(Instant::now).elapsed() >= GAP_AFTER;
         // A member that has just joined has not heard from the others yet.
-        let (state, lack) = match is_gap {
-            true => (StoreState::Gap, "no reachable member can provide"),
-            false => (StoreState::Filling, "waiting for a member that has"),
+        let (state, lack) = if is_gap {
+            (StoreState::Gap, "no reachable member can provide")
+        } else {
+            (StoreState::Filling, "waiting for a member that has")
         };
         let cause = format!("{lack} the store records {} to {trimmed}", after + 1);
         store.set_obstacle(Some((state, cause)));

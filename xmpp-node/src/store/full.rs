@@ -37,9 +37,10 @@ impl Writer<'_> {
         let trimmed = journal(&self.store.applied.router()).trimmed();
         // While the other stores have space, the journal drops erasures before this one has seen
         // them.
-        let dropped = match done < trimmed {
-            true => self.store.fetch(done, trimmed).await,
-            false => None,
+        let dropped = if done < trimmed {
+            self.store.fetch(done, trimmed).await
+        } else {
+            None
         };
         let may_give = |it: &Other| it.cursor() > done && it.store.state != StoreState::Failed;
         if done < trimmed && dropped.is_none() && self.store.others().iter().any(may_give) {

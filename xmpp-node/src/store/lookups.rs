@@ -147,7 +147,8 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         let (place, answer) = match timeout(TURN, &mut asking).await {
             Ok(done) => done,
             Err(_) => {
-                (own, turn) = (None, None);
+                own = None;
+                turn = None;
                 asking.await
             }
         };
@@ -166,9 +167,10 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         let next_lookup = journal(&store.applied.router())
             .next_lookup(session, number)
             .map(|it| it.0);
-        let request = match turn.is_none() && (next_lookup.is_some() || share.is_reading()) {
-            true => store.proposals.push_lazily(command),
-            false => store.proposals.push(command, Bytes::new()),
+        let request = if turn.is_none() && (next_lookup.is_some() || share.is_reading()) {
+            store.proposals.push_lazily(command)
+        } else {
+            store.proposals.push(command, Bytes::new())
         };
         drop(own);
 

@@ -135,7 +135,10 @@ impl Store {
 
     /// Whether the store is full, but lacks no record of this collection up to `cursor`.
     fn is_spared(&self, collection: Collection, cursor: u64) -> bool {
-        let (erased, written) = (self.shared.lock().erased_ahead, *self.written.borrow());
+        let (erased, written) = {
+            let shared = self.shared.lock();
+            (shared.erased_ahead, *self.written.borrow())
+        };
         erased.is_some_and(|erased| {
             journal(&self.applied.router()).spares(collection, (written, cursor), erased)
         })
@@ -143,7 +146,10 @@ impl Store {
 
     /// What a full store lacks of this collection, if the journal has it all.
     fn unwritten(&self, collection: Collection, cursor: u64) -> Option<Batch> {
-        let (is_full, after) = (self.shared.lock().is_full(), *self.written.borrow());
+        let (is_full, after) = {
+            let shared = self.shared.lock();
+            (shared.is_full(), *self.written.borrow())
+        };
         let router = self.applied.router();
         let journal = journal(&router);
         (is_full && journal.trimmed() <= after && cursor <= journal.last()).then(|| Batch {

@@ -49,11 +49,12 @@ pub(super) async fn run(store: &Store) {
         let voters = consensus.voters();
         let plan = store.plan();
         let told = consensus.members().into_iter().filter_map(|(id, _)| {
-            let (is_ready, status) = match id == own {
-                true => (true, store.status()?),
-                false => consensus
+            let (is_ready, status) = if id == own {
+                (true, store.status()?)
+            } else {
+                consensus
                     .health(id)
-                    .and_then(|it| Some((it.fault().is_none(), it.store?)))?,
+                    .and_then(|it| Some((it.fault().is_none(), it.store?)))?
             };
             let keeps_up = is_ready && status.state == StoreState::Complete;
             Some(Told {

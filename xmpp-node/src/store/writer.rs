@@ -89,7 +89,8 @@ pub(super) async fn run(store: &Store) {
                     warn!("moved the damaged store aside; rebuilding the store");
                     store.written.send_replace(0);
                     let mut shared = store.shared.lock();
-                    (shared.damage, shared.synced) = (None, 0);
+                    shared.damage = None;
+                    shared.synced = 0;
                     shared.bad_rows.clear();
                     continue;
                 }
@@ -102,10 +103,8 @@ pub(super) async fn run(store: &Store) {
 
 impl<'a> Writer<'a> {
     async fn open(store: &'a Store) -> Result<Self, Error> {
-        let (embedded, cluster) = (
-            store.embedded.clone(),
-            store.applied.router().cluster().to_owned(),
-        );
+        let embedded = store.embedded.clone();
+        let cluster = store.applied.router().cluster().to_owned();
         let opened = store.work(move || {
             let database = embedded.open(&cluster)?;
             // The last process may have written more than it has synced.
@@ -114,8 +113,9 @@ impl<'a> Writer<'a> {
         let (written, bytes, database) = opened.await?;
 
         let mut shared = store.shared.lock();
-        (shared.database, shared.synced, shared.bytes) =
-            (Some(Arc::clone(&database)), written, bytes);
+        shared.database = Some(Arc::clone(&database));
+        shared.synced = written;
+        shared.bytes = bytes;
         store.written.send_replace(written);
 
         let now = Instant::now();
@@ -149,9 +149,10 @@ impl<'a> Writer<'a> {
 
         let began = Instant::now();
         // A purge takes many turns, and each batch would be copied from the journal in vain.
-        let next = match self.is_still_full().await {
-            true => None,
-            false => Some(self.store.next_batch(self.written)),
+        let next = if self.is_still_full().await {
+            None
+        } else {
+            Some(self.store.next_batch(self.written))
         };
         let mut has_more = match next {
             None => false,
@@ -255,7 +256,8 @@ impl<'a> Writer<'a> {
             .await?;
         self.synced = (synced, began);
         let mut shared = self.store.shared.lock();
-        (shared.synced, shared.bytes) = (synced, bytes);
+        shared.synced = synced;
+        shared.bytes = bytes;
         Ok(())
     }
 

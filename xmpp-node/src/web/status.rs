@@ -424,7 +424,8 @@ mod tests {
     fn only_a_cluster_with_bridges_misses_authentication_components() {
         let mut status = status();
         for bridge in &mut status.bridges {
-            (bridge.attached, bridge.state) = (None, BridgeState::Absent);
+            bridge.attached = None;
+            bridge.state = BridgeState::Absent;
         }
         assert!(shown(&status).contains("no authentication components found"));
         status.bridges.clear();
@@ -500,7 +501,8 @@ mod tests {
         status.leader = None;
         status.votes_seen = 1;
         for peer in &mut status.peers {
-            (peer.reachable, peer.leader) = (false, false);
+            peer.reachable = false;
+            peer.leader = false;
         }
         let page = shown(&status);
         for text in [

@@ -176,7 +176,8 @@ mod tests {
 
     #[test]
     fn a_gap_begins_when_a_leader_was_lost_and_is_forgotten_after_five_minutes() {
-        let (mut traffic, start) = (Traffic::default(), Instant::now());
+        let mut traffic = Traffic::default();
+        let start = Instant::now();
         let at = Timestamp::default();
         traffic.led(false, start, at);
         assert!(traffic.longest(start).is_none(), "there was none to lose");
@@ -220,7 +221,8 @@ mod tests {
 
     #[test]
     fn what_was_accepted_before_the_first_look_is_no_traffic_and_samples_are_bounded() {
-        let (mut traffic, now) = (Traffic::default(), Instant::now());
+        let mut traffic = Traffic::default();
+        let now = Instant::now();
         for accepted in (1_000_000..).step_by(7).take(2 * SAMPLES) {
             traffic.sample(accepted, now);
         }
@@ -238,7 +240,8 @@ mod tests {
 
     #[test]
     fn stretches_are_bounded() {
-        let (mut traffic, now) = (Traffic::default(), Instant::now());
+        let mut traffic = Traffic::default();
+        let now = Instant::now();
         for _ in 0..2 * GAPS {
             traffic.led(true, now, Timestamp::default());
             traffic.led(false, now, Timestamp::default());

@@ -217,7 +217,8 @@ mod tests {
 
     #[test]
     fn each_application_has_its_own_rate_and_refusals_cost_nothing() {
-        let (limits, now) = (Limits::new(), Instant::now());
+        let limits = Limits::new();
+        let now = Instant::now();
         assert_eq!(flood(&limits, "shop", None, now).len(), 200);
         assert_eq!(flood(&limits, "alerts", Some(1), now).len(), 2);
 
@@ -227,7 +228,8 @@ mod tests {
 
     #[test]
     fn an_answer_makes_room_for_one_more_open_request() {
-        let (limits, now) = (Limits::new(), Instant::now());
+        let limits = Limits::new();
+        let now = Instant::now();
         let mut open = flood(&limits, "shop", Some(10_000), now);
         assert_eq!(open.len(), OPEN);
 

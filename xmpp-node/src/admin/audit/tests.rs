@@ -73,11 +73,15 @@ fn logged(request: &Request) -> String {
 #[test]
 fn every_request_is_logged_with_all_its_values_and_without_its_secrets() {
     let root = schemars::schema_for!(Request).to_value();
-    let (mut markers, mut names, mut secrets) = (Vec::new(), Vec::new(), 0);
+    let mut markers = Vec::new();
+    let mut names = Vec::new();
+    let mut secrets = 0;
     for sample in samples(&root, &root, &mut markers) {
         let request: Request = serde_json::from_value(sample.clone())
             .unwrap_or_else(|error| panic!("{sample}: {error}"));
-        let (log, debug, sent) = (logged(&request), format!("{request:?}"), sample.to_string());
+        let log = logged(&request);
+        let debug = format!("{request:?}");
+        let sent = sample.to_string();
         for marker in markers.iter().filter(|it| sent.contains(*it)) {
             // `Debug` hides exactly the secrets.
             if !debug.contains(marker) {

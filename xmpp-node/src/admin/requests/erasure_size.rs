@@ -29,7 +29,8 @@ impl Node {
     ) -> Result<ErasureSize, AdminError> {
         let targets = self.targets(&scope.targets)?.into_iter().collect();
         let ((mut size, archives), cursor) = {
-            let (router, now) = (self.streams.applied.router(), Timestamp::now().unix_ms());
+            let router = self.streams.applied.router();
+            let now = Timestamp::now().unix_ms();
             let found = survey(&router, &targets, &scope.rooms, now);
             (found, store::journal(&router).last())
         };

@@ -141,7 +141,8 @@ impl Node {
                 Level::JITSI,
             ));
         }
-        let (router, names) = (self.streams.applied.router(), Names::of(site));
+        let router = self.streams.applied.router();
+        let names = Names::of(site);
         let old = jitsi::site(&router);
         if let Some(old) =
             old.filter(|it| (&it.domain, &it.conferences) != (&site.domain, &site.conferences))

@@ -193,7 +193,8 @@ mod tests {
         let mut status = sample(1);
         let health = |state: char| {
             let mut health = sample(1).health();
-            (health.ready.ok, health.draining) = (!"nd".contains(state), state == 'd');
+            health.ready.ok = !"nd".contains(state);
+            health.draining = state == 'd';
             health.pending = "hs".contains(state).then_some(PendingWrite {
                 file: DiskFile::Log,
                 age_ms: 1,
@@ -203,13 +204,15 @@ mod tests {
         };
         let mut states = members.chars();
         let own = health(states.next().expect("the leader"));
-        (status.ready, status.draining) = (own.ready, own.draining);
+        status.ready = own.ready;
+        status.draining = own.draining;
         status.disk = Some(DiskStatus {
             pending: own.pending,
             ..DiskStatus::default()
         });
         for (peer, state) in status.peers.iter_mut().zip(states) {
-            (peer.reachable, peer.caught_up) = (state != 'u', Some(state != 'b'));
+            peer.reachable = state != 'u';
+            peer.caught_up = Some(state != 'b');
             peer.health = (!"uo".contains(state)).then(|| health(state));
         }
         status

@@ -188,7 +188,8 @@ mod tests {
             // The cluster has no store.
             ("uuu", true, true),
         ] {
-            let (status, rest) = (status(members), [1, 2].into());
+            let status = status(members);
+            let rest = [1, 2].into();
             let verdicts = (
                 restart(&status, 3, &rest).is_ok(),
                 leave(&status, &[3].into(), &rest).is_ok(),

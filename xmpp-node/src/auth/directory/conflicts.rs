@@ -91,7 +91,8 @@ impl Conflicts {
         applicant: &Applicant,
     ) -> Option<DirectoryConflict> {
         let conflict = applicant.conflict(router, domain)?;
-        let (mut seen, local) = (self.seen.lock(), &applicant.person.local);
+        let mut seen = self.seen.lock();
+        let local = &applicant.person.local;
         let known = seen.get(local).map(|(it, _)| it.conflict(router, domain));
         let is_new = if known.is_some() || seen.len() < MAX_CONFLICTS {
             seen.insert(local.clone(), (applicant.clone(), Instant::now()));

@@ -194,7 +194,10 @@ impl Ldap {
             report.faults.extend(fault.filter(|_| !is_expected));
         }
         match tried.into_inner() {
-            Some((found, warnings)) => (report.found, report.warnings) = (vec![found], warnings),
+            Some((found, warnings)) => {
+                report.found = vec![found];
+                report.warnings = warnings;
+            }
             None => server.give_up(),
         }
         report

@@ -51,7 +51,9 @@ impl Directory {
                 () = async { drop(leadership.wait_for(|it| it.role != NodeRole::Leader).await) } => {}
             }
             let mut status = self.status.lock();
-            (status.fault, status.compared, status.skipped) = (None, None, Vec::new());
+            status.fault = None;
+            status.compared = None;
+            status.skipped = Vec::new();
         }
     }
 
@@ -76,8 +78,9 @@ impl Directory {
         let mut status = self.status.lock();
         match outcome {
             Ok(skipped) => {
-                (status.fault, status.compared, status.skipped) =
-                    (None, Some(Timestamp::now()), skipped)
+                status.fault = None;
+                status.compared = Some(Timestamp::now());
+                status.skipped = skipped;
             }
             Err(fault) => {
                 if status.fault.is_none() {

@@ -162,7 +162,8 @@ impl Users<'_> {
 
     /// Whether this is a local account that the next person with its name would take over.
     pub(super) fn needs_mark(&self, local: &str) -> bool {
-        let (address, router) = (self.address(local), self.applied.router());
+        let address = self.address(local);
+        let router = self.applied.router();
         router.level() >= Level::LOCAL_ACCOUNTS
             && accounts::account(&router, &address).is_some_and(|it| it.subject.is_none())
             && local_accounts::mark(&router, &address) == Some(&Mark::Unmarked)
@@ -223,7 +224,8 @@ impl Users<'_> {
     pub(super) async fn admit(&self, applicant: &Applicant) -> Result<(), UpdateError> {
         let person = &applicant.person;
         // The command fails if the subject changes after this point.
-        let (user, (account, membership)) = (self.jid(&person.local)?, self.state(&person.local));
+        let user = self.jid(&person.local)?;
+        let (account, membership) = self.state(&person.local);
         let conflict = applicant.conflict(&self.applied.router(), self.domain);
         if let Some(conflict) = conflict {
             return Err(conflict.kind.into());
@@ -327,7 +329,8 @@ impl Users<'_> {
 
     /// The log-in of somebody who was just admitted.
     pub(super) fn login(&self, person: Person) -> Login {
-        let (address, router) = (self.address(&person.local), self.applied.router());
+        let address = self.address(&person.local);
+        let router = self.applied.router();
         let account = accounts::account(&router, &address)
             .filter(|it| it.subject.as_deref() == Some(&*person.subject));
         match account.zip(router.user(&address)) {
@@ -345,7 +348,8 @@ impl Users<'_> {
     }
 
     fn state(&self, local: &str) -> (Option<Account>, Membership) {
-        let (address, router) = (self.address(local), self.applied.router());
+        let address = self.address(local);
+        let router = self.applied.router();
         (
             accounts::account(&router, &address).cloned(),
             shared_roster::membership(&router, &address)

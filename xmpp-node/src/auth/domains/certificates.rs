@@ -19,7 +19,9 @@ use super::Domains;
 /// The certificates from ACME that were opened, by name, each with the sealed key from which it
 /// came.
 #[derive(Debug, Default)]
-pub(super) struct Opened(Mutex<HashMap<String, Entry>>);
+pub(super) struct Opened {
+    entries: Mutex<HashMap<String, Entry>>,
+}
 
 type Entry = (Vec<u8>, Arc<Shown>);
 
@@ -69,7 +71,7 @@ impl Domains {
     ) -> Option<Arc<Shown>> {
         let state = acme::state(router);
         let issued = state.certificate(name, now.unix_ms())?;
-        let mut opened = self.certificates.0.lock();
+        let mut opened = self.certificates.entries.lock();
         if let Some((_, shown)) = opened.get(name).filter(|(key, _)| *key == issued.key) {
             return Some(Arc::clone(shown));
         }

@@ -26,7 +26,8 @@ impl Domains {
     /// The shared certificate, if it replaces the node's own now.
     pub(crate) fn shared_certificate(&self, router: &Router) -> Option<Arc<Shown>> {
         let stored = shared_certificate::get(router)?;
-        let (own, mut known) = (self.own.in_force(), self.shared.lock());
+        let own = self.own.in_force();
+        let mut known = self.shared.lock();
 
         let is_current = |it: &Opened| it.chain == stored.chain && Arc::ptr_eq(&it.own, &own);
         if !known.as_ref().is_some_and(is_current) {

@@ -253,10 +253,8 @@ fn the_room_is_the_one_that_jitsi_meet_makes_of_the_name() {
 #[test]
 fn each_key_of_a_set_works_or_is_named_and_spoils_no_other() {
     let secret = [0xfb; 32];
-    let (plain, padded) = (
-        BASE64_URL_SAFE_NO_PAD.encode(secret),
-        BASE64_STANDARD.encode(secret),
-    );
+    let plain = BASE64_URL_SAFE_NO_PAD.encode(secret);
+    let padded = BASE64_STANDARD.encode(secret);
     let set = json!({"keys": [
         null,
         {"kty": "oct", "kid": "padded", "k": padded, "crv": null, "use": null},

@@ -45,7 +45,8 @@ fn guess(
 
 #[test]
 fn waits_double_from_the_first_to_the_longest() {
-    let (mut throttle, mut now) = (Throttle::new(POLICY), Instant::now());
+    let mut throttle = Throttle::new(POLICY);
+    let mut now = Instant::now();
     for _ in 1..POLICY.failures {
         throttle.failed(source(1), NAME, now);
         assert_eq!(throttle.check(source(1), NAME, now), Ok(()));
@@ -60,7 +61,8 @@ fn waits_double_from_the_first_to_the_longest() {
 
 #[test]
 fn quiet_for_twice_the_longest_wait_forgets_all() {
-    let (mut throttle, now) = (Throttle::new(POLICY), Instant::now());
+    let mut throttle = Throttle::new(POLICY);
+    let now = Instant::now();
     guess(&mut throttle, source(1), NAME, now, now + seconds(60));
     let later = now + seconds(60) + POLICY.longest * 2;
     for _ in 1..POLICY.failures {
@@ -71,7 +73,8 @@ fn quiet_for_twice_the_longest_wait_forgets_all() {
 
 #[test]
 fn the_right_secret_ends_the_wait_of_its_name_and_source() {
-    let (mut throttle, now) = (Throttle::new(POLICY), Instant::now());
+    let mut throttle = Throttle::new(POLICY);
+    let now = Instant::now();
     throttle.failed(source(1), NAME, now);
     throttle.failed(source(1), NAME, now);
     throttle.proved(source(1), NAME, now);
@@ -82,7 +85,8 @@ fn the_right_secret_ends_the_wait_of_its_name_and_source() {
 
 #[test]
 fn a_newcomer_with_the_secret_is_compared_however_many_others_failed_with_its_name() {
-    let (mut throttle, now) = (Throttle::new(POLICY), Instant::now());
+    let mut throttle = Throttle::new(POLICY);
+    let now = Instant::now();
     for attacker in 2..1000 {
         guess(
             &mut throttle,
@@ -97,7 +101,8 @@ fn a_newcomer_with_the_secret_is_compared_however_many_others_failed_with_its_na
 
 #[test]
 fn a_name_that_many_guess_at_costs_each_of_them_a_wait_from_the_first_failure_on() {
-    let (mut throttle, now) = (Throttle::new(POLICY), Instant::now());
+    let mut throttle = Throttle::new(POLICY);
+    let now = Instant::now();
     for attacker in 0..POLICY.per_name {
         throttle.failed(source(attacker), NAME, now);
         assert_eq!(throttle.check(source(attacker), NAME, now), Ok(()));
@@ -110,7 +115,8 @@ fn a_name_that_many_guess_at_costs_each_of_them_a_wait_from_the_first_failure_on
 
 #[test]
 fn names_tried_from_one_source_are_one_a_second_after_the_first_few() {
-    let (mut throttle, now) = (Throttle::new(POLICY), Instant::now());
+    let mut throttle = Throttle::new(POLICY);
+    let now = Instant::now();
     let mut compared = 0;
     for number in 0..1000 {
         let name = format!("cb{number}.example.test");
@@ -127,7 +133,8 @@ fn names_tried_from_one_source_are_one_a_second_after_the_first_few() {
 
 #[test]
 fn neighbours_that_fail_for_ever_do_not_use_up_what_their_source_may_do() {
-    let (mut throttle, start) = (Throttle::new(POLICY), Instant::now());
+    let mut throttle = Throttle::new(POLICY);
+    let start = Instant::now();
     // So many that a failure each `longest` is more than a source is forgiven in that time.
     let names: Vec<_> = (0..60)
         .map(|number| format!("wrong{number}.example.test"))
@@ -150,7 +157,8 @@ fn neighbours_that_fail_for_ever_do_not_use_up_what_their_source_may_do() {
 
 #[test]
 fn a_name_proved_from_a_source_is_not_refused_for_its_neighbours_and_waits_the_least_for_itself() {
-    let (mut throttle, now) = (Throttle::new(POLICY), Instant::now());
+    let mut throttle = Throttle::new(POLICY);
+    let now = Instant::now();
     throttle.proved(source(1), NAME, now);
     for number in 0..1000 {
         throttle.failed(source(1), &format!("cb{number}.example.test"), now);
@@ -164,7 +172,8 @@ fn a_name_proved_from_a_source_is_not_refused_for_its_neighbours_and_waits_the_l
 
 #[test]
 fn asking_too_early_makes_no_wait_longer() {
-    let (mut throttle, now) = (Throttle::new(POLICY), Instant::now());
+    let mut throttle = Throttle::new(POLICY);
+    let now = Instant::now();
     for _ in 0..POLICY.failures {
         throttle.failed(source(1), NAME, now);
     }
@@ -175,7 +184,8 @@ fn asking_too_early_makes_no_wait_longer() {
 
 #[test]
 fn tables_are_bounded() {
-    let (mut throttle, now) = (Throttle::new(POLICY), Instant::now());
+    let mut throttle = Throttle::new(POLICY);
+    let now = Instant::now();
     for other in 1..=u32::try_from(3 * ENTRIES).expect("fits") {
         let name = format!("cb{other}.example.test");
         throttle.failed(source(other), &name, now);

@@ -107,9 +107,12 @@ impl Connection {
         };
 
         // A token does not outlast the login method by which it was obtained.
-        let has_method = |token: &Token| match token.is_of_directory {
-            true => self.host.directory.is_some(),
-            false => self.host.settings.passwords,
+        let has_method = |token: &Token| {
+            if token.is_of_directory {
+                self.host.directory.is_some()
+            } else {
+                self.host.settings.passwords
+            }
         };
         let known = tokens
             .iter()

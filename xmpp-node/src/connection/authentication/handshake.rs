@@ -78,9 +78,10 @@ fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) ->
     // One lock from the check to the count, or each thread would allow a further guess.
     let mut throttle = context.throttle.lock();
     let now = Instant::now();
-    let allowed = match caught_up {
-        true => Ok(()),
-        false => throttle.check(source, domain, now),
+    let allowed = if caught_up {
+        Ok(())
+    } else {
+        throttle.check(source, domain, now)
     };
     let proof = match allowed.map(|()| compare(context, handshake)) {
         Ok(Some(generation)) if handshake.is_certified(context) => {

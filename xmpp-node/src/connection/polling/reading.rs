@@ -45,8 +45,10 @@ impl PolledStream {
         if self.reading.is_some() {
             return true;
         }
-        let may = self.connection.reads();
-        let Some(request) = may.then(|| self.requests.begin()).flatten() else {
+        if !self.connection.reads() {
+            return false;
+        }
+        let Some(request) = self.requests.begin() else {
             return false;
         };
         self.reading = Some((request.rid, request.purpose));
@@ -66,7 +68,9 @@ impl PolledStream {
             .buffer()
             .extend_from_slice(text.as_bytes());
         // An empty request costs a command in the log, too.
-        if let (true, ServedSession::Bound(bound)) = (text.is_empty(), &mut connection.session) {
+        if text.is_empty()
+            && let ServedSession::Bound(bound) = &mut connection.session
+        {
             bound.rate_limit.took_stanza();
         }
         true
@@ -174,7 +178,7 @@ impl PolledStream {
             .connection
             .with_session(|_, session| session.responded());
         let is_known = self.receipt.is_signed() && self.recording.is_none();
-        if let (true, ServedSession::Bound(bound)) = (is_known, &mut self.connection.session) {
+        if is_known && let ServedSession::Bound(bound) = &mut self.connection.session {
             bound.acknowledge = end;
         }
     }

@@ -233,9 +233,10 @@ impl Intake {
 
     /// Returns when the turn comes that the stream waits for. Cancel-safe.
     pub(super) async fn turn(&mut self) {
-        match self.turn.is_later() {
-            true => self.turn.come().await,
-            false => std::future::pending().await,
+        if self.turn.is_later() {
+            self.turn.come().await
+        } else {
+            std::future::pending().await
         }
     }
 

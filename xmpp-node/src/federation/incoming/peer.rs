@@ -85,7 +85,8 @@ impl Peer {
             match self.admits(pair) {
                 Ok(()) | Err(Refusal::Limit) => is_needed = true,
                 Err(refusal @ Refusal::Certificate(_)) => {
-                    (last, is_needed) = (Some((pair, refusal)), false);
+                    last = Some((pair, refusal));
+                    is_needed = false;
                     break;
                 }
                 Err(refusal) => last = Some((pair, refusal)),

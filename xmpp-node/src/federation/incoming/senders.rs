@@ -143,7 +143,8 @@ impl Senders {
     pub(super) fn join(&self, name: &str, stream: &Arc<Slot>, is_first: bool) {
         self.streams
             .fetch_add(usize::from(is_first), Ordering::AcqRel);
-        let (mut table, now) = (self.table.lock(), Instant::now());
+        let mut table = self.table.lock();
+        let now = Instant::now();
         if stream.eviction.get().is_some() {
             return;
         }
@@ -197,7 +198,8 @@ impl Senders {
 
     /// Counts what a sender has sent, and returns when it may send more; `None`: now.
     pub(super) fn charge(&self, name: &str, stanzas: u32, bytes: usize) -> Option<Instant> {
-        let (mut table, now) = (self.table.lock(), Instant::now());
+        let mut table = self.table.lock();
+        let now = Instant::now();
         let Table { total, senders, .. } = &mut *table;
         let Sender {
             own,
@@ -270,7 +272,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_flood_delays_its_sender_and_busy_ones_but_no_quiet_one() {
-        let (senders, stream) = (senders(), Arc::default());
+        let senders = senders();
+        let stream = Arc::default();
         let wait = |name, stanzas| {
             senders.join(name, &stream, true);
             let until = senders.charge(name, stanzas, 0);

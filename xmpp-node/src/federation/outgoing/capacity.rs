@@ -109,7 +109,8 @@ mod tests {
 
     #[test]
     fn only_a_slow_attempt_gives_way_and_only_if_all_slots_are_taken() {
-        let (mut attempts, now) = (Attempts::default(), Instant::now());
+        let mut attempts = Attempts::default();
+        let now = Instant::now();
         let mut slots: Vec<_> = std::iter::from_fn(|| attempts.begin(8, now)).collect();
         assert_eq!(slots.len(), 8);
         let notified = |slots: &[Arc<Notify>]| {

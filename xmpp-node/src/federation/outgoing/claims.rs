@@ -46,7 +46,8 @@ pub(super) async fn run(links: Arc<Links>) {
     let mut gate = links.contact.watch();
     let mut wanted = HashMap::new();
     let mut attempts = Attempts::default();
-    let (mut tasks, mut served) = (JoinSet::new(), HashMap::<Id, Served>::new());
+    let mut tasks = JoinSet::new();
+    let mut served = HashMap::<Id, Served>::new();
     let mut capacities = links.capacity.subscribe();
 
     loop {
@@ -138,7 +139,8 @@ fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, turn: us
     if excess == 0 {
         return;
     }
-    let (router, counts) = (links.applied.router(), by_sender(served));
+    let router = links.applied.router();
+    let counts = by_sender(served);
     let established = staying.filter_map(|it| {
         let session = router.session(it.route)?;
         let usage = Usage {
@@ -157,7 +159,8 @@ fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, turn: us
 /// The routes that need a link. A back-off counts from the moment at which this node first sees it,
 /// so clocks need not agree.
 fn scan(links: &Links, known: &HashMap<SessionId, Wanted>) -> HashMap<SessionId, Wanted> {
-    let (router, now) = (links.applied.router(), Instant::now());
+    let router = links.applied.router();
+    let now = Instant::now();
     let node = links.applied.run().node;
     let mut wanted = HashMap::new();
     for (id, session, route) in router.routes() {

@@ -232,9 +232,10 @@ impl Link<'_> {
                 }
                 Some(Err(fault)) => fault,
             };
-            break Err(match fault.blames_stanza() && !self.in_flight.is_empty() {
-                true => End::Failed(LinkFault::Rejected, fault.to_string()),
-                false => self.lost(&fault.to_string()),
+            break Err(if fault.blames_stanza() && !self.in_flight.is_empty() {
+                End::Failed(LinkFault::Rejected, fault.to_string())
+            } else {
+                self.lost(&fault.to_string())
             });
         };
 
@@ -274,20 +275,23 @@ impl Link<'_> {
 
     fn tick(&mut self, now: Duration) -> Result<(), End> {
         if let Some((error, until)) = &self.broken {
-            return match now >= *until {
-                true => Err(self.lost(&error.to_string())),
-                false => Ok(()),
+            return if now >= *until {
+                Err(self.lost(&error.to_string()))
+            } else {
+                Ok(())
             };
         }
 
         let is_stopping = self.is_outdated || self.attachment.links.is_shut();
         if let Some((reason, until)) = &mut self.closing {
             if is_stopping {
-                (*reason, *until) = (Closing::Stopping, (*until).min(now + CLOSE_TIMEOUT));
+                *reason = Closing::Stopping;
+                *until = (*until).min(now + CLOSE_TIMEOUT);
             }
-            return match now >= *until {
-                true => Err(self.lost("the server did not close the stream")),
-                false => Ok(()),
+            return if now >= *until {
+                Err(self.lost("the server did not close the stream"))
+            } else {
+                Ok(())
             };
         }
 

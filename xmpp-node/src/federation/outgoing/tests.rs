@@ -40,7 +40,8 @@ async fn federated(features: &str) -> Cluster {
 /// Checks that nothing was lost or bounced, and that the first copies are in order. Returns the
 /// number of duplicates.
 fn duplicates(cluster: &Cluster, sent: usize) -> usize {
-    let (received, mut next) = (cluster.received(), 0);
+    let received = cluster.received();
+    let mut next = 0;
     for id in &received {
         assert!(*id <= next, "{id} overtook {next}");
         next += usize::from(*id == next);

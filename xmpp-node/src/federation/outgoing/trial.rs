@@ -89,7 +89,8 @@ impl Links {
         let elapsed = began.elapsed().as_millis();
         let _ = timeout(CLOSE_TIMEOUT, close(&mut stream)).await;
         answer.unwrap_or_else(|_| {
-            let (Pair { local, remote }, seconds) = (pair, ANSWER_TIMEOUT.as_secs());
+            let Pair { local, remote } = pair;
+            let seconds = ANSWER_TIMEOUT.as_secs();
             let detail = format!("{remote} did not answer a ping from {local} within {seconds} s");
             Err(Failure::interrupted(TrialStep::Incoming, detail))
         })?;

@@ -67,7 +67,8 @@ fn proves(trust: &Arc<Trust>, chain: &[&Issued], domain: &str) -> Result<(), Cer
 
 #[test]
 fn trust_for_a_domain_reaches_only_that_domain_and_its_subdomains() {
-    let (public, private) = (ca("public"), ca("private"));
+    let public = ca("public");
+    let private = ca("private");
     let names = || named("x", &["b.test", "*.b.test", "c.test", "ab.test"]);
     let [marked, plain] = [as_ca(names()), names()].map(|it| issue(it, None));
     let trust = trust(&[&public], &[&private, &marked, &plain]);
@@ -92,7 +93,8 @@ fn trust_for_a_domain_reaches_only_that_domain_and_its_subdomains() {
 
 #[test]
 fn a_trusted_certificate_needs_no_issuer_but_its_dates_and_issues_nothing() {
-    let (unknown, names) = (ca("unknown"), || named("b.test", &["b.test"]));
+    let unknown = ca("unknown");
+    let names = || named("b.test", &["b.test"]);
     let leaf = issue(names(), Some(&unknown));
     let old = issue(expired(names()), None);
     let own = trust(&[], &[&leaf, &old]);
@@ -117,7 +119,8 @@ fn a_trusted_certificate_needs_no_issuer_but_its_dates_and_issues_nothing() {
 #[test]
 fn each_kind_of_name_of_rfc_6120_13_7_1_2_counts_and_a_common_name_only_with_trust() {
     let issuer = ca("issuer");
-    let (general, own) = (trust(&[&issuer], &[]), trust(&[], &[&issuer]));
+    let general = trust(&[&issuer], &[]);
+    let own = trust(&[], &[&issuer]);
     let leaf = |common, names| issue(named(common, names), Some(&issuer));
     let cases: [(&str, &[&str], &str, bool); 11] = [
         ("x", &["*.b.test"], "rooms.b.test", true),
@@ -164,7 +167,8 @@ fn other_kinds_of_names_do_not_evade_the_name_constraints_of_a_ca() {
         issue(params, issuer)
     };
     let root = ca("root");
-    let (limited_root, intermediate) = (limited(None), limited(Some(&root)));
+    let limited_root = limited(None);
+    let intermediate = limited(Some(&root));
     let trust = trust(&[&root, &limited_root], &[&root, &limited_root]);
 
     for issuer in [&limited_root, &intermediate] {
@@ -210,10 +214,8 @@ fn a_server_that_connects_needs_one_of_both_usages() {
 fn a_file_that_can_admit_no_server_of_the_domain_is_unusable() {
     let issuer = ca("issuer");
     let leaf = |params| issue(params, Some(&issuer)).der().clone();
-    let (old, other) = (
-        leaf(expired(named("b.test", &[]))),
-        leaf(named("x", &["ab.test"])),
-    );
+    let old = leaf(expired(named("b.test", &[])));
+    let other = leaf(named("x", &["ab.test"]));
     for (certificates, expected) in [
         (vec![issuer.der().clone()], Ok(())),
         (

@@ -161,7 +161,8 @@ impl Http {
             return Err(format!("HTTP {status}"));
         }
         let mut response = Response::new(Full::new(Bytes::from(content)));
-        (*response.status_mut(), *response.headers_mut()) = (status, headers);
+        *response.status_mut() = status;
+        *response.headers_mut() = headers;
         Ok(response.into())
     }
 }

@@ -65,7 +65,9 @@ fn adjusted(record: &Record, situation: Situation<'_>) -> Record {
     new.is_wanted = situation.is_wanted;
     if new.generation != situation.generation {
         new.generation = situation.generation;
-        (new.attempts, new.retry_at, new.failure) = (0, 0, None);
+        new.attempts = 0;
+        new.retry_at = 0;
+        new.failure = None;
         new.order = new
             .order
             .take()
@@ -132,8 +134,10 @@ pub(super) fn fail(record: &mut Record, is_unreachable: bool, cause: &str, now: 
 /// Notes a success. The pause keeps a wrong clock or a wrong suggestion from ordering in a loop.
 pub(super) fn succeed(record: &mut Record, certificate: Certificate, now: u64) {
     record.retry_at = now + (lifetime(&certificate) / 3).clamp(SECOND, DAY);
-    (record.attempts, record.is_ordering) = (0, false);
-    (record.order, record.failure) = (None, None);
+    record.attempts = 0;
+    record.is_ordering = false;
+    record.order = None;
+    record.failure = None;
     record.certificate = Some(certificate);
 }
 
@@ -219,7 +223,8 @@ mod tests {
 
     #[test]
     fn attempts_stay_within_the_rate_limit_even_if_each_leader_dies() {
-        let (mut record, mut times) = (empty(), Vec::new());
+        let mut record = empty();
+        let mut times = Vec::new();
         for minute in 0..20 * 60 {
             if step(&record, at(minute * MINUTE)) == Some(Step::Order) {
                 begin(&mut record, minute * MINUTE);

@@ -29,7 +29,8 @@ pub(super) fn server(tls: &Tls, streams: &Arc<StreamContext>) -> Arc<ServerConfi
 
 impl ByName {
     fn of_first_domain(&self, name: &str) -> Option<Arc<CertifiedKey>> {
-        let (domains, router) = (&self.streams.domains, self.streams.applied.router());
+        let domains = &self.streams.domains;
+        let router = self.streams.applied.router();
         if router.domains().contains_key(name) {
             return None;
         }

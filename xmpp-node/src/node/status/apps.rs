@@ -13,7 +13,8 @@ impl Node {
     /// The chains that may be from a public CA, each with its domain. A CA that is limited to our
     /// domains is private even if this host trusts it.
     pub(super) fn chains_for_clients(&self) -> Vec<(Vec<CertificateDer<'static>>, String)> {
-        let (domains, router) = (&self.streams.domains, self.streams.applied.router());
+        let domains = &self.streams.domains;
+        let router = self.streams.applied.router();
         self.chat_domains(&router)
             .into_iter()
             .filter(|it| domains.limited_ca(&router, it).is_none())
@@ -28,7 +29,8 @@ impl Node {
 
     /// Of those chains, it has the ones that [`Self::check_issuers`] has seen.
     pub(super) fn private_certificates(&self) -> Vec<PrivateCertificate> {
-        let (domains, router) = (&self.streams.domains, self.streams.applied.router());
+        let domains = &self.streams.domains;
+        let router = self.streams.applied.router();
         let could_share = self.settings.tls.ca_dir().is_some()
             && router.level() >= Level::SHARED_CERTIFICATE
             && domains.shared_certificate(&router).is_none();

@@ -29,7 +29,9 @@ use crate::node::Node;
 
 /// What a node knows of its capacities beyond the replicated state.
 #[derive(Debug, Default)]
-pub(crate) struct Capacities(Mutex<Known>);
+pub(crate) struct Capacities {
+    known: Mutex<Known>,
+}
 
 #[derive(Debug, Default)]
 struct Known {
@@ -43,27 +45,27 @@ struct Known {
 impl Capacities {
     /// The time of this node's last backup, as read within the last [`PERIOD`].
     pub(crate) fn last_backup(&self) -> Option<Timestamp> {
-        self.0.lock().last_backup
+        self.known.lock().last_backup
     }
 
     /// The memory that is available to this node, as read within the last [`PERIOD`].
     pub(crate) fn memory_bytes(&self) -> Option<u64> {
-        self.0.lock().memory_bytes
+        self.known.lock().memory_bytes
     }
 
     /// The newest report on the backup volume, unless it has expired.
     pub(crate) fn backup_volume(&self) -> Option<BackupVolume> {
-        self.0.lock().history.backup_volume(Timestamp::now())
+        self.known.lock().history.backup_volume(Timestamp::now())
     }
 
     /// The newest results of backups.
     pub(crate) fn backups(&self) -> Option<BackupResults> {
-        self.0.lock().history.backups
+        self.known.lock().history.backups
     }
 
     /// Takes a report of the backup command.
     pub(crate) fn report_backup_volume(&self, needed_bytes: u64, available_bytes: u64) {
-        let history = &mut self.0.lock().history;
+        let history = &mut self.known.lock().history;
         history.report(Timestamp::now(), needed_bytes, available_bytes);
     }
 }
@@ -79,7 +81,8 @@ impl Node {
         }
         let file_days = uploads(&router).settings().map(|it| it.days);
         drop(router);
-        let (history, now) = (&self.capacities.0.lock().history, Timestamp::now());
+        let history = &self.capacities.known.lock().history;
+        let now = Timestamp::now();
         let backups = history.backup_volume(now);
         all.extend(
             backups.map(|it| Capacity::new(Resource::Backups, it.needed_bytes, it.available_bytes)),
@@ -98,12 +101,15 @@ impl Node {
         let mut disks = Vec::new();
         if let Some(store) = store.filter(|it| it.backend == StoreBackend::Sqlite) {
             let kept_free = self.settings.store.reserve(snapshot);
-            match self.capacities.0.lock().store_free {
+            match self.capacities.known.lock().store_free {
                 Some(free) => {
                     let resource = Resource::StoreDisk;
                     disks.push(Capacity::of_disk(resource, store.bytes, free, kept_free));
                 }
-                None => (own, reserve) = (own.saturating_add(store.bytes), reserve.max(kept_free)),
+                None => {
+                    own = own.saturating_add(store.bytes);
+                    reserve = reserve.max(kept_free);
+                }
             }
         }
         let free = self.consensus.free_bytes();
@@ -117,15 +123,15 @@ impl Node {
         // A history that is absent or damaged starts again.
         let stored = tokio::fs::read(&file).await.unwrap_or_default();
         let mut saved: History = serde_json::from_slice(&stored).unwrap_or_default();
-        self.capacities.0.lock().history.resume(saved.clone());
+        self.capacities.known.lock().history.resume(saved.clone());
         let mut has_failed = false;
         loop {
-            self.capacities.0.lock().memory_bytes = cgroup::available_memory();
+            self.capacities.known.lock().memory_bytes = cgroup::available_memory();
             let dir = self.settings.dir.clone();
             let free = spawn_blocking(move || free_on_store_disk(&dir)).await;
-            self.capacities.0.lock().store_free = free.ok().flatten();
+            self.capacities.known.lock().store_free = free.ok().flatten();
             let backup = self.read_last_backup().await;
-            self.capacities.0.lock().last_backup = backup;
+            self.capacities.known.lock().last_backup = backup;
             ticks::next(PERIOD).await;
             let history = self.updated_history();
             if history == saved {
@@ -134,7 +140,10 @@ impl Node {
             let dir = self.settings.dir.clone();
             let json = serde_json::to_vec(&history).unwrap_or_default();
             match spawn_blocking(move || write_atomically(&dir, CAPACITY, &json)).await {
-                Ok(Ok(())) => (saved, has_failed) = (history, false),
+                Ok(Ok(())) => {
+                    saved = history;
+                    has_failed = false;
+                }
                 Ok(Err(error)) if !has_failed => {
                     tracing::warn!(%error, "cannot save the resource usage history; retrying");
                     has_failed = true;
@@ -152,9 +161,9 @@ impl Node {
         let told = members.filter_map(|(id, _)| self.consensus.health(id)?.backup_volume);
         let told: Vec<BackupVolume> = told.collect();
         // A node that is not ready may have an old state, or none.
-        let is_due = self.capacities.0.lock().history.is_due(now) && self.readiness().is_ok();
+        let is_due = self.capacities.known.lock().history.is_due(now) && self.readiness().is_ok();
         let sample = is_due.then(|| self.capacities(self.streams.store.status().as_ref()));
-        let history = &mut self.capacities.0.lock().history;
+        let history = &mut self.capacities.known.lock().history;
         told.into_iter().for_each(|it| history.adopt(it, now));
         if let Some(sample) = sample {
             history.record(now, &sample);

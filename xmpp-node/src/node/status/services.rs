@@ -18,7 +18,8 @@ impl Node {
     /// All domains, beginning with the first one.
     pub(crate) fn list_domains(&self) -> Vec<DomainStatus> {
         let shown = self.settings.tls.shown().in_force();
-        let (router, first) = (self.streams.applied.router(), &self.settings.domain);
+        let router = self.streams.applied.router();
+        let first = &self.settings.domain;
         let names = [first]
             .into_iter()
             .chain(router.domains().keys().filter(|it| *it != first));

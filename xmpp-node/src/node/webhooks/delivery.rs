@@ -94,7 +94,8 @@ impl Task {
             }
             if self.cursor() > cursor {
                 ceiling = MAX_EVENTS.min(ceiling + 1 + ceiling / 8);
-                (failures, limit) = (0, ceiling);
+                failures = 0;
+                limit = ceiling;
             } else if failures > 0 {
                 // The page may be too large or take too long, or one of its events may be the
                 // cause.
@@ -200,7 +201,8 @@ impl Task {
 
     fn advance(&self, cursor: RowId, has_gap: bool) {
         self.progress.send_modify(|it| {
-            (it.cursor, it.oldest) = (cursor, None);
+            it.cursor = cursor;
+            it.oldest = None;
             if has_gap {
                 it.last_gap = Some(Timestamp::now().unix_ms());
             }

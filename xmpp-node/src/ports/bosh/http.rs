@@ -79,9 +79,12 @@ impl Bosh {
             Ok(head) => head,
             Err(condition) => return Some(Outcome::terminal(condition)),
         };
-        let request = |bytes: Vec<u8>, is_whole| match is_whole {
-            true => head.request(&bytes),
-            false => head.fault(Condition::PolicyViolation),
+        let request = |bytes: Vec<u8>, is_whole| {
+            if is_whole {
+                head.request(&bytes)
+            } else {
+                head.fault(Condition::PolicyViolation)
+            }
         };
 
         let sid = match &head.session {

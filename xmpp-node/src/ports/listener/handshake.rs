@@ -256,7 +256,8 @@ async fn negotiate(
         let indicated = begun.client_hello().server_name().map(str::to_owned);
         let name = domain.or(indicated).and_then(|it| Jid::parse(&it).ok());
         let shown = {
-            let (domains, router) = (&context.domains, context.applied.router());
+            let domains = &context.domains;
+            let router = context.applied.router();
             match name.and_then(|it| domains.certificate(&router, it.as_str())) {
                 None if !is_for_browsers => domains.shared_certificate(&router),
                 named => named,
@@ -276,7 +277,9 @@ async fn negotiate(
     let handshake = async move {
         // A peer that has given up while its job was in the queue is not worth a signature.
         let ready = socket.ready(Interest::READABLE).await.ok()?;
-        (!ready.is_read_closed()).then_some(())?;
+        if ready.is_read_closed() {
+            return None;
+        }
         Some(accept(socket).await)
     };
     unauthenticated.requester().drive(handshake).await
@@ -291,7 +294,10 @@ fn certificate(tls: &ServerConnection) -> Option<CertificateDer<'static>> {
 /// The keying material for the channel binding `tls-exporter` (RFC 9266). It exists only with TLS
 /// 1.3, where it is unique without further conditions.
 fn exported(tls: &ServerConnection) -> Option<Vec<u8>> {
-    (tls.protocol_version() == Some(ProtocolVersion::TLSv1_3)).then_some(())?;
+    if tls.protocol_version() != Some(ProtocolVersion::TLSv1_3) {
+        return None;
+    }
+
     let exported = tls.export_keying_material([0; 32], b"EXPORTER-Channel-Binding", Some(b""));
     exported.ok().map(|bytes: [u8; 32]| bytes.to_vec())
 }

@@ -122,7 +122,8 @@ impl Files {
 
 /// Lists and deletes until no object of a deletion is left.
 async fn delete(bucket: &Bucket, keys: Keys, deletion: Deletion) -> Result<(), String> {
-    let ((prefix, end), mut deleted) = (keys.objects(deletion), Vec::new());
+    let (prefix, end) = keys.objects(deletion);
+    let mut deleted = Vec::new();
     loop {
         let mut listed = bucket.list(&prefix).await?;
         listed.retain(|key| *key < end);

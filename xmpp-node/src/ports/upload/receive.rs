@@ -143,7 +143,8 @@ impl Files {
             let decided = self.consensus.configure(&part.clone().into()).await;
             let parts = uploads(&applied.router()).parts();
             let intervals = parts.saturating_sub(pace.seen).clamp(1, MAX_INTERVALS);
-            (pace.next, pace.seen) = (Some(began + INTERVAL * intervals as u32), parts);
+            pace.next = Some(began + INTERVAL * intervals as u32);
+            pace.seen = parts;
             // Another node has taken the space meanwhile.
             if !matches!(decided, Err(ConsensusError::Refused(ConfigureError::Full))) {
                 return decided.map_err(refusal);

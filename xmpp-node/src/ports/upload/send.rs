@@ -79,7 +79,8 @@ impl Files {
         };
         // An error in the first page can still be told by the status.
         let mut page = self.page(&mut download).await?;
-        let (files, (sender, mut receiver)) = (Arc::clone(self), mpsc::channel(1));
+        let files = Arc::clone(self);
+        let (sender, mut receiver) = mpsc::channel(1);
         // A task of its own gives up turn and memory also if the connection is never polled again.
         tokio::spawn(async move {
             let _turn = turn;

@@ -81,9 +81,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_address_gets_its_share_and_a_request_waits_for_a_turn_that_ends() {
-        let (turns, source) = (Turns::new(SHARE), |last| {
-            Source::from(IpAddr::from([192, 0, 2, last]))
-        });
+        let turns = Turns::new(SHARE);
+        let source = |last| Source::from(IpAddr::from([192, 0, 2, last]));
         let mut held = vec![turns.take(source(0)).await.expect("the first")];
         assert!(turns.take(source(0)).await.is_err(), "beyond its share");
         for last in 1..SHARE as u8 {

@@ -123,9 +123,10 @@ impl<S: AsyncRead + Unpin> AsyncRead for Gauge<S> {
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.socket).poll_read(cx, buffer))?;
         let longest = self.frames.read(&buffer.filled()[before..]);
-        match longest > self.most.load(Ordering::Relaxed) as u64 {
-            true => Poll::Ready(Err(io::Error::other(TooLong))),
-            false => Poll::Ready(Ok(())),
+        if longest > self.most.load(Ordering::Relaxed) as u64 {
+            Poll::Ready(Err(io::Error::other(TooLong)))
+        } else {
+            Poll::Ready(Ok(()))
         }
     }
 }
@@ -173,7 +174,10 @@ mod tests {
 
     #[test]
     fn messages_are_measured_however_their_bytes_arrive() {
-        let (text, more, last, ping) = (0x01, 0x00, 0x80, 0x89);
+        let text = 0x01;
+        let more = 0x00;
+        let last = 0x80;
+        let ping = 0x89;
         for (frames, longest) in [
             (vec![(0x81, 5), (0x81, 125), (0x81, 7)], 125),
             (vec![(0x81, 126)], 126),

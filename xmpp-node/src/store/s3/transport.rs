@@ -169,9 +169,10 @@ impl Transport {
         let lists = url.query_pairs().any(|(name, _)| name == "list-type");
         let stores = request.method() == Method::PUT && url.query().is_none_or(str::is_empty);
         let host = url.host_str().unwrap_or_default();
-        let client = match host.starts_with("169.254.") || host.starts_with("[fd00:ec2:") {
-            true => &clients.direct,
-            false => &clients.proxied,
+        let client = if host.starts_with("169.254.") || host.starts_with("[fd00:ec2:") {
+            &clients.direct
+        } else {
+            &clients.proxied
         };
         let mut response = client.call(request).await?;
         if response.status().is_success() && !lists {
@@ -213,9 +214,10 @@ impl Transport {
             head.status = StatusCode::REQUEST_TIMEOUT;
         }
         record(|seen| seen.last.answer = Some(answer));
-        match head.status.is_success() {
-            true => Err(undecodable("the response is not an object list".into())),
-            false => Ok(HttpResponse::from_parts(head, text.into())),
+        if head.status.is_success() {
+            Err(undecodable("the response is not an object list".into()))
+        } else {
+            Ok(HttpResponse::from_parts(head, text.into()))
         }
     }
 }

@@ -55,9 +55,10 @@ impl Indexing {
 
     /// Waits until a step is due.
     pub(in crate::store) async fn due(&self) {
-        match self.has_work {
-            true => sleep_until(self.next).await,
-            false => std::future::pending().await,
+        if self.has_work {
+            sleep_until(self.next).await
+        } else {
+            std::future::pending().await
         }
     }
 
@@ -86,13 +87,16 @@ impl Indexing {
                 }
             }
             Ok(false) => {
-                (self.next, self.has_work, self.since) = (now + PERIOD, false, None);
+                self.next = now + PERIOD;
+                self.has_work = false;
+                self.since = None;
                 if self.logged.take().is_some() {
                     info!("the archives are indexed");
                 }
             }
             Err(error) => {
-                (self.next, self.since) = (now + RETRY, None);
+                self.next = now + RETRY;
+                self.since = None;
                 if self.logged.replace(Logged::Paused) != Some(Logged::Paused) {
                     warn!(%error, "indexing of the archives is paused; some queries are slower until it resumes");
                 }

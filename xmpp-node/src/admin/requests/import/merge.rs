@@ -161,7 +161,8 @@ impl Node {
         after: Option<&str>,
     ) -> Result<Vec<ImportedOwner>, AdminError> {
         self.require_import_level(Level::REPEATED_IMPORT)?;
-        let (router, after) = (self.streams.applied.router(), after.unwrap_or_default());
+        let router = self.streams.applied.router();
+        let after = after.unwrap_or_default();
         let owners: Box<dyn Iterator<Item = _>> = match rooms {
             true => Box::new(router.rooms_after(after).map(|it| it.0)),
             false => Box::new(router.users_after(after).map(|it| it.0)),

@@ -28,10 +28,8 @@ impl Node {
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
         let mut service =
             muc::RoomService::new(&wanted.domain, u128::from_le_bytes(salt), &[], &[]);
-        (service.creators, service.owners) = (
-            all("creators", &wanted.creators)?,
-            all("owners", &wanted.owners)?,
-        );
+        service.creators = all("creators", &wanted.creators)?;
+        service.owners = all("owners", &wanted.owners)?;
         let policy = ServicePolicy {
             defaults: changes::changed(muc::RoomSettings::default(), &wanted.defaults),
             unlocked: wanted.unlocked,

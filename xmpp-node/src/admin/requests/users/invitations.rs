@@ -176,7 +176,8 @@ impl Node {
         name: Option<&str>,
     ) -> Result<UserInvitations, AdminError> {
         let owner = name.map(|it| self.user_address(it)).transpose()?;
-        let (router, now) = (self.streams.applied.router(), Timestamp::now().unix_ms());
+        let router = self.streams.applied.router();
+        let now = Timestamp::now().unix_ms();
         let table = invitations::table(&router);
         let valid = table.hashes().filter_map(|hash| {
             let found = invitations::find(&router, hash, now)?;

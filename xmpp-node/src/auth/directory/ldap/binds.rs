@@ -58,7 +58,8 @@ mod tests {
     #[tokio::test]
     async fn a_wrong_password_is_sent_twice_and_a_right_one_to_all() {
         for (first_accepted, expected) in [(usize::MAX, 2), (2, 6)] {
-            let (binds, sent) = (Binds::default(), Cell::new(0));
+            let binds = Binds::default();
+            let sent = Cell::new(0);
             let bind = || async {
                 sent.set(sent.get() + 1);
                 let is_accepted = sent.get() >= first_accepted;

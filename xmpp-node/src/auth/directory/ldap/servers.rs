@@ -159,10 +159,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_silent_name_server_delays_only_the_first_call() {
-        let (server, address) = (
-            Server::new("ldap://a.test"),
-            SocketAddr::from(([192, 0, 2, 1], 389)),
-        );
+        let server = Server::new("ldap://a.test");
+        let address = SocketAddr::from(([192, 0, 2, 1], 389));
         assert!(server.resolve(pending()).await.is_err());
         let slow = async {
             tokio::time::sleep(Duration::from_secs(5)).await;

@@ -31,7 +31,8 @@ impl Link<'_> {
             if self.attachment.links.applied.last_request() < request {
                 return;
             }
-            (turns.request, turns.due) = (None, Some(now + pause));
+            turns.request = None;
+            turns.due = Some(now + pause);
         }
         if turns.due.is_some_and(|it| now >= it) && self.in_flight.has_room() {
             // The last sorted stanza has the latest turn, so further ones of its sender belong

@@ -47,7 +47,8 @@ const CLIENT: SessionId = SessionId(1);
 
 /// The CA, and certificates for the three names.
 static KEYS: LazyLock<(Arc<Trust>, [Arc<CertifiedKey>; 3])> = LazyLock::new(|| {
-    let (pki, mut roots) = (TestPki::new(), RootCertStore::empty());
+    let pki = TestPki::new();
+    let mut roots = RootCertStore::empty();
     roots.add(pki.read_der("ca")).expect("a CA");
     let keys = [LOCAL, REMOTE, TARGET].map(|name| {
         let dns = [name];
@@ -136,7 +137,8 @@ impl Cluster {
     pub(super) async fn new() -> Self {
         let network = MockNetwork::default();
         let members = Arc::new([1, 2, 3].map(|node| Member::new(node, &network)));
-        let (index, start) = (Arc::new(AtomicU64::new(0)), Instant::now());
+        let index = Arc::new(AtomicU64::new(0));
+        let start = Instant::now();
         for at in 0..3 {
             tokio::spawn(commit(Arc::clone(&members), at, Arc::clone(&index), start));
         }
@@ -268,7 +270,8 @@ impl Cluster {
 
 impl Member {
     fn new(node: u64, network: &MockNetwork) -> Self {
-        let (run, welcome) = (NodeRun { node, run: 1 }, watch::Sender::new(Welcome::Open));
+        let run = NodeRun { node, run: 1 };
+        let welcome = watch::Sender::new(Welcome::Open);
         let metrics = Metrics::new(&config::Limits::default(), &Clients::default());
         let links = Links {
             applied: Arc::new(AppliedState::new(run, Arc::new(metrics), Arc::default())),
@@ -306,7 +309,8 @@ async fn commit(members: Arc<[Member; 3]>, at: usize, index: Arc<AtomicU64>, sta
         let stamp = 1_000_000_000_000 + start.elapsed().as_millis() as u64;
         let mut batch = BatchBuilder::new(stamp, 64);
         batch.chunk(chunk.header, &chunk.pieces[1..]);
-        let (batch, index) = (batch.finish(), index.fetch_add(1, Ordering::Relaxed) + 1);
+        let batch = batch.finish();
+        let index = index.fetch_add(1, Ordering::Relaxed) + 1;
         for member in members.iter().filter(is_connected) {
             let seen = member.links.applied.apply([(index, Some(&batch))]);
             member.links.proposals.applied(seen.expect("readable"));

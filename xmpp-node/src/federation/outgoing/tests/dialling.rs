@@ -44,13 +44,11 @@ fn dialled(cluster: &Cluster) -> Vec<String> {
 }
 
 async fn cause(cluster: &Cluster, remote: &str) -> Option<LinkFault> {
-    let (links, pair) = (
-        cluster.links(),
-        Pair {
-            local: LOCAL,
-            remote,
-        },
-    );
+    let links = cluster.links();
+    let pair = Pair {
+        local: LOCAL,
+        remote,
+    };
     let deadline = Instant::now() + seconds(60);
     let attempt = async {
         links

@@ -71,9 +71,10 @@ impl MockNetwork {
     {
         let mut world = self.world();
         world.lookups.push(name.to_owned());
-        match world.failing_names.is_some_and(|it| name.starts_with(it)) {
-            true => Err(io::Error::other("SERVFAIL")),
-            false => Ok(find(&world).unwrap_or_default()),
+        if world.failing_names.is_some_and(|it| name.starts_with(it)) {
+            Err(io::Error::other("SERVFAIL"))
+        } else {
+            Ok(find(&world).unwrap_or_default())
         }
     }
 
@@ -105,7 +106,8 @@ impl MockNetwork {
             let answer = self.world().handle(&element, &mut handled);
             peer.write(&answer).await?;
             let (is_cut, is_stalled) = {
-                let (mut world, is_message) = (self.world(), element.name() == "message");
+                let mut world = self.world();
+                let is_message = element.name() == "message";
                 let count = world.messages.len();
                 let is_due = |at: &mut usize| is_message && *at == count;
                 (
@@ -158,7 +160,8 @@ impl World {
             }
             "message" if self.cannot_decode => {
                 let id = element.attribute("id").expect("a message has an id");
-                let (errors, text) = (ns::STANZA_ERRORS, "x".repeat(500));
+                let errors = ns::STANZA_ERRORS;
+                let text = "x".repeat(500);
                 let error = format!(
                     "<message from='bob@{REMOTE}' to='ann@{LOCAL}/r' id='{id}' type='error'><error type='modify'>\
                      <bad-request xmlns='{errors}'/><text xmlns='{errors}'>{text}</text></error></message>"

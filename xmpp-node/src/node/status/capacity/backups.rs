@@ -17,7 +17,7 @@ impl Node {
         // The previous report may have gone to another member a few seconds ago.
         self.adopt_backup_results();
 
-        let results = &mut self.capacities.0.lock().history.backups;
+        let results = &mut self.capacities.known.lock().history.backups;
         *results = Some(updated(
             *results,
             stored,
@@ -34,7 +34,7 @@ impl Node {
             .filter_map(|(id, _)| self.consensus.health(id)?.backups)
             .max();
 
-        let results = &mut self.capacities.0.lock().history.backups;
+        let results = &mut self.capacities.known.lock().history.backups;
         *results = newest.max(*results);
     }
 }

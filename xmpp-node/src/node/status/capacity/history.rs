@@ -193,7 +193,8 @@ mod tests {
             ),
         ];
         for (case, free, days) in cases {
-            let (now, last) = (day(free.len() as u64), files(free[free.len() - 1]));
+            let now = day(free.len() as u64);
+            let last = files(free[free.len() - 1]);
             assert_eq!(history(free).days_left(&last, None, now), days, "{case}");
         }
     }

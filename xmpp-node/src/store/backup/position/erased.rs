@@ -102,7 +102,8 @@ impl Store {
             if self.any_record(after, through, is_younger).await? {
                 return Some(true);
             }
-            (through, width) = (after, width.saturating_mul(2));
+            through = after;
+            width = width.saturating_mul(2);
         }
         Some(false)
     }

@@ -126,7 +126,8 @@ mod tests {
 
     #[test]
     fn each_server_closes_entries_in_its_own_way() {
-        let (past, future) = ("20200101000000Z", "99991231235959Z");
+        let past = "20200101000000Z";
+        let future = "99991231235959Z";
         for (attribute, closed, open) in [
             (
                 "userAccountControl",
