@@ -112,6 +112,7 @@ impl Host for Federation {
 }
 
 impl Links {
+    /// Creates the links of a node. None connects before [`Self::run`] is polled.
     pub fn new(federation: Arc<Federation>, network: Arc<dyn Network>) -> Arc<Self> {
         let context = Arc::clone(&federation.context);
         Arc::new(Self {

@@ -26,7 +26,7 @@ use crate::federation::{Federation, trust};
 ///
 /// # Errors
 /// Those of the socket, or `InvalidData` if the handshake has failed.
-pub(crate) async fn secure<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+pub async fn secure<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     mut socket: S,
     is_direct: bool,
     federation: &Arc<Federation>,
