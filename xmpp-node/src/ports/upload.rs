@@ -8,15 +8,15 @@
 //! | `OPTIONS` | pages of any origin may ask, since only the URL gives access |
 //!
 //! A request counts as unauthenticated until it has shown the URL of a slot or a file, and has its
-//! turn (`turns`). Each connection carries one.
+//! turn (`concurrency`). Each connection carries one.
 
 pub(crate) mod bucket;
+pub(super) mod concurrency;
 mod headers;
 mod leader;
 pub(crate) mod limits;
 mod receive;
 mod send;
-pub(super) mod turns;
 
 use std::fmt;
 use std::sync::Arc;
@@ -34,8 +34,8 @@ use xmpp_core::modules::upload::{FileId, Head, Keys, uploads};
 use xmpp_replication::consensus::Consensus;
 
 use self::bucket::Opened;
+use self::concurrency::Turns;
 use self::receive::Pace;
-use self::turns::Turns;
 use super::page::origin_of;
 use crate::connection::{StreamContext, Welcome};
 

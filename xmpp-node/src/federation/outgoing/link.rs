@@ -12,8 +12,8 @@
 //! receives and 1 KiB for each stanza, in bursts of up to 2 MiB. It may return as many errors as it
 //! has received stanzas.
 
+mod fair_queuing;
 mod filling;
-mod turns;
 
 use std::io;
 use std::time::Duration;
@@ -29,7 +29,7 @@ use xmpp_core::stream::handled_too_high;
 use xmpp_core::stream::server::Dropped;
 use xmpp_core::stream::server::outgoing::{Fault, InFlight, Negotiated, OutgoingStream, Step};
 
-use self::turns::Turns;
+use self::fair_queuing::Turns;
 use super::attachment::Attachment;
 use super::negotiation::{CONNECTION_CLOSED, Stream, TOO_MUCH_DATA, next_step};
 use crate::connection::{Completer, Outgoing, receive};

@@ -18,7 +18,7 @@ use tokio::io::AsyncReadExt as _;
 
 use crate::ports::page::{self, header_text};
 use crate::ports::upload::Client;
-use crate::ports::upload::turns::Turns;
+use crate::ports::upload::concurrency::Turns;
 
 /// Names the directory of the files, in place of the default ones.
 const VARIABLE: &str = "XMPP_WEB_CLIENT_DIR";
