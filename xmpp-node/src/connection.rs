@@ -74,8 +74,8 @@ pub(crate) use completion::Completer;
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
 pub(crate) use ending::{LINGER, close};
-pub(crate) use fan_out::Turn;
-pub use fan_out::Turns;
+pub use fan_out::FanOutLimiter;
+pub(crate) use fan_out::Reservation;
 pub(crate) use flood::Flood;
 pub(crate) use incoming::receive;
 use machine::Machine;
@@ -87,6 +87,9 @@ use session::ServedSession;
 pub use starttls::starttls;
 pub(crate) use window::Window;
 
+/// The released name of [`FanOutLimiter`].
+pub type Turns = FanOutLimiter;
+
 /// The task stops reading from a peer that leaves so many bytes of answers unread.
 const UNREAD_BYTES: usize = 64 * 1024;
 /// How long the peer may take to close its side after we closed ours (RFC 6120, 4.4).
@@ -94,10 +97,10 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How long to wait, before our end of the stream, for the acceptance of what the peer sent before
 /// it closed.
-const ACCEPTANCE: Duration = Duration::from_secs(5);
+const ACCEPTANCE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timer of a stream follows a deadline that has moved so far, or each answer of an idle peer
 /// would be followed by a useless step.
-const POSTPONEMENT: Duration = Duration::from_secs(5);
+const TIMER_SLACK: Duration = Duration::from_secs(5);
 
 /// Serves a component until its stream is over. It must authenticate until `authenticate_by`; then
 /// it gives its place among the `unauthenticated` back. `certificate` is the one that it showed,
@@ -178,7 +181,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     let mut unauthenticated = Some(unauthenticated);
     let mut welcome = connection.context.welcome.subscribe();
     let mut flushed = true;
-    let mut alarm = std::pin::pin!(sleep_until(connection.deadline()));
+    let mut timer = std::pin::pin!(sleep_until(connection.deadline()));
 
     loop {
         if *welcome.borrow_and_update() == Welcome::Shut && connection.has_header() {
@@ -195,8 +198,9 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
 
         // Large stanzas wait for the node's meter, here before they are written, and below before
         // they are parsed.
-        if std::mem::take(&mut connection.out.has_large_stanza) && connection.takes_turns() {
-            Box::pin(connection.bulk_turn()).await;
+        if std::mem::take(&mut connection.out.has_large_stanza) && connection.paces_large_stanzas()
+        {
+            Box::pin(connection.pace_large_stanza()).await;
             continue;
         }
         // A stopping node first reads what the peer has already sent.
@@ -218,11 +222,11 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         let deadline = connection.deadline();
         // Most steps postpone the deadline a little. It is cheaper to wake up too early now and
         // then than to move the timer each time.
-        if deadline < alarm.deadline()
-            || alarm.is_elapsed()
-            || deadline > alarm.deadline() + POSTPONEMENT
+        if deadline < timer.deadline()
+            || timer.is_elapsed()
+            || deadline > timer.deadline() + TIMER_SLACK
         {
-            alarm.as_mut().reset(deadline);
+            timer.as_mut().reset(deadline);
         }
 
         let Connection {
@@ -251,7 +255,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                         flushed = all;
                         session.taken_by_socket(out.position(), *start);
                     }
-                    Err(_) if matches!(session, ServedSession::Bound(_)) => *drain_by = Some(Instant::now() + ACCEPTANCE),
+                    Err(_) if matches!(session, ServedSession::Bound(_)) => *drain_by = Some(Instant::now() + ACCEPTANCE_TIMEOUT),
                     Err(_) => break,
                 }
                 false
@@ -268,27 +272,29 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                 connection.close(StreamError::new(StreamCondition::ResourceConstraint));
                 false
             }
-            () = &mut alarm => false,
+            () = &mut timer => false,
         };
 
         if let Some(answer) = answer {
-            connection.go_on(answer);
+            connection.continue_authentication(answer);
         }
         if heard {
             connection.heard();
             if let Some(unauthenticated) = &unauthenticated {
                 unauthenticated.step().await;
-            } else if connection.framer.buffer().len() >= LARGE_STANZA && connection.takes_turns() {
-                Box::pin(connection.bulk_turn()).await;
+            } else if connection.framer.buffer().len() >= LARGE_STANZA
+                && connection.paces_large_stanzas()
+            {
+                Box::pin(connection.pace_large_stanza()).await;
             }
         }
     }
 
-    let share = match &mut connection.session {
+    let permits = match &mut connection.session {
         ServedSession::Bound(bound) => {
-            Box::pin(bound.last_turn(&connection.context, connection.closed_by_peer)).await
+            Box::pin(bound.reserve_for_detach(&connection.context, connection.closed_by_peer)).await
         }
-        ServedSession::Nothing | ServedSession::Asked(_) => Permits::default(),
+        ServedSession::Unbound | ServedSession::Requested(_) => Permits::default(),
     };
 
     let detached = connection.detach();
@@ -296,13 +302,17 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     connection.log_end();
 
     if let Some(request) = detached
-        && (connection.closed_by_peer || !share.is_empty())
+        && (connection.closed_by_peer || !permits.is_empty())
     {
         // A peer that closes its stream in order may take our closing tag as a confirmation that
         // everything was accepted.
-        let _ = timeout(ACCEPTANCE, connection.context.applied.wait_for(request)).await;
+        let _ = timeout(
+            ACCEPTANCE_TIMEOUT,
+            connection.context.applied.wait_for(request),
+        )
+        .await;
     }
-    drop(share);
+    drop(permits);
 
     let _ = timeout(
         CLOSE_TIMEOUT,
@@ -394,7 +404,7 @@ impl Connection {
             framer,
             out: Outgoing::default(),
             actions: Vec::new(),
-            session: ServedSession::Nothing,
+            session: ServedSession::Unbound,
             session_id: None,
             start: now,
             negotiate_by: authenticate_by,
@@ -425,7 +435,7 @@ impl Connection {
         // buffer would grow.
         loop {
             let is_exhausted = self.step();
-            if !self.reads() {
+            if !self.may_read() {
                 return false;
             }
             if is_exhausted {
@@ -439,7 +449,7 @@ impl Connection {
         self.observe();
 
         let mut is_exhausted = false;
-        while !is_exhausted && self.reads() {
+        while !is_exhausted && self.may_read() {
             let before = self.framer.buffer().len();
             let next = self.framer.next_frame();
             self.session.read(before - self.framer.buffer().len());
@@ -466,28 +476,28 @@ impl Connection {
         is_exhausted
     }
 
-    fn reads(&mut self) -> bool {
+    fn may_read(&mut self) -> bool {
         // Besides stanzas from its queue, a peer gets answers, and it may ask for more of them than
         // it reads.
         let answers = FILL_BYTES + self.context.limits.framer.max_stanza_bytes + UNREAD_BYTES;
         !self.finished
             && !self.pending.is_under_way()
             && self.out.len() < answers
-            && self.session.reads(&self.context)
+            && self.session.may_read(&self.context)
     }
 
-    fn takes_turns(&self) -> bool {
+    fn paces_large_stanzas(&self) -> bool {
         matches!(&self.session, ServedSession::Bound(bound) if !bound.account.is_program())
     }
 
     /// Waits until a large stanza may be parsed or written. Meanwhile the session returns its
     /// permits, which others may need.
-    async fn bulk_turn(&mut self) {
+    async fn pace_large_stanza(&mut self) {
         let context = Arc::clone(&self.context);
-        let mut turn = std::pin::pin!(context.applied.meter().bulk.turn());
+        let mut ready = std::pin::pin!(context.applied.meter().bulk.turn());
         while !self.finished {
             tokio::select! {
-                () = &mut turn => break,
+                () = &mut ready => break,
                 () = self.session.changed() => {}
             }
             self.observe();
@@ -503,7 +513,7 @@ impl Connection {
         {
             // The login was proposed before the request for the session.
             self.recorded();
-            self.note(&input);
+            self.log_binding(&input);
             if matches!(input, Input::Bound { .. })
                 && let Some(claims) = self.claims.take()
             {
@@ -515,7 +525,7 @@ impl Connection {
 
     /// Logs whether a bridge that has authenticated got its session, and which limit keeps a client
     /// from getting one.
-    fn note(&mut self, input: &Input) {
+    fn log_binding(&mut self, input: &Input) {
         let Some(domain) = self.machine.bridge() else {
             return match input {
                 Input::Refused(Refusal::TooManyResources) => {
@@ -607,7 +617,7 @@ impl Connection {
             Action::CheckToken => self.check_token(),
             Action::Device(request) => self.serve_device(*request),
             Action::Register(step, reply) => self.register(step, reply),
-            Action::Admitted => self.has_authenticated(),
+            Action::Admitted => self.mark_authenticated(),
             Action::RefusedDisabled { user } => self.refused_disabled(&user),
             Action::CheckPassword { user, password }
             | Action::CheckBearer {
@@ -689,14 +699,14 @@ impl Connection {
             self.session.answered_peer();
         }
 
-        let fault = self.session.tick(
+        let error = self.session.tick(
             &self.context,
             self.start,
             (self.heard_at, now),
             &mut self.out,
         );
-        if let Some(fault) = fault {
-            self.close(fault);
+        if let Some(error) = error {
+            self.close(error);
         }
     }
 
@@ -762,7 +772,7 @@ impl Connection {
     /// Ends the stream: proposes what was read, then gives the session up. Returns the number of
     /// that last request.
     fn detach(&mut self) -> Option<u64> {
-        let session = std::mem::replace(&mut self.session, ServedSession::Nothing);
+        let session = std::mem::replace(&mut self.session, ServedSession::Unbound);
         session.detach(&self.context, self.closed_by_peer)
     }
 }

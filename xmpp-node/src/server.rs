@@ -70,7 +70,8 @@ async fn run_until_shutdown(settings: Settings, shutdown: CancellationToken) -> 
 
     let mut seeded = true;
     let mut starting = Starting::begin(&settings);
-    while let Some(removed) = live(Arc::clone(&settings), seeded, starting, &shutdown).await? {
+    while let Some(removed) = run_member(Arc::clone(&settings), seeded, starting, &shutdown).await?
+    {
         starting = Starting::begin(&settings);
         seeded = removed != Removed::Running;
         removed.conclude(seeded, &settings).await?;
@@ -79,7 +80,7 @@ async fn run_until_shutdown(settings: Settings, shutdown: CancellationToken) -> 
 }
 
 /// Runs a node until `shutdown`, or until it is no longer a member.
-async fn live(
+async fn run_member(
     settings: Arc<Settings>,
     seeded: bool,
     starting: Option<Starting>,
@@ -153,7 +154,7 @@ impl Node {
         }
 
         self.spawn(tasks, |node| Arc::clone(&node.streams.store).run());
-        self.spawn(tasks, Self::belong);
+        self.spawn(tasks, Self::maintain_membership);
         self.spawn(tasks, Self::look_for_members);
         self.spawn(tasks, Self::welcome);
         self.spawn(tasks, Self::compare);

@@ -130,9 +130,9 @@ impl Api {
 
         let name = request.name();
         let is_traffic = TRAFFIC.contains(&name);
-        let turn = match is_traffic {
+        let permit = match is_traffic {
             true => None,
-            false => admitted.turn().await,
+            false => admitted.acquire().await,
         };
         if !is_traffic || request.runs() != Runs::Locally || !self.node.streams.contact.is_open() {
             self.catch_up().await?;
@@ -146,7 +146,7 @@ impl Api {
         let caller = Caller::Application(application.name.clone());
         let work = move |request| async move {
             let outcome = Box::pin(node.dispatch(request, Some(&application))).await;
-            drop((admitted, turn));
+            drop((admitted, permit));
             outcome
         };
         let running = async move {
@@ -216,7 +216,7 @@ fn interrupted() -> AdminError {
 }
 
 /// The requests that carry messages. They are frequent and have limits of their own, so they are
-/// only counted, and wait for no turn.
+/// only counted, and wait for no permit.
 const TRAFFIC: [&str; 2] = ["send_message", "read_events"];
 /// Long enough for an election.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);

@@ -167,7 +167,7 @@ impl Directory {
         secret: Password,
         report: impl FnOnce(ClientRefusalCause, &str),
     ) -> Login {
-        let turn = async || timeout(QUEUE_TIMEOUT, self.calls.acquire()).await.ok();
+        let acquire = async || timeout(QUEUE_TIMEOUT, self.calls.acquire()).await.ok();
         let answer = match &self.kind {
             // All log-ins share the requests for keys.
             Kind::Oidc(it) => {
@@ -176,13 +176,13 @@ impl Directory {
                     .await;
             }
             Kind::Ldap(it) => {
-                let Some(_turn) = turn().await else {
+                let Some(_permit) = acquire().await else {
                     return Login::Unavailable;
                 };
                 it.check(local, &secret).await
             }
             Kind::Hook(it) => {
-                let Some(_turn) = turn().await else {
+                let Some(_permit) = acquire().await else {
                     return Login::Unavailable;
                 };
                 it.check(&self.domain, local, &secret).await

@@ -101,8 +101,8 @@ fn main() -> ExitCode {
     let started = Instant::now();
     // The first process of a container would not hear a signal to stop, and is started again when
     // it ends.
-    let alone = arguments.exit_with_parent || std::process::id() == 1;
-    let waits = !arguments.check && !alone;
+    let is_supervised = arguments.exit_with_parent || std::process::id() == 1;
+    let waits_for_clock = !arguments.check && !is_supervised;
     let mut told = false;
     let mut renewed = false;
     let settings = loop {
@@ -110,7 +110,9 @@ fn main() -> ExitCode {
             Ok(settings) => break settings,
             // Some hosts start with a wrong clock, and get the time from the network a little
             // later.
-            Err(error) if waits && error.passes() && started.elapsed() < CLOCK_TIMEOUT => {
+            Err(error)
+                if waits_for_clock && error.passes() && started.elapsed() < CLOCK_TIMEOUT =>
+            {
                 if !told {
                     let now = Timestamp::now();
                     let _ = writeln!(

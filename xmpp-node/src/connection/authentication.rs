@@ -45,7 +45,7 @@ use handshake::{Handshake, Proof};
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a password or a token may wait for a worker. The queue is bounded, so it takes much
 /// less.
-const QUEUED: Duration = Duration::from_secs(600);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A question that a state must answer which is as new as the question.
 #[derive(Debug)]
@@ -157,7 +157,7 @@ impl Connection {
     }
 
     /// Goes on after a wait.
-    pub(super) fn go_on(&mut self, done: Done) {
+    pub(super) fn continue_authentication(&mut self, done: Done) {
         match done {
             Done::UpToDate(Question::Secret { domain, presented }) => {
                 self.verify(domain, presented, true);
@@ -165,13 +165,13 @@ impl Connection {
             Done::UpToDate(Question::User(user)) => {
                 match credentials::find(&self.context, self.source, &user) {
                     Ok(found) => self.input(found.into_input()),
-                    Err(wait) => self.too_early(wait),
+                    Err(wait) => self.close_throttled(wait),
                 }
             }
             Done::UpToDate(Question::Password { user, password }) => {
                 match credentials::find(&self.context, self.source, &user) {
                     Ok(found) => self.check_password(user, found, password),
-                    Err(wait) => self.too_early(wait),
+                    Err(wait) => self.close_throttled(wait),
                 }
             }
             Done::UpToDate(Question::Tokens(user, device, mechanism)) => {
@@ -211,7 +211,7 @@ impl Connection {
         match handshake.check(&self.context, caught_up) {
             None => self.ask(Question::Secret { domain, presented }),
             Some(Proof::Right(generation)) => {
-                self.has_authenticated();
+                self.mark_authenticated();
                 self.input(Input::Verified(Some(generation)));
             }
             Some(Proof::Wrong) => {
@@ -220,7 +220,7 @@ impl Connection {
                 secret_owner::search(&self.context, self.source, &domain, stream, &presented);
             }
             Some(Proof::Uncertified) => self.input(Input::Verified(None)),
-            Some(Proof::TooEarly(wait)) => self.too_early(wait),
+            Some(Proof::Throttled(wait)) => self.close_throttled(wait),
         }
     }
 
@@ -245,11 +245,11 @@ impl Connection {
 
         match credentials::count_attempt(&self.context, self.source, user, mechanism, attempt) {
             Ok(()) if succeeded => {
-                self.has_authenticated();
+                self.mark_authenticated();
                 self.limit_management(user);
             }
             Ok(()) => {}
-            Err(wait) => self.too_early(wait),
+            Err(wait) => self.close_throttled(wait),
         }
     }
 
@@ -260,7 +260,7 @@ impl Connection {
             Ok(()) => {
                 tracing::info!(user, from = %self.source, "refused a disabled user")
             }
-            Err(wait) => self.too_early(wait),
+            Err(wait) => self.close_throttled(wait),
         }
     }
 
@@ -272,7 +272,7 @@ impl Connection {
     }
 
     /// The peer may go on: it has proved who it is, or need not.
-    pub(super) fn has_authenticated(&mut self) {
+    pub(super) fn mark_authenticated(&mut self) {
         self.authenticated = true;
         self.token = None;
         self.context.refusals.logged_in();
@@ -281,7 +281,7 @@ impl Connection {
         self.negotiate_by = Instant::now() + self.context.limits.enable;
     }
 
-    fn too_early(&mut self, wait: Duration) {
+    fn close_throttled(&mut self, wait: Duration) {
         // A bridge has a record of its own.
         if self.machine.bridge().is_none() {
             let detail = "logins from this address are delayed after too many failures";

@@ -21,7 +21,7 @@ use xmpp_replication::proposals::Proposals;
 
 use super::completion::Completer;
 use super::context::rates;
-use super::fan_out::Turn;
+use super::fan_out::Reservation;
 use super::flood::Flood;
 use super::lost::why_lost;
 use super::outgoing::Outgoing;
@@ -60,13 +60,13 @@ pub(super) struct Bound {
     pub(super) waits_until: Option<Instant>,
     pub(super) packer: StanzaPacker,
     /// Whether the stanzas in the packer may be proposed.
-    pub(super) turn: Turn,
+    pub(super) reservation: Reservation,
     pub(super) scratch: String,
     /// Exists while deferred replies are being delivered.
     pub(super) completer: Option<Box<Completer>>,
     /// Where our last question to the peer ends, in bytes of the stream, until the socket has
     /// taken it.
-    pub(super) question_end: Option<u64>,
+    pub(super) probe_end: Option<u64>,
     /// Position up to which the peer confirmed delivery, if that is not proposed yet.
     pub(super) acknowledge: Option<u64>,
     /// The position up to which it is proposed.
@@ -79,7 +79,7 @@ pub(super) struct Bound {
     pub(super) owed: Option<Instant>,
     /// Another stream wants the name, so the peer was asked whether it is alive.
     pub(super) probed: bool,
-    pub(super) idle_asked: bool,
+    pub(super) idle_probed: bool,
     pub(super) ended: bool,
     /// The node stops, and only reads the rest of the stream.
     pub(super) is_stopping: bool,
@@ -152,23 +152,23 @@ impl Bound {
         // A stopping stream does not defend its name, or the bridge's new stream would be refused.
         if self.signal.take_probe() && !self.is_stopping {
             self.probed = true;
-            self.ask_for_life(context, start, out);
+            self.send_probe(context, start, out);
         }
 
-        let news = self
+        let has_advanced = self
             .window
             .accepted(accepted, |took| context.metrics.accepted(took));
         if enabled {
             self.enabling = false;
             self.confirmation.manage();
-            self.question_end = None;
+            self.probe_end = None;
             return Some(Input::Enabled {
                 accepted,
                 base,
                 resume_seconds,
             });
         }
-        news.then_some(Input::Accepted(accepted))
+        has_advanced.then_some(Input::Accepted(accepted))
     }
 
     /// Reads the addresses of a stanza that may be other servers', and returns its error. The
@@ -238,7 +238,7 @@ impl Bound {
         // A derivation must follow its request at once, and a stream has only one at a time.
         let is_metered = derivation.is_none() || stanza.sent_len() > PASSWORD_BYTES;
         let sender = (self.session, &self.account, &mut self.flood);
-        let turn = pace(context, &router, sender, &stanza, is_metered);
+        let reservation = pace(context, &router, sender, &stanza, is_metered);
         drop(router);
 
         match reject {
@@ -256,13 +256,13 @@ impl Bound {
             }
         }
 
-        match (turn, &mut self.turn) {
+        match (reservation, &mut self.reservation) {
             (None, _) => {}
-            (Some((Turn::Now(more), _)), Turn::Now(held)) => held.merge(more),
-            (Some((turn, reason)), _) => {
+            (Some((Reservation::Granted(more), _)), Reservation::Granted(held)) => held.merge(more),
+            (Some((reservation, reason)), _) => {
                 // The stanzas that are already packed need not wait with this one.
                 self.submit(&context.proposals);
-                self.turn = turn;
+                self.reservation = reservation;
                 if let Some(reason) = reason {
                     context.metrics.paced(reason);
                 }
@@ -287,14 +287,14 @@ impl Bound {
     }
 
     pub(super) fn submit(&mut self, proposals: &Proposals) {
-        if !self.packer.is_empty() && !self.turn.is_later() {
+        if !self.packer.is_empty() && !self.reservation.is_pending() {
             let stanzas = u64::from(self.packer.count());
             let bytes = self.packer.len() as u64;
             let (command, raw) = self.packer.finish(self.session, self.stream);
             trace::passed(Step::Checked, [&raw]);
             let request = proposals.push(command, raw);
             self.window
-                .submit(stanzas, bytes, request, self.turn.take());
+                .submit(stanzas, bytes, request, self.reservation.take());
         }
 
         if std::mem::take(&mut self.answers_again) {
@@ -353,14 +353,18 @@ impl Bound {
         });
     }
 
-    /// Waits for the turn of the last commands of a stream: if its session ends with it, all its
-    /// rooms are told.
-    pub(super) async fn last_turn(&mut self, context: &StreamContext, closed: bool) -> Permits {
+    /// Reserves permits for the last commands of a stream. If the session ends too, each of its
+    /// rooms broadcasts a presence.
+    pub(super) async fn reserve_for_detach(
+        &mut self,
+        context: &StreamContext,
+        closed: bool,
+    ) -> Permits {
         let lasts = !closed && self.can_resume();
-        let turns = async {
-            // The stream could otherwise wait for its own shares.
+        let reserving = async {
+            // The stream could otherwise wait for permits that it holds itself.
             self.window.release(&context.applied).await;
-            self.turn.come().await;
+            self.reservation.wait().await;
             self.submit(&context.proposals);
             self.window.release(&context.applied).await;
 
@@ -369,19 +373,21 @@ impl Bound {
             } else {
                 context.applied.router().fan_out_of_leaving(&self.name)
             };
-            if let Some(turn) = Turn::ask(&context.turns, "", Kind::Presence, fan_out, None) {
-                self.turn = turn;
-                self.turn.come().await;
+            if let Some(reservation) =
+                Reservation::request(&context.turns, "", Kind::Presence, fan_out, None)
+            {
+                self.reservation = reservation;
+                self.reservation.wait().await;
             }
         };
 
         let mut welcome = context.welcome.subscribe();
         tokio::select! {
-            () = turns => {}
-            // The node stops, or has no quorum, without which no turn comes.
+            () = reserving => {}
+            // The node stops, or has no quorum, without which no permit is released.
             _ = welcome.wait_for(|now| *now == Welcome::Shut) => {}
         }
-        self.turn.take()
+        self.reservation.take()
     }
 
     /// Whether neither a pause nor a full window keeps a further stanza from being read.
@@ -398,6 +404,6 @@ impl Bound {
 
     /// Whether reading pauses, since the peer is faster than it may be.
     pub(super) fn is_paced(&self) -> bool {
-        self.waits_until.is_some() || self.turn.is_later()
+        self.waits_until.is_some() || self.reservation.is_pending()
     }
 }

@@ -144,7 +144,7 @@ pub struct StreamContext {
     /// The relays that clients are told of, unless their domain has its own.
     pub relays: Arc<Relays>,
     /// The streams that wait with a command for a large room.
-    pub turns: Arc<super::Turns>,
+    pub turns: Arc<super::FanOutLimiter>,
     /// Whether this node serves streams.
     pub welcome: watch::Sender<Welcome>,
     /// Delays after failed attempts to authenticate.

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use super::Outgoing;
 
 /// How long a peer that closed its stream may take to close the connection, before we do.
-const COURTESY: Duration = Duration::from_secs(1);
+const PEER_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// After the node's closing tag, a stream is read until the peer has sent no stanza for this long.
 pub(crate) const LINGER: Duration = Duration::from_secs(2);
@@ -33,7 +33,7 @@ pub(crate) async fn close<R, W>(
         }
         writer.flush().await?;
         if closed_by_peer {
-            let _ = timeout(COURTESY, drain(reader)).await;
+            let _ = timeout(PEER_CLOSE_TIMEOUT, drain(reader)).await;
         }
         writer.shutdown().await
     };

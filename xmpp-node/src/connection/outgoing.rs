@@ -13,7 +13,7 @@ use xmpp_base::observability::trace::{self, Step};
 pub(crate) struct Outgoing {
     /// Bytes that the socket has not taken yet.
     pub(crate) bytes: BytesMut,
-    /// Set when a large stanza is appended, which needs a turn before it is written.
+    /// Set when a large stanza is appended, which must be paced before it is written.
     pub(super) has_large_stanza: bool,
     taken: u64,
 }

@@ -10,19 +10,19 @@ use xmpp_core::stanza::Stanza;
 use xmpp_replication::meter::{Account, Claim};
 
 use super::StreamContext;
-use super::fan_out::{Turn, is_large};
+use super::fan_out::{Reservation, is_large};
 use super::flood::Flood;
 
-/// Gets in line for a stanza, and counts it in its stream's [`Flood`]. Returns the turn, if the
-/// stanza needs one, with the reason for which it may come later. Unless the stanza `is_metered`,
-/// it does not wait for its sender's account.
+/// Requests permits for a stanza, and counts it in its stream's [`Flood`]. Returns the reservation,
+/// if the stanza needs one, with the reason for which it may be delayed. Unless the stanza
+/// `is_metered`, it does not wait for its sender's account.
 pub(crate) fn pace(
     context: &StreamContext,
     router: &Router,
     (session, account, flood): (SessionId, &Arc<Account>, &mut Flood),
     stanza: &Stanza,
     is_metered: bool,
-) -> Option<(Turn, Option<Paced>)> {
+) -> Option<(Reservation, Option<Paced>)> {
     let audience = router.audience(stanza);
     let main_room = audience.map(|room| router.main_room(room));
     let fan_out = router.fan_out(stanza);
@@ -37,7 +37,7 @@ pub(crate) fn pace(
         is_large(fan_out).then_some(Paced::Room)
     };
 
-    let turn = Turn::ask(
+    let reservation = Reservation::request(
         &context.turns,
         main_room.unwrap_or_default(),
         stanza.kind,
@@ -57,12 +57,12 @@ pub(crate) fn pace(
             context.metrics.paced(Paced::Flood);
         }
     }
-    turn.map(|turn| (turn, reason))
+    reservation.map(|reservation| (reservation, reason))
 }
 
-/// Gets in line for a message without a session. Its caller has no stream that could be read more
-/// slowly, so `None` refuses the message while its room is flooded.
-pub(crate) fn pace_author(context: &StreamContext, stanza: &Stanza) -> Option<Turn> {
+/// Requests permits for a message without a session. Its caller has no stream that could be read
+/// more slowly, so `None` refuses the message while its room is flooded.
+pub(crate) fn pace_author(context: &StreamContext, stanza: &Stanza) -> Option<Reservation> {
     let router = context.applied.router();
     let account = context.applied.meter().account(&router, SessionId::NONE)?;
     let mut floods = context.turns.floods.lock();
@@ -78,14 +78,18 @@ pub(crate) fn pace_author(context: &StreamContext, stanza: &Stanza) -> Option<Tu
         return None;
     }
 
-    let turn = pace(
+    let reservation = pace(
         context,
         &router,
         (SessionId::NONE, &account, flood),
         stanza,
         true,
     );
-    Some(turn.map(|(turn, _)| turn).unwrap_or_default())
+    Some(
+        reservation
+            .map(|(reservation, _)| reservation)
+            .unwrap_or_default(),
+    )
 }
 
 /// Beyond so many rooms, those that are not flooded are forgotten.

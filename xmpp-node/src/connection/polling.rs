@@ -40,7 +40,7 @@ use xmpp_replication::meter::LARGE_STANZA;
 use self::preparing::Prepared;
 use super::delivery::has_large_stanza;
 use super::session::ServedSession;
-use super::{ACCEPTANCE, Connection, StreamContext, Welcome, displaced};
+use super::{ACCEPTANCE_TIMEOUT, Connection, StreamContext, Welcome, displaced};
 
 /// A request, and where its outcome goes.
 pub(crate) type Exchange = (Request, Reply);
@@ -106,7 +106,7 @@ pub(crate) struct PolledStream {
     /// That of the last response with stanzas.
     receipt: Receipt,
     /// The fault in a request that has ended the session, and that request.
-    fault: Option<(Condition, Option<Reply>)>,
+    fatal_request: Option<(Condition, Option<Reply>)>,
 }
 
 /// What a session needs until a resource is bound.
@@ -149,7 +149,7 @@ impl PolledStream {
         let mut connection = Connection::taking_over(Arc::clone(&context), id, source)?;
 
         let mut welcome = context.welcome.subscribe();
-        while !connection.finished && matches!(connection.session, ServedSession::Asked(_)) {
+        while !connection.finished && matches!(connection.session, ServedSession::Requested(_)) {
             tokio::select! {
                 () = connection.session.changed() => connection.observe(),
                 _ = welcome.wait_for(|now| *now == Welcome::Shut) => break,
@@ -186,7 +186,7 @@ impl PolledStream {
             repeated: VecDeque::new(),
             recording: None,
             receipt: Receipt::default(),
-            fault: None,
+            fatal_request: None,
         }
     }
 
@@ -217,7 +217,7 @@ impl PolledStream {
                 }
                 () = session.changed() => {}
                 () = self.prepared.read() => {}
-                done = pending.done() => self.connection.go_on(done),
+                done = pending.done() => self.connection.continue_authentication(done),
                 _ = welcome.changed() => {}
                 () = displaced(unauthenticated) => {
                     self.connection.context.displace(self.connection.source);
@@ -229,8 +229,8 @@ impl PolledStream {
             let connection = &mut *self.connection;
             is_large |= connection.with_session(|_, it| has_large_stanza(it, it.queue.confirmed()))
                 == Some(true);
-            if is_large && connection.takes_turns() {
-                Box::pin(connection.bulk_turn()).await;
+            if is_large && connection.paces_large_stanzas() {
+                Box::pin(connection.pace_large_stanza()).await;
             }
         }
 
@@ -238,8 +238,8 @@ impl PolledStream {
         inbox.close();
         let late = std::iter::from_fn(|| inbox.try_recv().ok());
         let late = late.chain(self.repeated).map(|(_, reply)| reply);
-        let faulty = self.fault.and_then(|(_, reply)| reply);
-        for reply in self.requests.into_replies().chain(faulty).chain(late) {
+        let fatal = self.fatal_request.and_then(|(_, reply)| reply);
+        for reply in self.requests.into_replies().chain(fatal).chain(late) {
             outcome.clone().send(reply);
         }
     }
@@ -251,7 +251,7 @@ impl PolledStream {
             Arrival::Repeated(request, reply) => self.repeat(request, reply),
             Arrival::Stale(reply) => Outcome::terminal(Condition::ItemNotFound).send(reply),
             Arrival::Fatal(condition, reply) => {
-                self.fault = Some((condition, Some(reply)));
+                self.fatal_request = Some((condition, Some(reply)));
                 self.close(StreamCondition::PolicyViolation);
             }
         }
@@ -280,7 +280,7 @@ impl PolledStream {
         let negotiation = (!connection.machine.is_established()).then_some(connection.negotiate_by);
         let paced = match &connection.session {
             ServedSession::Bound(bound) => bound.waits_until,
-            ServedSession::Nothing | ServedSession::Asked(_) => None,
+            ServedSession::Unbound | ServedSession::Requested(_) => None,
         };
         let requests = self.requests.deadline(now).map(|at| connection.start + at);
 
@@ -302,20 +302,20 @@ impl PolledStream {
         let ends = error != Some(StreamCondition::SystemShutdown);
         connection.closed_by_peer = ends;
 
-        let share = match &mut connection.session {
-            ServedSession::Bound(bound) => bound.last_turn(&context, ends).await,
-            ServedSession::Nothing | ServedSession::Asked(_) => {
+        let permits = match &mut connection.session {
+            ServedSession::Bound(bound) => bound.reserve_for_detach(&context, ends).await,
+            ServedSession::Unbound | ServedSession::Requested(_) => {
                 xmpp_replication::meter::Permits::default()
             }
         };
-        if let Some(request) = connection.detach().filter(|_| ends || !share.is_empty()) {
-            let _ = timeout(ACCEPTANCE, context.applied.wait_for(request)).await;
+        if let Some(request) = connection.detach().filter(|_| ends || !permits.is_empty()) {
+            let _ = timeout(ACCEPTANCE_TIMEOUT, context.applied.wait_for(request)).await;
         }
 
         if !ends || context.applied.router().session(self.id).is_some() {
             return Outcome::Moved;
         }
-        match &self.fault {
+        match &self.fatal_request {
             Some((condition, _)) => Outcome::terminal(*condition),
             None => Outcome::Body(bosh::terminate(
                 error.map(Into::into),

@@ -17,7 +17,7 @@ use xmpp_core::router::BridgeLimits;
 /// How far a stream may be ahead of its rate.
 const BURST: Duration = Duration::from_secs(1);
 /// The shortest wait: a shorter one is not worth a timer.
-const LEAST: Duration = Duration::from_millis(1);
+const MIN_WAIT: Duration = Duration::from_millis(1);
 
 /// What a stream may send in a second. 0: without a limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -104,7 +104,7 @@ impl RateLimit {
 
         let wait = |bucket: &TokenBucket| bucket.wait(Duration::ZERO, BURST, now);
         let wait = wait(&self.stanzas).max(wait(&self.bytes));
-        (!wait.is_zero()).then(|| now + wait.max(LEAST))
+        (!wait.is_zero()).then(|| now + wait.max(MIN_WAIT))
     }
 }
 

@@ -25,7 +25,7 @@ use xmpp_replication::proposals::{CHUNK_BYTES, Proposals};
 
 use super::bound::Bound;
 use super::context::rates;
-use super::fan_out::Turn;
+use super::fan_out::Reservation;
 use super::flood::Flood;
 use super::lost::why_ended;
 use super::outgoing::Outgoing;
@@ -37,21 +37,21 @@ use super::{StreamContext, Welcome};
 /// How long a peer may take to answer when it was asked whether it is alive. It is asked after
 /// `timing.idle_timeout`, so by default a stream ends 40 s after its peer, which answered before,
 /// has sent its last byte.
-const SIGN_OF_LIFE: Duration = Duration::from_secs(10);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 /// See [`Bound::has_long_queue`]: stanzas and bytes.
 const LONG_QUEUE: (u64, u64) = (1000, 4 << 20);
 
 /// The session of a stream.
 pub(super) enum ServedSession {
     /// There is none yet.
-    Nothing,
+    Unbound,
     /// The stream has proposed to bind or resume one.
-    Asked(Asked),
+    Requested(Requested),
     /// Bound.
     Bound(Box<Bound>),
 }
 
-pub(super) struct Asked {
+pub(super) struct Requested {
     session: SessionId,
     /// A bridge's domain, or a user's bare address.
     name: String,
@@ -78,8 +78,8 @@ impl ServedSession {
             generation,
             managed,
         };
-        let asked = Self::ask(context, session, domain.to_owned(), managed, &bind);
-        Ok(Self::Asked(asked))
+        let requested = Self::propose(context, session, domain.to_owned(), managed, &bind);
+        Ok(Self::Requested(requested))
     }
 
     /// Proposes a new session for a client. `most` is the limit of its domain for a user's
@@ -125,8 +125,8 @@ impl ServedSession {
     /// decided.
     pub(super) fn requested(&self) -> Option<(SessionId, u64)> {
         match self {
-            Self::Asked(asked) => Some((asked.session, asked.request)),
-            Self::Nothing | Self::Bound(_) => None,
+            Self::Requested(requested) => Some((requested.session, requested.request)),
+            Self::Unbound | Self::Bound(_) => None,
         }
     }
 
@@ -154,19 +154,19 @@ impl ServedSession {
     ) -> Result<Self, SealingError> {
         let session = id.map_or_else(new_id, Ok)?;
         let name = crate::auth::domains::address(user, &context.server.domain);
-        let asked = Self::ask(context, session, name, false, &bind(session));
-        Ok(Self::Asked(asked))
+        let requested = Self::propose(context, session, name, false, &bind(session));
+        Ok(Self::Requested(requested))
     }
 
     /// Proposes a command that gives the session to this stream.
-    fn ask(
+    fn propose(
         context: &StreamContext,
         session: SessionId,
         name: String,
         managed: bool,
         command: &Command<'_>,
-    ) -> Asked {
-        Asked {
+    ) -> Requested {
+        Requested {
             session,
             name,
             managed,
@@ -250,27 +250,28 @@ impl ServedSession {
             h,
         };
         let seconds = detach_time_when_resumed(context, session);
-        let mut asked = Self::ask(context, session, name.to_owned(), true, &resume);
+        let mut requested = Self::propose(context, session, name.to_owned(), true, &resume);
         // The time follows the request at once, since this node may fail as soon as the client has
         // resumed.
         if let Some(seconds) = seconds {
-            propose_detach_time(context, session, asked.request, seconds);
+            propose_detach_time(context, session, requested.request, seconds);
         }
-        asked.detach_seconds = seconds;
-        Self::Asked(asked)
+        requested.detach_seconds = seconds;
+        Self::Requested(requested)
     }
 
-    /// Waits for a change of the session, for its turn, or for rows of the store. Cancel-safe.
+    /// Waits for a change of the session, for its reservation, or for rows of the store.
+    /// Cancel-safe.
     pub(super) async fn changed(&mut self) {
         match self {
-            Self::Nothing => std::future::pending().await,
-            Self::Asked(asked) => asked.signal.changed().await,
+            Self::Unbound => std::future::pending().await,
+            Self::Requested(requested) => requested.signal.changed().await,
             Self::Bound(bound) => {
                 let reading = bound.completer.as_mut().filter(|it| it.is_reading());
                 let reading = OptionFuture::from(reading.map(|it| it.read()));
                 tokio::select! {
                     () = bound.signal.changed() => {}
-                    () = bound.turn.come(), if bound.turn.is_later() => {}
+                    () = bound.reservation.wait(), if bound.reservation.is_pending() => {}
                     Some(()) = reading => {}
                 }
             }
@@ -286,25 +287,25 @@ impl ServedSession {
         out: &mut Outgoing,
     ) -> Option<Input> {
         match self {
-            Self::Nothing => None,
-            Self::Asked(asked) => {
+            Self::Unbound => None,
+            Self::Requested(requested) => {
                 let router = context.applied.router();
-                if let Some(refusal) = asked.signal.take_refusal(asked.request) {
+                if let Some(refusal) = requested.signal.take_refusal(requested.request) {
                     drop(router);
                     return Some(self.refused(context, refusal));
                 }
-                if context.applied.last_request() < asked.request {
+                if context.applied.last_request() < requested.request {
                     return None;
                 }
 
-                let session = router
-                    .session(asked.session)
-                    .filter(|session| session.is_served_by(context.applied.run(), asked.request));
+                let session = router.session(requested.session).filter(|session| {
+                    session.is_served_by(context.applied.run(), requested.request)
+                });
                 let Some(session) = session else {
-                    if waits(&router, asked) {
+                    if awaits_holder(&router, requested) {
                         return None;
                     }
-                    let Some(taken) = router.session(asked.session) else {
+                    let Some(taken) = router.session(requested.session) else {
                         drop(router);
                         return Some(self.refused(context, Refusal::ItemNotFound));
                     };
@@ -312,7 +313,8 @@ impl ServedSession {
                     // The session exists, so the peer must not hear
                     // `item-not-found`: it would begin a new one, and repeat stanzas that were
                     // accepted.
-                    let condition = why_ended(&router, taken.name.bare_str(), None, asked.session);
+                    let condition =
+                        why_ended(&router, taken.name.bare_str(), None, requested.session);
                     return Some(Input::Close(StreamError::new(condition)));
                 };
 
@@ -323,7 +325,7 @@ impl ServedSession {
                 let user = name.entity().and_then(|user| router.user(user.as_str()));
                 let temporary = user.is_some_and(User::is_temporary);
 
-                let mode = if asked.managed {
+                let mode = if requested.managed {
                     Mode::Managed
                 } else {
                     Mode::Plain
@@ -349,11 +351,11 @@ impl ServedSession {
 
                 let bound = Bound {
                     deriving: None,
-                    session: asked.session,
+                    session: requested.session,
                     address: escape(name.as_str()).into_owned(),
                     name: name.clone(),
-                    stream: asked.request,
-                    signal: Arc::clone(&asked.signal),
+                    stream: requested.request,
+                    signal: Arc::clone(&requested.signal),
                     confirmation,
                     window: Window::new(accepted),
                     rate_limit: RateLimit::new(rates, Instant::now()),
@@ -362,17 +364,17 @@ impl ServedSession {
                     flood: Flood::new(Instant::now()),
                     waits_until: None,
                     packer: StanzaPacker::default(),
-                    turn: Turn::default(),
+                    reservation: Reservation::default(),
                     scratch: String::new(),
                     completer: None,
-                    question_end: None,
+                    probe_end: None,
                     acknowledge: None,
                     acknowledged: session.queue.confirmed(),
                     has_long_queue,
                     more: true,
                     owed: None,
                     probed: false,
-                    idle_asked: false,
+                    idle_probed: false,
                     ended: false,
                     is_stopping: false,
                     answers_again: false,
@@ -380,7 +382,7 @@ impl ServedSession {
                     client_state: ClientState::default(),
                     condensing: 0,
                     resumable: true,
-                    detach_seconds: asked.detach_seconds,
+                    detach_seconds: requested.detach_seconds,
                     client_kind: ClientKind::of(&router, &name),
                     generation: user.map(User::generation),
                     temporary,
@@ -406,26 +408,26 @@ impl ServedSession {
     }
 
     fn refused(&mut self, context: &StreamContext, refusal: Refusal) -> Input {
-        if let Self::Asked(asked) = std::mem::replace(self, Self::Nothing) {
-            debug!(name = asked.name, ?refusal, "refused");
+        if let Self::Requested(requested) = std::mem::replace(self, Self::Unbound) {
+            debug!(name = requested.name, ?refusal, "refused");
             context
                 .applied
-                .unwatch_session(asked.session, &asked.signal);
+                .unwatch_session(requested.session, &requested.signal);
         }
         Input::Refused(refusal)
     }
 
     /// Whether [`Self::changed`] ends when the node wakes all streams.
     pub(super) fn is_watched(&self) -> bool {
-        !matches!(self, Self::Nothing)
+        !matches!(self, Self::Unbound)
     }
 
     /// Whether more may be read now.
-    pub(super) fn reads(&mut self, context: &StreamContext) -> bool {
+    pub(super) fn may_read(&mut self, context: &StreamContext) -> bool {
         match self {
-            Self::Nothing => true,
+            Self::Unbound => true,
             // Input waits in the socket until the bind is decided.
-            Self::Asked(_) => false,
+            Self::Requested(_) => false,
             // What is not read now is lost, so rate limits no longer apply.
             Self::Bound(bound) if bound.is_stopping => {
                 bound.waits_until = None;
@@ -524,7 +526,7 @@ impl ServedSession {
     pub(super) fn owed_since(&mut self, now: Instant) -> Instant {
         match self {
             Self::Bound(bound) => *bound.owed.get_or_insert(now),
-            Self::Nothing | Self::Asked(_) => now,
+            Self::Unbound | Self::Requested(_) => now,
         }
     }
 
@@ -538,7 +540,7 @@ impl ServedSession {
     pub(super) fn heard(&mut self, proposals: &Proposals, start: Instant) {
         if let Self::Bound(bound) = self {
             bound.confirmation.heard(start.elapsed());
-            bound.idle_asked = false;
+            bound.idle_probed = false;
             if std::mem::take(&mut bound.probed) && !bound.is_stopping {
                 proposals.propose(&Command::Keep {
                     session: bound.session,
@@ -560,8 +562,8 @@ impl ServedSession {
         };
 
         // While we do not read, the peer may have answered.
-        let deaf = !out.is_empty() || bound.is_paced();
-        if bound.confirmation.tick(now - start, deaf) == Verdict::Unconfirmed {
+        let may_miss_answer = !out.is_empty() || bound.is_paced();
+        if bound.confirmation.tick(now - start, may_miss_answer) == Verdict::Unconfirmed {
             info!(
                 name = bound.name.as_str(),
                 "answers no pings: delivery counts when written"
@@ -576,13 +578,13 @@ impl ServedSession {
             bound.acknowledge = Some(bound.confirmation.written());
         }
 
-        if !bound.idle_asked && now >= bound.idle_at(context, heard_at) {
-            bound.idle_asked = true;
-            bound.ask_for_life(context, start, out);
+        if !bound.idle_probed && now >= bound.idle_at(context, heard_at) {
+            bound.idle_probed = true;
+            bound.send_probe(context, start, out);
         }
 
         let dead =
-            bound.confirmation.answers() && now >= heard_at + bound.idle(context) + SIGN_OF_LIFE;
+            bound.confirmation.answers() && now >= heard_at + bound.idle(context) + PROBE_TIMEOUT;
         dead.then(|| StreamError::new(StreamCondition::ConnectionTimeout))
     }
 
@@ -596,12 +598,12 @@ impl ServedSession {
             return None;
         };
 
-        let idle = if bound.idle_asked {
-            heard_at + bound.idle(context) + SIGN_OF_LIFE
+        let idle = if bound.idle_probed {
+            heard_at + bound.idle(context) + PROBE_TIMEOUT
         } else {
             bound.idle_at(context, heard_at)
         };
-        let idle = (!bound.idle_asked || bound.confirmation.answers()).then_some(idle);
+        let idle = (!bound.idle_probed || bound.confirmation.answers()).then_some(idle);
 
         // If the stream may not be written to now, no timer is needed: it is woken when it may.
         let question = bound
@@ -620,12 +622,12 @@ impl ServedSession {
     pub(super) fn detach(mut self, context: &StreamContext, closed_by_peer: bool) -> Option<u64> {
         self.submit(&context.proposals);
         let (session, signal, stream, attached) = match &self {
-            Self::Nothing => return None,
-            Self::Asked(asked) => (
-                asked.session,
-                &asked.signal,
-                asked.request,
-                asked.detach_seconds,
+            Self::Unbound => return None,
+            Self::Requested(requested) => (
+                requested.session,
+                &requested.signal,
+                requested.request,
+                requested.detach_seconds,
             ),
             Self::Bound(bound) => (
                 bound.session,
@@ -639,8 +641,8 @@ impl ServedSession {
         // stream is gone.
         let over = match &self {
             Self::Bound(bound) => bound.ended,
-            Self::Asked(asked) => context.proposals.withdraw(asked.request),
-            Self::Nothing => true,
+            Self::Requested(requested) => context.proposals.withdraw(requested.request),
+            Self::Unbound => true,
         };
         // Without an id, the peer cannot resume the session.
         let lasts = !matches!(&self, Self::Bound(bound) if !bound.resumable);
@@ -723,12 +725,12 @@ fn new_id() -> Result<SessionId, SealingError> {
 }
 
 /// Whether a bind waits for the present holder of its name to answer.
-fn waits(router: &Router, asked: &Asked) -> bool {
+fn awaits_holder(router: &Router, requested: &Requested) -> bool {
     let holder = router
-        .bridge(&asked.name)
+        .bridge(&requested.name)
         .and_then(|bridge| bridge.session)
         .and_then(|holder| router.session(holder));
     holder
         .and_then(|holder| holder.newcomer)
-        .is_some_and(|newcomer| newcomer.session == asked.session)
+        .is_some_and(|newcomer| newcomer.session == requested.session)
 }

@@ -117,7 +117,7 @@ impl Connection {
 
         // What the peer confirms now is not sent to it again.
         if bound.confirmation.written() > bound.confirmation.confirmed() && !bound.enabling {
-            bound.ask_for_life(&self.context, self.start, &mut self.out);
+            bound.send_probe(&self.context, self.start, &mut self.out);
         }
 
         stop.heard_at = Some(Instant::now());

@@ -34,7 +34,7 @@ struct Group {
     submitted: Instant,
     /// The number of its request.
     request: u64,
-    share: Permits,
+    permits: Permits,
 }
 
 impl Window {
@@ -48,7 +48,7 @@ impl Window {
     }
 
     /// So many stanzas and bytes were proposed together.
-    pub(crate) fn submit(&mut self, stanzas: u64, bytes: u64, request: u64, share: Permits) {
+    pub(crate) fn submit(&mut self, stanzas: u64, bytes: u64, request: u64, permits: Permits) {
         self.submitted += stanzas;
         self.bytes += bytes;
         self.groups.push_back(Group {
@@ -56,14 +56,14 @@ impl Window {
             bytes,
             submitted: Instant::now(),
             request,
-            share,
+            permits,
         });
     }
 
     /// So many were accepted so far. Returns whether that is news. `observe` gets the time that
     /// each group took which is accepted now.
     pub(crate) fn accepted(&mut self, accepted: u64, mut observe: impl FnMut(Duration)) -> bool {
-        let news = accepted != self.accepted;
+        let has_advanced = accepted != self.accepted;
         self.accepted = accepted;
         while let Some(group) = self.groups.pop_front_if(|group| group.upto <= accepted) {
             self.bytes -= group.bytes;
@@ -72,7 +72,7 @@ impl Window {
         if self.groups.is_empty() {
             self.groups.shrink_to(KEPT_GROUPS);
         }
-        news
+        has_advanced
     }
 
     /// The number of stanzas that are accepted once this node's requests up to `request` are
@@ -87,16 +87,16 @@ impl Window {
         self.groups.is_empty()
     }
 
-    /// Gives up each share when its stanzas are applied. This is for a stream that has ended, and
-    /// is not told of that any more.
+    /// Releases the permits of each group when its stanzas are applied. This is for a stream that
+    /// has ended, and is not told of that any more.
     pub(super) async fn release(&mut self, applied: &AppliedState) {
         for group in self
             .groups
             .iter_mut()
-            .filter(|group| !group.share.is_empty())
+            .filter(|group| !group.permits.is_empty())
         {
             applied.wait_for(group.request).await;
-            group.share = Permits::default();
+            group.permits = Permits::default();
         }
     }
 

@@ -102,7 +102,7 @@ impl Bound {
         self.submit(&context.proposals);
     }
 
-    pub(super) fn ask_for_life(
+    pub(super) fn send_probe(
         &mut self,
         context: &StreamContext,
         start: Instant,
@@ -121,13 +121,13 @@ impl Bound {
     /// Notes where a question ends that was appended to `out`.
     fn asked(&mut self, before: usize, out: &Outgoing) {
         if out.len() > before {
-            self.question_end = Some(out.end());
+            self.probe_end = Some(out.end());
         }
     }
 
     /// The socket took everything up to `position` of the stream.
     pub(super) fn taken_by_socket(&mut self, position: u64, start: Instant) {
-        if self.question_end.take_if(|end| *end <= position).is_some() {
+        if self.probe_end.take_if(|end| *end <= position).is_some() {
             self.confirmation.sent(start.elapsed());
         }
     }

@@ -218,7 +218,7 @@ impl Stream {
                     Err(_) => is_broken = true,
                 },
                 _ = applied.changed(), if has_pending => {}
-                () = self.intake.turn() => {}
+                () = self.intake.granted() => {}
                 _ = welcome.changed() => {
                     if *welcome.borrow_and_update() == Welcome::Shut {
                         self.stop();

@@ -18,19 +18,19 @@ pub(crate) const MAX_WAITING: usize = 16;
 /// The maximum size of a page in JSON, unless it has only one event.
 const PAGE_BYTES: usize = 255 << 10;
 
-/// The places for requests that wait for events, by application.
+/// The permits for requests that wait for events, by application.
 #[derive(Default)]
 pub(crate) struct Waiting(Mutex<BTreeMap<String, Arc<Semaphore>>>);
 
 impl Waiting {
-    /// Takes a place, if one is free.
+    /// Takes a permit, if one is free.
     pub(crate) fn enter(&self, application: &str) -> Option<OwnedSemaphorePermit> {
         let mut all = self.0.lock();
         all.retain(|_, it| it.available_permits() < MAX_WAITING);
 
-        let places = all.entry(application.to_owned());
-        let places = places.or_insert_with(|| Arc::new(Semaphore::new(MAX_WAITING)));
-        Arc::clone(places).try_acquire_owned().ok()
+        let permits = all.entry(application.to_owned());
+        let permits = permits.or_insert_with(|| Arc::new(Semaphore::new(MAX_WAITING)));
+        Arc::clone(permits).try_acquire_owned().ok()
     }
 }
 
@@ -85,15 +85,15 @@ impl Node {
         let mut bytes = 0;
         let mut messages = Messages::new();
         for (index, (id, entry)) in batch.events.iter().enumerate() {
-            let place = archived(entry);
-            if let Some(place) = place.filter(|it| !messages.contains_key(it)) {
+            let location = archived(entry);
+            if let Some(location) = location.filter(|it| !messages.contains_key(it)) {
                 messages.extend(
-                    self.read_ahead(cursor, place, &batch.events[index..])
+                    self.read_ahead(cursor, location, &batch.events[index..])
                         .await?,
                 );
             }
 
-            let event = shown::event(*id, entry, place.and_then(|it| messages.get(&it)));
+            let event = shown::event(*id, entry, location.and_then(|it| messages.get(&it)));
             bytes += serde_json::to_vec(&event).map_or(0, |it| it.len());
             if bytes > PAGE_BYTES && index > 0 {
                 break;
@@ -114,26 +114,26 @@ impl Node {
     async fn read_ahead(
         &self,
         cursor: u64,
-        place: Archived,
+        location: Archived,
         following: &[(RowId, Entry)],
     ) -> Result<Messages, Failure> {
-        let places = following.iter().filter_map(|(_, it)| archived(it));
-        let neighbours = places.filter(|it| it.collection == place.collection);
+        let locations = following.iter().filter_map(|(_, it)| archived(it));
+        let neighbours = locations.filter(|it| it.collection == location.collection);
         let all: BTreeSet<RowId> = neighbours.map(|it| it.id).collect();
 
         // One erased row fails the whole query.
-        for ids in [Vec::from_iter(all), vec![place.id]] {
+        for ids in [Vec::from_iter(all), vec![location.id]] {
             let query = Query {
                 ids,
-                ..Query::of(place.collection)
+                ..Query::of(location.collection)
             };
             match self.streams.store.query(cursor, query).await {
-                Ok(page) if page.rows.iter().any(|it| it.id == place.id) => {
+                Ok(page) if page.rows.iter().any(|it| it.id == location.id) => {
                     let keyed = |row: Row| {
                         (
                             Archived {
                                 id: row.id,
-                                ..place
+                                ..location
                             },
                             row,
                         )
@@ -166,13 +166,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_application_has_its_own_places_and_gets_them_back() {
+    fn each_application_has_its_own_permits_and_gets_them_back() {
         let waiting = Waiting::default();
-        let mut places: Vec<_> = (0..20).filter_map(|_| waiting.enter("shop")).collect();
-        assert_eq!(places.len(), MAX_WAITING);
+        let mut permits: Vec<_> = (0..20).filter_map(|_| waiting.enter("shop")).collect();
+        assert_eq!(permits.len(), MAX_WAITING);
         assert!(waiting.enter("bot").is_some());
 
-        drop(places.pop());
+        drop(permits.pop());
         assert!(waiting.enter("shop").is_some());
     }
 }

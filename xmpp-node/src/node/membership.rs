@@ -86,7 +86,7 @@ impl Removed {
 
 impl Node {
     /// Becomes a member, or finds out whether it still is one, and stays one until it is removed.
-    pub(crate) async fn belong(self: Arc<Self>) {
+    pub(crate) async fn maintain_membership(self: Arc<Self>) {
         if self.consensus.members().is_empty() {
             self.consensus.follow_anyone();
             // It may have been admitted, and restarted before it knew the other members.

@@ -57,7 +57,7 @@ impl Node {
             return;
         }
         let written = tokio::task::spawn_blocking(move || {
-            let _turn = WRITER.lock();
+            let _guard = WRITER.lock();
             if applied(&dir, &owner) >= version {
                 return Ok(());
             }

@@ -55,7 +55,7 @@ pub(crate) struct Bosh {
 
 /// Where a session is, by the applied state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum SessionLocation {
     /// It is not in the state: it has no resource yet, or has ended.
     Unknown,
     Detached,
@@ -64,7 +64,7 @@ enum Place {
 }
 
 /// A request of a session at this node. It watches that session.
-struct Visit<'a> {
+struct OpenRequest<'a> {
     bosh: &'a Bosh,
     sid: Sid,
     signal: Arc<Signal>,
@@ -145,12 +145,12 @@ impl Bosh {
 
         let first = (sid.session, request.rid);
         let stream = PolledStream::create(Arc::clone(context), first, login, token);
-        self.own(sid.session, async { stream });
+        self.spawn_session(sid.session, async { stream });
         Some(self.serve_here(sid.session, request).await)
     }
 
     /// Starts the task of a session, unless this node has one.
-    fn own(
+    fn spawn_session(
         self: &Arc<Self>,
         id: SessionId,
         stream: impl Future<Output = Option<PolledStream>> + Send + 'static,
@@ -214,7 +214,7 @@ impl Bosh {
     }
 
     /// Counts a request of a session; `None` if it has too many.
-    fn visit(&self, sid: Sid) -> Option<Visit<'_>> {
+    fn open_request(&self, sid: Sid) -> Option<OpenRequest<'_>> {
         let mut open = self.open.lock();
         let count = open.entry(sid.session).or_default();
         if *count >= REQUESTS {
@@ -222,7 +222,7 @@ impl Bosh {
         }
 
         *count += 1;
-        Some(Visit {
+        Some(OpenRequest {
             bosh: self,
             sid,
             signal: self.context.applied.watch_session(sid.session),
@@ -233,30 +233,33 @@ impl Bosh {
     /// session has a resource.
     async fn dispatch(
         self: &Arc<Self>,
-        visit: &Visit<'_>,
+        open_request: &OpenRequest<'_>,
         request: &Request,
         source: Source,
         bound: impl Fn(),
     ) -> Outcome {
         let context = &self.context;
-        let id = visit.sid.session;
+        let id = open_request.sid.session;
         let here = context.applied.run().node;
 
         // Two nodes that cannot reach each other must not take a session back and forth.
-        let mut may_seize = true;
-        let mut seizes = false;
+        let mut may_take_over = true;
+        let mut takes_over = false;
 
         for _ in 0..ATTEMPTS {
-            let place = visit.place();
-            let owner = match place {
-                Place::Unknown => visit.sid.node,
-                Place::Attached(node, _) if !std::mem::take(&mut seizes) => node,
-                Place::Attached(..) | Place::Detached => here,
+            let location = open_request.location();
+            let owner = match location {
+                SessionLocation::Unknown => open_request.sid.node,
+                SessionLocation::Attached(node, _) if !std::mem::take(&mut takes_over) => node,
+                SessionLocation::Attached(..) | SessionLocation::Detached => here,
             };
-            if place != Place::Unknown {
+            if location != SessionLocation::Unknown {
                 bound();
                 if owner == here {
-                    self.own(id, PolledStream::take_over(Arc::clone(context), id, source));
+                    self.spawn_session(
+                        id,
+                        PolledStream::take_over(Arc::clone(context), id, source),
+                    );
                 }
             }
 
@@ -269,12 +272,12 @@ impl Bosh {
             };
             // A task of this node notices by itself that its session has left.
             let has_left = |now| match now {
-                Place::Unknown => false,
-                Place::Detached => owner != here,
-                Place::Attached(node, _) => owner != here && node != owner,
+                SessionLocation::Unknown => false,
+                SessionLocation::Detached => owner != here,
+                SessionLocation::Attached(node, _) => owner != here && node != owner,
             };
-            let left = visit.until(|now| {
-                if now != Place::Unknown {
+            let left = open_request.until(|now| {
+                if now != SessionLocation::Unknown {
                     bound();
                 }
                 has_left(now)
@@ -288,19 +291,19 @@ impl Bosh {
                 return outcome;
             }
 
-            if visit.place() == Place::Unknown {
+            if open_request.location() == SessionLocation::Unknown {
                 // This node may not have applied the binding yet.
                 context.contact.caught_up().await;
-                if visit.place() == Place::Unknown {
+                if open_request.location() == SessionLocation::Unknown {
                     return Outcome::terminal(Condition::ItemNotFound);
                 }
             } else if owner != here {
                 // If the owner has failed, the leader detaches its sessions. If only a link has,
                 // nobody does.
                 let time_limit = context.contact.patience(context.contact.silence());
-                let moved = timeout(time_limit, visit.until(|now| now != place)).await;
+                let moved = timeout(time_limit, open_request.until(|now| now != location)).await;
                 let is_cut_off = moved.is_err() && !self.forwarding.reaches(owner);
-                seizes = is_cut_off && std::mem::take(&mut may_seize);
+                takes_over = is_cut_off && std::mem::take(&mut may_take_over);
             }
         }
         Outcome::Unavailable
@@ -328,26 +331,26 @@ impl std::fmt::Debug for Bosh {
     }
 }
 
-impl Visit<'_> {
-    fn place(&self) -> Place {
+impl OpenRequest<'_> {
+    fn location(&self) -> SessionLocation {
         let router = self.bosh.context.applied.router();
         let Some(session) = router.session(self.sid.session) else {
-            return Place::Unknown;
+            return SessionLocation::Unknown;
         };
-        session.attached.map_or(Place::Detached, |at| {
-            Place::Attached(at.node, session.epoch)
+        session.attached.map_or(SessionLocation::Detached, |at| {
+            SessionLocation::Attached(at.node, session.epoch)
         })
     }
 
-    /// Waits until the place of the session is one that `wanted` accepts. Cancel-safe.
-    async fn until(&self, wanted: impl Fn(Place) -> bool) {
-        while !wanted(self.place()) {
+    /// Waits until the location of the session is one that `wanted` accepts. Cancel-safe.
+    async fn until(&self, wanted: impl Fn(SessionLocation) -> bool) {
+        while !wanted(self.location()) {
             self.signal.changed().await;
         }
     }
 }
 
-impl Drop for Visit<'_> {
+impl Drop for OpenRequest<'_> {
     fn drop(&mut self) {
         let id = self.sid.session;
         self.bosh.context.applied.unwatch_session(id, &self.signal);

@@ -243,7 +243,7 @@ impl Listening {
             debug!(%address, %error, "cannot set socket options");
         }
 
-        let newcomer = Accepted {
+        let accepted = Accepted {
             peer,
             address,
             permit,
@@ -256,9 +256,9 @@ impl Listening {
                 is_direct,
             } => {
                 let port = (Arc::clone(federation), *is_direct);
-                tasks.spawn(servers::secure(listening, port, newcomer, socket))
+                tasks.spawn(servers::secure(listening, port, accepted, socket))
             }
-            _ => tasks.spawn(secure(listening, newcomer, socket)),
+            _ => tasks.spawn(secure(listening, accepted, socket)),
         };
     }
 }

@@ -8,7 +8,7 @@
 //! | `OPTIONS` | pages of any origin may ask, since only the URL gives access |
 //!
 //! A request counts as unauthenticated until it has shown the URL of a slot or a file, and has its
-//! turn (`concurrency`). Each connection carries one.
+//! permit (`concurrency`). Each connection carries one.
 
 pub(crate) mod bucket;
 pub(super) mod concurrency;
@@ -34,7 +34,7 @@ use xmpp_core::modules::upload::{FileId, Head, Keys, uploads};
 use xmpp_replication::consensus::Consensus;
 
 use self::bucket::Opened;
-use self::concurrency::Turns;
+use self::concurrency::TransferLimit;
 use self::receive::Pace;
 use super::page::origin_of;
 use crate::connection::{StreamContext, Welcome};
@@ -51,8 +51,8 @@ pub(crate) struct Files {
     context: Arc<StreamContext>,
     consensus: Arc<Consensus>,
     pace: Mutex<Pace>,
-    uploads: Turns,
-    downloads: Turns,
+    uploads: TransferLimit,
+    downloads: TransferLimit,
     bucket: Opened,
 }
 
@@ -82,8 +82,8 @@ impl Files {
             context,
             consensus,
             pace: Mutex::default(),
-            uploads: Turns::new(receive::CONCURRENCY),
-            downloads: Turns::new(send::CONCURRENCY),
+            uploads: TransferLimit::new(receive::CONCURRENCY),
+            downloads: TransferLimit::new(send::CONCURRENCY),
             bucket: Opened::default(),
         })
     }

@@ -54,7 +54,7 @@ const KEEPALIVE: Duration = Duration::from_secs(25);
 pub(super) async fn serve_stream(
     upgraded: Upgraded,
     token: Option<String>,
-    (_place, unauthenticated): (ConnectionPermit, Unauthenticated),
+    (_permit, unauthenticated): (ConnectionPermit, Unauthenticated),
     context: Arc<StreamContext>,
     handshake: Duration,
 ) {
@@ -66,15 +66,15 @@ pub(super) async fn serve_stream(
     // A proxy may have opened the connection long before a browser needed it.
     let authenticate_by = Instant::now() + handshake;
 
-    let most = context.limits.framer.max_stanza_bytes + SLACK;
-    let at_first = context.limits.before_authentication().max_stanza_bytes + SLACK;
-    let now: SizeLimit = Arc::new(AtomicUsize::new(at_first));
-    let socket = Gauge::new(TokioIo::new(upgraded), Arc::clone(&now));
+    let full_limit = context.limits.framer.max_stanza_bytes + SLACK;
+    let initial_limit = context.limits.before_authentication().max_stanza_bytes + SLACK;
+    let size_limit: SizeLimit = Arc::new(AtomicUsize::new(initial_limit));
+    let socket = Gauge::new(TokioIo::new(upgraded), Arc::clone(&size_limit));
     let config = WebSocketConfig::default()
         .read_buffer_size(4096)
         .write_buffer_size(BUFFER_BYTES)
-        .max_message_size(Some(most))
-        .max_frame_size(Some(most));
+        .max_message_size(Some(full_limit))
+        .max_frame_size(Some(full_limit));
     let socket = Messages::new(socket, config);
 
     let (near, far) = Pipe::pair(BUFFER_BYTES);
@@ -93,7 +93,7 @@ pub(super) async fn serve_stream(
     );
 
     let mut translation = Box::pin(translate(socket, far, || {
-        now.store(most, Ordering::Relaxed)
+        size_limit.store(full_limit, Ordering::Relaxed)
     }));
     let mut stream = pin!(stream);
     tokio::select! {
@@ -111,7 +111,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
     let (mut sink, mut source) = socket.split();
     let (mut reader, mut writer) = split(stream);
     // What is wrong with a message that no stream can answer (RFC 6455, 7.4.1).
-    let fault = OnceLock::new();
+    let error_code = OnceLock::new();
     let (pinged, mut pings) = mpsc::channel(1);
 
     let incoming = async {
@@ -119,7 +119,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
             let message = match message {
                 Ok(message) => message,
                 Err(error) => {
-                    let _ = fault.set(close_code(&error));
+                    let _ = error_code.set(close_code(&error));
                     break;
                 }
             };
@@ -134,7 +134,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
                 }
                 Message::Pong(_) | Message::Frame(_) => continue,
                 Message::Binary(_) => {
-                    let _ = fault.set(CloseCode::Unsupported);
+                    let _ = error_code.set(CloseCode::Unsupported);
                     break;
                 }
                 Message::Close(_) => break,
@@ -176,7 +176,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
                     }
                     tokio::select! {
                         read = connection::receive(&mut reader, &mut framer) => if matches!(read, Ok(0) | Err(_)) {
-                            break Some(*fault.get().unwrap_or(&ending));
+                            break Some(*error_code.get().unwrap_or(&ending));
                         },
                         Some(()) = pings.recv() => {}
                         () = sleep(KEEPALIVE) => if sink.feed(Message::Ping(Bytes::new())).await.is_err() {

@@ -19,8 +19,8 @@ const MAX_PREVIOUS: usize = 4;
 /// See the module documentation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Backend {
-    pub(super) present: Place,
-    pub(super) target: Option<Place>,
+    pub(super) present: Location,
+    pub(super) target: Option<Location>,
     pub(super) former: Vec<Server>,
     /// The epochs of each kept server, so that a move can return there. From level 6 on they
     /// follow the other fields, if there are any.
@@ -28,13 +28,15 @@ pub(crate) struct Backend {
     kept: Vec<Vec<Epoch>>,
 }
 
-/// A database.
+/// Where the rows are stored.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Place {
+pub(super) enum Location {
     #[default]
     Embedded,
     Server(Server),
 }
+
+pub(super) type Place = Location;
 
 /// A database of PostgreSQL.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,7 +52,7 @@ pub(crate) struct Server {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Foreign;
 
-impl Place {
+impl Location {
     pub(super) const fn server(&self) -> Option<&Server> {
         match self {
             Self::Embedded => None,
@@ -77,7 +79,7 @@ impl Backend {
     /// The server that has the rows now, or else the one to which they move.
     pub(crate) fn current_server(&self) -> Option<&Server> {
         match (&self.present, &self.target) {
-            (Place::Server(server), _) | (_, Some(Place::Server(server))) => Some(server),
+            (Location::Server(server), _) | (_, Some(Location::Server(server))) => Some(server),
             _ => None,
         }
     }
@@ -102,22 +104,22 @@ impl Backend {
     pub(crate) fn servers(&self) -> impl Iterator<Item = &Server> {
         std::iter::once(&self.present)
             .chain(&self.target)
-            .filter_map(Place::server)
+            .filter_map(Location::server)
     }
 
     /// Whether the present database is the embedded one.
     pub(crate) fn is_embedded(&self) -> bool {
-        self.present == Place::Embedded
+        self.present == Location::Embedded
     }
 
     /// Whether the nodes keep stores of their own.
     pub(super) fn has_embedded(&self) -> bool {
-        self.present == Place::Embedded || self.target == Some(Place::Embedded)
+        self.present == Location::Embedded || self.target == Some(Location::Embedded)
     }
 
     /// Heads for SQLite.
     pub(crate) fn towards_embedded(mut self) -> Self {
-        self.aim((self.present != Place::Embedded).then_some(Place::Embedded));
+        self.set_target((self.present != Location::Embedded).then_some(Location::Embedded));
         self
     }
 
@@ -135,11 +137,16 @@ impl Backend {
         };
         if let Some(known) = self.present.server().filter(is_it) {
             new.epochs = known.epochs.clone();
-            self.present = Place::Server(new);
-            self.aim(None);
-        } else if let Some(known) = self.target.as_ref().and_then(Place::server).filter(is_it) {
+            self.present = Location::Server(new);
+            self.set_target(None);
+        } else if let Some(known) = self
+            .target
+            .as_ref()
+            .and_then(Location::server)
+            .filter(is_it)
+        {
             new.epochs = known.epochs.clone();
-            self.target = Some(Place::Server(new));
+            self.target = Some(Location::Server(new));
         } else {
             let kept = self.kept.iter().find(|it| has_epoch(it, owner.epoch));
             match (
@@ -152,7 +159,7 @@ impl Backend {
                 (None, None) if owner.epoch != 0 => return Err(Foreign),
                 (None, None) => {}
             }
-            self.aim(Some(Place::Server(new)));
+            self.set_target(Some(Location::Server(new)));
         }
         Ok(self)
     }
@@ -186,14 +193,14 @@ impl Backend {
         left.into_iter().map(|it| it.place).collect()
     }
 
-    fn aim(&mut self, target: Option<Place>) {
+    fn set_target(&mut self, target: Option<Location>) {
         if let Some(given_up) = std::mem::replace(&mut self.target, target) {
             self.leave(given_up);
         }
     }
 
-    fn leave(&mut self, place: Place) {
-        if let Place::Server(server) = place
+    fn leave(&mut self, location: Location) {
+        if let Location::Server(server) = location
             && !self.kept.iter().any(|it| server.shares_epoch(it))
         {
             self.former.push(server);
@@ -214,10 +221,10 @@ pub(crate) fn begin_epoch(router: &mut Router, id: u64) {
     let keeps = journal(router).trimmed();
     // This member may lack records that a former server has.
     backend.before_gap(false, router.level());
-    let places = std::iter::once(&mut backend.present).chain(&mut backend.target);
-    let servers = places.filter_map(|place| match place {
-        Place::Embedded => None,
-        Place::Server(server) => Some(server),
+    let locations = std::iter::once(&mut backend.present).chain(&mut backend.target);
+    let servers = locations.filter_map(|location| match location {
+        Location::Embedded => None,
+        Location::Server(server) => Some(server),
     });
     for epochs in servers.map(|it| &mut it.epochs).chain(&mut backend.kept) {
         epochs.push(Epoch { id: id | 1, keeps });
@@ -263,7 +270,7 @@ mod tests {
     #[test]
     fn a_database_is_known_by_its_epoch_under_any_url() {
         let moving = ask(&Backend::default(), "a", 1, (0, 0)).expect("free");
-        assert_eq!(moving.target, Some(Place::Server(server("a", &[1]))));
+        assert_eq!(moving.target, Some(Location::Server(server("a", &[1]))));
         for owner in [(0, 0), (1, 9)] {
             assert_eq!(ask(&moving, "a", 2, owner).as_ref(), Ok(&moving));
         }
@@ -272,7 +279,7 @@ mod tests {
         let renamed = ask(&there, "b", 2, (1, 50)).expect("the same");
         assert_eq!(
             (renamed.present, renamed.target),
-            (Place::Server(server("b", &[1])), None)
+            (Location::Server(server("b", &[1])), None)
         );
         assert_eq!(ask(&there, "b", 2, (1, 0)), ask(&there, "b", 2, (1, 50)));
         assert_eq!(ask(&there, "a", 2, (7, 99)), Err(Foreign));
@@ -311,7 +318,7 @@ mod tests {
         let again = ask(&cancelled, "a", 2, (1, 9)).expect("its own");
         assert_eq!(
             (again.target, again.former),
-            (Some(Place::Server(server("a", &[1, 2]))), Vec::new())
+            (Some(Location::Server(server("a", &[1, 2]))), Vec::new())
         );
         assert_eq!(Backend::decode(&cancelled.encode()), cancelled);
         assert!(Backend::default().encode().is_empty());

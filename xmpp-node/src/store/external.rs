@@ -20,7 +20,7 @@ use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_store::{Database, Epoch, Error, Shared};
 use zeroize::Zeroizing;
 
-use super::backend::{Backend, Place, Server};
+use super::backend::{Backend, Location, Server};
 use super::{CATCH_UP, SLOW, Store, blocking};
 
 /// How long the journal keeps what a server has committed, while it has space. So a standby that
@@ -260,7 +260,7 @@ impl Store {
             target: backend
                 .target
                 .as_ref()
-                .and_then(Place::server)
+                .and_then(Location::server)
                 .map(external),
             former: backend.former.iter().map(external).collect(),
             backend,

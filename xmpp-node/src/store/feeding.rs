@@ -61,13 +61,13 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
         let leads = leadership.borrow_and_update().leader == Some(store.consensus.local.id);
         // An administrator may give records up at any node.
         let is_waived = external.seen().waived.is_some();
-        let turn = if leads || is_waived {
+        let outcome = if leads || is_waived {
             feeder.feed().await
         } else {
             feeder.watch().await
         };
 
-        match turn {
+        match outcome {
             Ok(true) => continue,
             Ok(false) => {}
             Err(error) => {

@@ -49,7 +49,7 @@ const LOOK: Duration = Duration::from_millis(250);
 /// What all sessions share.
 struct Share {
     /// For the quick queries, and for those that may take long.
-    places: [Semaphore; 2],
+    slots: [Semaphore; 2],
     window: Arc<Semaphore>,
     /// The bytes that may be proposed.
     bucket: Mutex<TokenBucket>,
@@ -58,7 +58,7 @@ struct Share {
 /// Answers for ever.
 pub(super) async fn run(store: &Store) {
     let share = Share {
-        places: [SESSIONS; 2].map(Semaphore::new),
+        slots: [SESSIONS; 2].map(Semaphore::new),
         window: Arc::new(Semaphore::new(WINDOW as usize)),
         bucket: Mutex::new(TokenBucket::full(Instant::now())),
     };
@@ -139,12 +139,12 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         end += asked.elapsed();
         let until = end;
         let mut asking = pin!(async {
-            let place = share.places[usize::from(!query.words.is_empty() || query.limit == 0)]
+            let slot = share.slots[usize::from(!query.words.is_empty() || query.limit == 0)]
                 .acquire()
                 .await;
-            (place, store.query_until(cursor, &query, until).await)
+            (slot, store.query_until(cursor, &query, until).await)
         });
-        let (place, answer) = match timeout(TURN, &mut asking).await {
+        let (slot, answer) = match timeout(TURN, &mut asking).await {
             Ok(done) => done,
             Err(_) => {
                 own = None;
@@ -161,7 +161,7 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
         let command = store.command_for(&account, (session, number), answer);
         let command = router::Command::from(command).encode();
         let permit = share.take(command.len()).await;
-        drop(place);
+        drop(slot);
 
         // A turn lasts until the answer is applied, and others wait for it.
         let next_lookup = journal(&store.applied.router())
@@ -255,7 +255,7 @@ fn charge(account: &Account, answer: &Answer) {
 impl Share {
     /// Whether a quick query is under way.
     fn is_reading(&self) -> bool {
-        self.places[0].available_permits() < SESSIONS
+        self.slots[0].available_permits() < SESSIONS
     }
 
     /// Waits until an answer of so many bytes may be proposed.

@@ -16,7 +16,7 @@ use xmpp_core::modules::store::{Command, journal};
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_store::Batch;
 
-use super::backend::Place;
+use super::backend::Location;
 use super::external::Plan;
 use super::writer::{PERIOD, RETRY};
 use super::{ATTEMPT, Store, blocking, feeding};
@@ -64,7 +64,7 @@ pub(super) async fn run(store: &Store) {
 /// Ends a move to SQLite when the members have filled their stores.
 async fn await_members(store: &Store, plan: &Plan) {
     let mut since = None;
-    while plan.backend.target == Some(Place::Embedded) {
+    while plan.backend.target == Some(Location::Embedded) {
         ticks::next(PERIOD).await;
         let trimmed = journal(&store.applied.router()).trimmed();
         let (of_majority, of_all) = store.embedded_cursors(|_| true);

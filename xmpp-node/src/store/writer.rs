@@ -135,12 +135,12 @@ impl<'a> Writer<'a> {
     /// Ends when the rows have moved to another database.
     async fn serve(&mut self) -> Result<(), Error> {
         while self.store.plan().backend.has_embedded() {
-            self.turn().await?;
+            self.step().await?;
         }
         Ok(())
     }
 
-    async fn turn(&mut self) -> Result<(), Error> {
+    async fn step(&mut self) -> Result<(), Error> {
         if self.store.is_replaceable() {
             return Err(Error::Damaged(
                 self.store.shared.lock().damage.clone().unwrap_or_default(),
@@ -148,7 +148,7 @@ impl<'a> Writer<'a> {
         }
 
         let began = Instant::now();
-        // A purge takes many turns, and each batch would be copied from the journal in vain.
+        // A purge takes many steps, and each batch would be copied from the journal in vain.
         let next = if self.is_still_full().await {
             None
         } else {

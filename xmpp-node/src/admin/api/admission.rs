@@ -26,8 +26,8 @@ pub(super) struct Admitted {
     /// The application when the request arrived.
     pub(super) application: Application,
     token: TokenHash,
-    turns: Arc<Semaphore>,
-    _place: OwnedSemaphorePermit,
+    running: Arc<Semaphore>,
+    _permit: OwnedSemaphorePermit,
 }
 
 /// What the applications, and the senders of wrong tokens, have used.
@@ -38,8 +38,8 @@ pub(super) struct Limits {
 
 struct Usage {
     rate: TokenBucket,
-    places: Arc<Semaphore>,
-    turns: Arc<Semaphore>,
+    open: Arc<Semaphore>,
+    running: Arc<Semaphore>,
 }
 
 impl Api {
@@ -93,9 +93,9 @@ impl Admitted {
         })
     }
 
-    /// Waits for one of the application's [`TURNS`].
-    pub(super) async fn turn(&self) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.turns).acquire_owned().await.ok()
+    /// Waits for one of the application's [`CONCURRENCY`] permits.
+    pub(super) async fn acquire(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.running).acquire_owned().await.ok()
     }
 }
 
@@ -116,14 +116,14 @@ impl Limits {
         let mut all = self.usage.lock();
         if all.len() > APPLICATIONS {
             // Some were removed, and an idle one loses nothing.
-            all.retain(|_, it| it.rate.full_at() > now || it.places.available_permits() < OPEN);
+            all.retain(|_, it| it.rate.full_at() > now || it.open.available_permits() < OPEN);
         }
         let usage = all
             .entry(application.name.clone())
             .or_insert_with(|| Usage {
                 rate: TokenBucket::full(now),
-                places: Arc::new(Semaphore::new(OPEN)),
-                turns: Arc::new(Semaphore::new(TURNS)),
+                open: Arc::new(Semaphore::new(OPEN)),
+                running: Arc::new(Semaphore::new(CONCURRENCY)),
             });
 
         let rate = application
@@ -133,7 +133,7 @@ impl Limits {
         if !usage.rate.wait(cost, BURST, now).is_zero() {
             return Err(too_fast(&application.name, rate));
         }
-        let Ok(place) = Arc::clone(&usage.places).try_acquire_owned() else {
+        let Ok(permit) = Arc::clone(&usage.open).try_acquire_owned() else {
             let text = format!("application {} has {OPEN} open requests", application.name);
             return Err(AdminError::new(ErrorCode::TooManyRequests, text)
                 .with_fix("wait for their answers, then retry"));
@@ -143,8 +143,8 @@ impl Limits {
         Ok(Admitted {
             application,
             token,
-            turns: Arc::clone(&usage.turns),
-            _place: place,
+            running: Arc::clone(&usage.running),
+            _permit: permit,
         })
     }
 }
@@ -187,7 +187,7 @@ const BURST: Duration = Duration::from_secs(2);
 /// The requests of one application that wait for their answers.
 const OPEN: usize = 256;
 /// Those of them that run at the same time, since each may hash a password or search the store.
-const TURNS: usize = 4;
+const CONCURRENCY: usize = 4;
 const FAILURES: Policy = Policy {
     failures: 30,
     per_source: 200,

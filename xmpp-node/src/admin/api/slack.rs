@@ -9,7 +9,7 @@ use serde_json::Value;
 
 /// Why a body has no message. Each text begins with Slack's code for the fault.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Fault {
+pub(super) enum PayloadError {
     #[error("invalid_payload: {0}")]
     InvalidPayload(String),
     #[error("no_text: `text`, `attachments` and `blocks` contain no text")]
@@ -17,10 +17,10 @@ pub(super) enum Fault {
 }
 
 /// The text of a body. `Content-Type` is not consulted, since `curl --data` labels JSON as a form.
-pub(super) fn text_of(body: &[u8]) -> Result<String, Fault> {
+pub(super) fn text_of(body: &[u8]) -> Result<String, PayloadError> {
     let field = form_payload(body);
     let message: Value = serde_json::from_slice(field.as_deref().unwrap_or(body))
-        .map_err(|error| Fault::InvalidPayload(error.to_string()))?;
+        .map_err(|error| PayloadError::InvalidPayload(error.to_string()))?;
 
     let mut lines = Vec::from_iter(plain(&message["text"]));
     lines.extend(items(&message["attachments"]).flat_map(attachment));
@@ -30,7 +30,7 @@ pub(super) fn text_of(body: &[u8]) -> Result<String, Fault> {
     }
 
     match lines.is_empty() {
-        true => Err(Fault::NoText),
+        true => Err(PayloadError::NoText),
         false => Ok(lines.join("\n")),
     }
 }
@@ -188,11 +188,14 @@ mod tests {
         assert_eq!(json.as_deref(), Ok("a&payload=1+%41"));
 
         for body in ["", "text=a", "payload=%ff", &"[".repeat(60_000)] {
-            let fault = text_of(body.as_bytes());
-            assert!(matches!(fault, Err(Fault::InvalidPayload(_))), "{fault:?}");
+            let result = text_of(body.as_bytes());
+            assert!(
+                matches!(result, Err(PayloadError::InvalidPayload(_))),
+                "{result:?}"
+            );
         }
         for body in ["{}", "[]", r#"{"text": " ", "attachments": [7]}"#] {
-            assert_eq!(text_of(body.as_bytes()), Err(Fault::NoText));
+            assert_eq!(text_of(body.as_bytes()), Err(PayloadError::NoText));
         }
     }
 }

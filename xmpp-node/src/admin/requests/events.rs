@@ -92,7 +92,7 @@ impl Node {
         after: RowId,
         seconds: u32,
     ) -> Result<(), AdminError> {
-        let _place = self.waiting_readers.enter(name).ok_or_else(|| {
+        let _permit = self.waiting_readers.enter(name).ok_or_else(|| {
             let text = format!(
                 "wait_seconds: {MAX_WAITING} requests of application {name} are already waiting"
             );

@@ -152,8 +152,8 @@ impl Node {
         if *self.streams.welcome.borrow() == Welcome::Shut {
             return Err(errors::no_quorum());
         }
-        let mut turn = pace_author(&self.streams, stanza).ok_or_else(errors::slow_room)?;
-        turn.come().await;
+        let mut reservation = pace_author(&self.streams, stanza).ok_or_else(errors::slow_room)?;
+        reservation.wait().await;
 
         let needed = Level::SESSIONLESS_AUTHORS;
         match self.configure_at_level(&command.into(), needed).await {

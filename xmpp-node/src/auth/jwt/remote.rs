@@ -47,7 +47,7 @@ pub(super) struct Remote {
 #[derive(Default)]
 struct File {
     /// Is held during a request, so that all who need the keys share it.
-    turn: tokio::sync::Mutex<()>,
+    fetch_lock: tokio::sync::Mutex<()>,
     known: Mutex<Known>,
 }
 
@@ -113,7 +113,7 @@ impl Remote {
         if !file.known.lock().is_due(kid, cached) {
             return;
         }
-        let _turn = file.turn.lock().await;
+        let _guard = file.fetch_lock.lock().await;
         if !file.known.lock().is_due(kid, cached) {
             return;
         }

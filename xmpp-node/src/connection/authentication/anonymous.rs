@@ -4,7 +4,7 @@ use ring::hmac;
 use tokio::time::Instant;
 use xmpp_base::runtime::admission::Source;
 
-use super::{Done, Pending, QUEUED};
+use super::{Done, Pending, QUEUE_TIMEOUT};
 use crate::auth::jwt::TokenError;
 use crate::connection::{Connection, StreamContext};
 
@@ -16,7 +16,7 @@ impl Connection {
         let token = self.token.clone();
         let requester = self.requester.clone();
         let left = self.negotiate_by.saturating_duration_since(Instant::now());
-        self.negotiate_by = Instant::now() + QUEUED;
+        self.negotiate_by = Instant::now() + QUEUE_TIMEOUT;
 
         self.pending = Pending::new(async move {
             let claims = match tokens.zip(token) {

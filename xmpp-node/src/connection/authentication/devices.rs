@@ -96,7 +96,7 @@ impl Connection {
 
     pub(super) fn find_tokens(&mut self, name: &str, device: DeviceId, mechanism: Mechanism) {
         if let Err(wait) = allowed(&self.context, self.source, name) {
-            return self.too_early(wait);
+            return self.close_throttled(wait);
         }
 
         let user = address(name, &self.context.server.domain);

@@ -38,7 +38,7 @@ pub(super) enum Proof {
     Uncertified,
     /// Too many attempts before failed, so nothing was compared. The next attempt may come after
     /// this time.
-    TooEarly(Duration),
+    Throttled(Duration),
 }
 
 /// A handshake to check.
@@ -99,7 +99,7 @@ fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) ->
             return None;
         }
         Ok(None) => Proof::Wrong,
-        Err(wait) => Proof::TooEarly(wait),
+        Err(wait) => Proof::Throttled(wait),
     };
     drop(throttle);
 
@@ -110,7 +110,7 @@ fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) ->
         _ if !known() => Some(RefusalReason::UnknownBridge),
         Proof::Wrong => Some(RefusalReason::WrongSecret),
         Proof::Uncertified => Some(RefusalReason::WrongCertificate),
-        Proof::TooEarly(_) => Some(RefusalReason::TooManyFailures),
+        Proof::Throttled(_) => Some(RefusalReason::TooManyFailures),
     };
     if let Some(reason) = reason {
         context.refusals.refused(domain, reason, source);
@@ -119,7 +119,7 @@ fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) ->
     context.metrics.handshake(match proof {
         Proof::Right(_) => Outcome::Proved,
         Proof::Wrong | Proof::Uncertified => Outcome::Failed,
-        Proof::TooEarly(_) => Outcome::Throttled,
+        Proof::Throttled(_) => Outcome::Throttled,
     });
     Some(proof)
 }

@@ -10,7 +10,7 @@ use xmpp_core::stream::Login;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::credentials::{Attempt, Found, count_attempt};
-use super::{Done, Pending, QUEUED};
+use super::{Done, Pending, QUEUE_TIMEOUT};
 use crate::auth::passwords::prepared;
 use crate::connection::Connection;
 
@@ -20,7 +20,7 @@ impl Connection {
         let requester = self.requester.clone();
         let now = Instant::now();
         let left = self.negotiate_by.saturating_duration_since(now);
-        self.negotiate_by = now + QUEUED;
+        self.negotiate_by = now + QUEUE_TIMEOUT;
 
         let context = Arc::clone(&self.context);
         let host = Arc::clone(&self.host);

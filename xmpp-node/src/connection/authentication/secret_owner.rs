@@ -6,8 +6,8 @@
 //! bridges before the answer, the time would tell. Only people who may read the status see the
 //! name.
 //!
-//! Bounds: one search at a time, and at least [`REST`] from one to the next. A search opens the
-//! secrets of each bridge once.
+//! Bounds: one search at a time, and at least [`SEARCH_INTERVAL`] from one to the next. A search
+//! opens the secrets of each bridge once.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,7 @@ use crate::connection::StreamContext;
 
 /// Time from the start of one search to the next. An attacker who fails all the time, from any
 /// number of addresses, makes a node with 4096 bridges work for about a tenth of this time.
-const REST: Duration = Duration::from_millis(100);
+const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Starts to search for the bridge whose secret was presented for `domain`, unless another search
 /// was started just before.
@@ -32,7 +32,7 @@ pub(super) fn search(
     stream: &str,
     presented: &str,
 ) {
-    if !context.refusals.may_search(REST) {
+    if !context.refusals.may_search(SEARCH_INTERVAL) {
         return;
     }
 

@@ -5,8 +5,8 @@
 //! for rooms are normalised. They never get relay passwords, the uptime or an invitation ticket,
 //! and cannot change a password.
 //!
-//! Reading pauses while the window is full, the stream waits for its turn, or its sender is too
-//! fast. Nothing is refused.
+//! Reading pauses while the window is full, the stream waits for its reservation, or its sender is
+//! too fast. Nothing is refused.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use xmpp_replication::proposals::CHUNK_BYTES;
 
 use super::USUAL_STANZA_BYTES;
 use super::senders::Slot;
-use crate::connection::{self, FREE_BYTES, Flood, RateLimit, Rates, Turn, Window};
+use crate::connection::{self, FREE_BYTES, Flood, RateLimit, Rates, Reservation, Window};
 use crate::federation::Federation;
 
 /// A room adds to a stanza and passes it on. If it then exceeded the limit of other servers, they
@@ -37,7 +37,7 @@ pub(super) struct Intake {
     /// The pair of the stanzas in the packer.
     current: usize,
     /// Whether they may be proposed.
-    turn: Turn,
+    reservation: Reservation,
     window: Window,
     stanzas: u64,
     flood: Flood,
@@ -68,7 +68,7 @@ impl Intake {
             origins: Vec::new(),
             packer: StanzaPacker::default(),
             current: 0,
-            turn: Turn::default(),
+            reservation: Reservation::default(),
             window: Window::new(0),
             stanzas: 0,
             flood: Flood::new(now),
@@ -145,15 +145,15 @@ impl Intake {
         if let Some(condition) = reject {
             context.metrics.rejected(condition);
         }
-        match (asked, &mut self.turn) {
+        match (asked, &mut self.reservation) {
             (None, _) => {}
-            (Some((Turn::Now(more), _)), Turn::Now(held)) => held.merge(more),
-            (Some((turn, reason)), _) => {
+            (Some((Reservation::Granted(more), _)), Reservation::Granted(held)) => held.merge(more),
+            (Some((reservation, reason)), _) => {
                 if let Some(reason) = reason {
                     context.metrics.paced(reason);
                 }
                 self.submit();
-                self.turn = turn;
+                self.reservation = reservation;
             }
         }
         self.packer
@@ -162,11 +162,11 @@ impl Intake {
         self.dropped += self.frame_bytes.saturating_sub(stanza.sent_len());
     }
 
-    /// Proposes the stanzas in the packer if it is their turn, and finds out how long reading must
-    /// pause.
+    /// Proposes the stanzas in the packer if their reservation is granted, and finds out how long
+    /// reading must pause.
     pub(super) fn submit(&mut self) {
         let mut waits = self.overhead.waits_until(Instant::now());
-        if !self.packer.is_empty() && !self.turn.is_later() {
+        if !self.packer.is_empty() && !self.reservation.is_pending() {
             let Federation {
                 context, senders, ..
             } = &*self.federation;
@@ -175,8 +175,12 @@ impl Intake {
             let bytes = self.packer.len();
             let (command, raw) = self.packer.finish_remote(&pair.local, &pair.remote);
             let request = context.proposals.push(command, raw);
-            self.window
-                .submit(stanzas.into(), bytes as u64, request, self.turn.take());
+            self.window.submit(
+                stanzas.into(),
+                bytes as u64,
+                request,
+                self.reservation.take(),
+            );
             let bytes = bytes + std::mem::take(&mut self.dropped);
             waits = waits.max(senders.charge(sender, stanzas, bytes));
         }
@@ -198,7 +202,7 @@ impl Intake {
         let stanzas = self.packer.count().into();
         let bytes = self.packer.len() as u64;
         (self.waits_until.is_none() || self.is_unlimited)
-            && !self.turn.is_later()
+            && !self.reservation.is_pending()
             && self
                 .window
                 .is_open(&self.federation.context.limits, stanzas, bytes)
@@ -231,10 +235,10 @@ impl Intake {
         Arc::clone(&self.slot)
     }
 
-    /// Returns when the turn comes that the stream waits for. Cancel-safe.
-    pub(super) async fn turn(&mut self) {
-        if self.turn.is_later() {
-            self.turn.come().await
+    /// Returns when the stream's pending reservation is granted. Cancel-safe.
+    pub(super) async fn granted(&mut self) {
+        if self.reservation.is_pending() {
+            self.reservation.wait().await
         } else {
             std::future::pending().await
         }
@@ -254,13 +258,13 @@ impl Intake {
                 }
                 tokio::select! {
                     _ = applied.changed() => {}
-                    () = self.turn() => {}
+                    () = self.granted() => {}
                 }
             }
         };
         let _ = timeout(patience, accept).await;
-        // A peer without XEP-0198 will not send the stanza again, so it goes without its turn.
-        self.turn.take();
+        // A peer without XEP-0198 will not send the stanza again, so it goes without a reservation.
+        self.reservation.take();
         self.submit();
         self.window.accepted_by(context.applied.last_request())
     }

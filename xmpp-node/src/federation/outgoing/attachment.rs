@@ -94,7 +94,7 @@ impl<'a> Attachment<'a> {
 
     /// Sorts the stanzas after `written` so that their senders take turns. Returns the number of
     /// the request.
-    pub(super) fn turns(&self, written: u64) -> u64 {
+    pub(super) fn interleave_senders(&self, written: u64) -> u64 {
         let stream = self.stream;
         self.propose(RouteStep::Turns { stream, written })
     }

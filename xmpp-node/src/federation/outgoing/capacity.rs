@@ -1,8 +1,8 @@
 //! Bounds the attempts to connect and the links of one node by its open files, and chooses those
 //! that give way to waiting routes.
 //!
-//! Routes wait in turns of their *senders*, who have queued their first stanzas. So one who writes
-//! to many domains delays only itself.
+//! Routes are served round-robin by their *senders*, who have queued their first stanzas. So one
+//! who writes to many domains delays only itself.
 //!
 //! | Limit reached | What gives way |
 //! |---|---|
@@ -57,9 +57,9 @@ impl Attempts {
     }
 }
 
-/// Sorts waiting routes by their turns, and returns these too. A turn is the number of links and
+/// Sorts waiting routes by their rounds, and returns these too. A round is the number of links and
 /// earlier routes of the same sender.
-pub(super) fn in_turns<T>(
+pub(super) fn round_robin<T>(
     routes: impl Iterator<Item = (u64, T)>,
     mut links_by_sender: HashMap<u64, usize>,
 ) -> Vec<(usize, T)> {
@@ -69,7 +69,7 @@ pub(super) fn in_turns<T>(
         (*count - 1, route)
     });
     let mut all: Vec<_> = numbered.collect();
-    all.sort_by_key(|(turn, _)| *turn);
+    all.sort_by_key(|(round, _)| *round);
     all
 }
 
@@ -82,9 +82,9 @@ pub(super) struct Usage {
     pub(super) began: Instant,
 }
 
-/// The links that may give way to a route with this turn, in the order in which they do.
-pub(super) fn evictable<T>(mut links: Vec<(Usage, T)>, turn: usize, now: Instant) -> Vec<T> {
-    links.retain(|(it, _)| it.sender_links >= turn && (!it.is_busy || now >= it.began + SLOW));
+/// The links that may give way to a route with this round, in the order in which they do.
+pub(super) fn evictable<T>(mut links: Vec<(Usage, T)>, round: usize, now: Instant) -> Vec<T> {
+    links.retain(|(it, _)| it.sender_links >= round && (!it.is_busy || now >= it.began + SLOW));
     links.sort_unstable_by_key(|(it, _)| (Reverse(it.sender_links), it.is_busy, it.began));
     links.into_iter().map(|(_, it)| it).collect()
 }
@@ -127,7 +127,7 @@ mod tests {
     #[test]
     fn a_sender_with_many_routes_waits_behind_the_others() {
         let routes = [(1, "a"), (1, "b"), (2, "c"), (2, "d"), (3, "e")];
-        let sorted = in_turns(routes.into_iter(), HashMap::from([(1, 5)]));
+        let sorted = round_robin(routes.into_iter(), HashMap::from([(1, 5)]));
         assert_eq!(sorted, [(0, "c"), (0, "e"), (1, "d"), (5, "a"), (6, "b")]);
     }
 
@@ -158,8 +158,8 @@ mod tests {
             "old and busy",
             "of another sender",
         ];
-        for (turn, count) in [(0, 4), (1, 4), (4, 3), (5, 0)] {
-            let chosen = evictable(links.clone(), turn, start + Duration::from_secs(10));
+        for (round, count) in [(0, 4), (1, 4), (4, 3), (5, 0)] {
+            let chosen = evictable(links.clone(), round, start + Duration::from_secs(10));
             assert_eq!(chosen, order[..count]);
         }
     }

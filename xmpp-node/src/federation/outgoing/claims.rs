@@ -65,7 +65,7 @@ pub(super) async fn run(links: Arc<Links>) {
         let mut next = later.iter().map(|(_, it)| it.claim_at).min();
         due.sort_unstable_by_key(|(id, it)| (it.is_unknown, it.claim_at, **id));
         let due = due.into_iter().map(|(route, it)| (it.sender, (*route, it)));
-        let mut due = VecDeque::from(capacity::in_turns(due, by_sender(&served)));
+        let mut due = VecDeque::from(capacity::round_robin(due, by_sender(&served)));
 
         while let Some(&(_, (route, &Wanted { epoch, sender, .. }))) = due.front()
             && served.len() < capacity.links
@@ -92,12 +92,12 @@ pub(super) async fn run(links: Arc<Links>) {
         }
         if served.len() >= capacity.links {
             due.retain(|(_, (_, it))| now >= it.claim_at + EVICTION_DELAY);
-            let turn = due.front().map_or(0, |(turn, _)| *turn);
+            let round = due.front().map_or(0, |(round, _)| *round);
             evict(
                 &links,
                 &served,
                 capacity.links.saturating_sub(due.len()),
-                turn,
+                round,
             );
         }
 
@@ -132,8 +132,8 @@ fn by_sender(served: &HashMap<Id, Served>) -> HashMap<u64, usize> {
     counts
 }
 
-/// Closes established links for a route with this `turn`, so that at most `remaining` tasks stay.
-fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, turn: usize) {
+/// Closes established links for a route with this `round`, so that at most `remaining` tasks stay.
+fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, round: usize) {
     let staying = served.values().filter(|it| !it.eviction.is_cancelled());
     let excess = staying.clone().count().saturating_sub(remaining);
     if excess == 0 {
@@ -150,7 +150,7 @@ fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, turn: us
         };
         session.route()?.is_connected.then_some((usage, it))
     });
-    let candidates = capacity::evictable(established.collect(), turn, Instant::now());
+    let candidates = capacity::evictable(established.collect(), round, Instant::now());
     for link in candidates.into_iter().take(excess) {
         link.eviction.cancel();
     }

@@ -29,7 +29,7 @@ use xmpp_core::stream::handled_too_high;
 use xmpp_core::stream::server::Dropped;
 use xmpp_core::stream::server::outgoing::{Fault, InFlight, Negotiated, OutgoingStream, Step};
 
-use self::fair_queuing::Turns;
+use self::fair_queuing::FairQueuing;
 use super::attachment::Attachment;
 use super::negotiation::{CONNECTION_CLOSED, Stream, TOO_MUCH_DATA, next_step};
 use crate::connection::{Completer, Outgoing, receive};
@@ -60,7 +60,7 @@ struct Link<'a> {
     out: Outgoing,
     is_flushed: bool,
     in_flight: InFlight,
-    turns: Turns,
+    queuing: FairQueuing,
     epoch: u32,
     start: Instant,
     /// The queue has more than was written.
@@ -108,7 +108,7 @@ pub(super) async fn serve(
         out: Outgoing::default(),
         is_flushed: true,
         in_flight: InFlight::new(negotiated.mode, confirmed),
-        turns: Turns::default(),
+        queuing: FairQueuing::default(),
         epoch,
         start: Instant::now(),
         has_more: true,
@@ -195,7 +195,7 @@ impl Link<'_> {
             }
             self.in_flight.confirm(session.queue.confirmed(), now);
             if self.closing.is_none() && !self.is_evicted && attachment.links.contact.is_open() {
-                self.fill_in_turns(&router, session, now);
+                self.fill_fairly(&router, session, now);
             }
             self.has_more = session.queue.end() > self.in_flight.written();
             self.completer.take_if(|_| !self.has_more);

@@ -52,7 +52,7 @@ fn message(info: &MessageInfo, row: Option<&Row>) -> EventData {
     });
     // A tombstone is not found.
     let stored = info.archived.zip(row);
-    let found = stored.and_then(|(place, row)| FoundMessage::of_row(place.collection, row));
+    let found = stored.and_then(|(location, row)| FoundMessage::of_row(location.collection, row));
     let row = row.filter(|_| found.is_some());
 
     EventData {

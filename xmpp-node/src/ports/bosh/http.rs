@@ -21,7 +21,7 @@ use tokio::time::timeout;
 use xmpp_base::runtime::admission::Source;
 use xmpp_core::stream::bosh::{Condition, Head, INACTIVITY, Purpose};
 
-use super::{Bosh, Place};
+use super::{Bosh, SessionLocation};
 use crate::connection::polling::Outcome;
 
 /// The client of a request.
@@ -72,8 +72,8 @@ impl Bosh {
     ) -> Option<Outcome> {
         let limits = &self.context.limits;
         let mut bytes = Vec::new();
-        let at_first = limits.before_authentication().max_stanza_bytes;
-        let mut is_whole = read(&mut body, &mut bytes, at_first).await?;
+        let initial_limit = limits.before_authentication().max_stanza_bytes;
+        let mut is_whole = read(&mut body, &mut bytes, initial_limit).await?;
 
         let head = match Head::parse(&bytes) {
             Ok(head) => head,
@@ -101,12 +101,12 @@ impl Bosh {
             }
         };
 
-        let visit = self.visit(sid)?;
-        if !is_whole && visit.place() == Place::Unknown {
+        let open_request = self.open_request(sid)?;
+        if !is_whole && open_request.location() == SessionLocation::Unknown {
             // This node may not have applied the binding yet.
             self.context.contact.caught_up().await;
         }
-        if !is_whole && visit.place() != Place::Unknown {
+        if !is_whole && open_request.location() != SessionLocation::Unknown {
             client.admitted.notify_one();
             is_whole = read(
                 &mut body,
@@ -118,8 +118,10 @@ impl Bosh {
 
         let request = request(bytes, is_whole);
         let bound = || client.admitted.notify_one();
-        let outcome = self.dispatch(&visit, &request, client.source, bound).await;
-        *stays_open = is_whole && visit.place() != Place::Unknown;
+        let outcome = self
+            .dispatch(&open_request, &request, client.source, bound)
+            .await;
+        *stays_open = is_whole && open_request.location() != SessionLocation::Unknown;
         if *stays_open {
             bound();
         }

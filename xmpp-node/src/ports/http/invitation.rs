@@ -31,7 +31,7 @@ use xmpp_core::scram::Password;
 use xmpp_core::stream::client::registration::Refusal;
 use xmpp_web::page::STYLE;
 
-use self::form::{Fault, Form};
+use self::form::{Form, FormError};
 use self::pages::Pages;
 use crate::connection::StreamContext;
 use crate::ports::page;
@@ -91,9 +91,9 @@ async fn follow(
         };
     }
 
-    let show = |name: &str, fault: Option<Fault>| {
-        let status = fault.as_ref().map_or(StatusCode::OK, |it| it.status);
-        let form = form::render(&invitation, pages.has_client, name, fault.as_ref());
+    let show = |name: &str, error: Option<FormError>| {
+        let status = error.as_ref().map_or(StatusCode::OK, |it| it.status);
+        let form = form::render(&invitation, pages.has_client, name, error.as_ref());
         pages.landing(status, &invitation, token, Some(form))
     };
     let Form {
@@ -103,14 +103,14 @@ async fn follow(
         next,
     } = match submitted {
         None => return show("", None),
-        Some(Err(status)) => return show("", Some(Fault::unreadable(status))),
+        Some(Err(status)) => return show("", Some(FormError::unreadable(status))),
         Some(Ok(form)) => form,
     };
 
     let password = Password::new(password);
     let again = Password::new(again);
     if password.expose() != again.expose() {
-        return show(&name, Some(Fault::mismatch()));
+        return show(&name, Some(FormError::mismatch()));
     }
 
     let peer = (source, &Requester::new(Rank::Client, Some(source)));

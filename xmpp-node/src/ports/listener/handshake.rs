@@ -44,13 +44,13 @@ enum Secured {
 
 /// Does the TLS handshake. The stream after it is a task of its own, so that it does not keep the
 /// memory that a handshake needs.
-pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut socket: TcpStream) {
+pub(super) async fn secure(listening: Arc<Listening>, accepted: Accepted, mut socket: TcpStream) {
     let Accepted {
         peer,
         address,
         permit,
         unauthenticated,
-    } = newcomer;
+    } = accepted;
     let Listening {
         port,
         proxies,
@@ -76,8 +76,8 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
             | Port::WebSocket(acceptor) => Some(acceptor),
         };
 
-        wait_for_place(&socket, &unauthenticated, &context).await?;
-        let fits = listening.check_protocol(&mut socket, source).await?;
+        wait_for_permit(&socket, &unauthenticated, &context).await?;
+        let is_right_protocol = listening.check_protocol(&mut socket, source).await?;
         let Some(acceptor) = acceptor else {
             return Some(Secured::Plain(socket));
         };
@@ -94,7 +94,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
         {
             Ok(secured) => Some(secured),
             // Other errors are those of the socket, as after a health check.
-            Err(error) if fits && error.kind() == io::ErrorKind::InvalidData => {
+            Err(error) if is_right_protocol && error.kind() == io::ErrorKind::InvalidData => {
                 let detail = format!("the TLS handshake at {} failed: {error}", port.key());
                 context.refuse(ClientRefusalCause::Tls, source, &detail);
                 None
@@ -197,7 +197,7 @@ pub(super) async fn secure(listening: Arc<Listening>, newcomer: Accepted, mut so
 
 /// Waits until the peer has sent something and has a permit. `None`: it has gone meanwhile, or
 /// should try another node.
-pub(super) async fn wait_for_place(
+pub(super) async fn wait_for_permit(
     socket: &TcpStream,
     unauthenticated: &Unauthenticated,
     context: &StreamContext,

@@ -10,14 +10,14 @@ use xmpp_base::runtime::stream_threads;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::Listening;
-use super::handshake::{Accepted, wait_for_place};
+use super::handshake::{Accepted, wait_for_permit};
 use crate::federation::{Federation, incoming};
 
 /// Does the TLS handshake, and starts the task of the stream.
 pub(super) async fn secure(
     listening: Arc<Listening>,
     (federation, is_direct): (Arc<Federation>, bool),
-    newcomer: Accepted,
+    accepted: Accepted,
     mut socket: TcpStream,
 ) {
     let Accepted {
@@ -25,14 +25,14 @@ pub(super) async fn secure(
         permit,
         unauthenticated,
         ..
-    } = newcomer;
+    } = accepted;
     let shared = &listening.shared;
     let source = unauthenticated.source();
     let stopwatch = &unauthenticated.requester().stopwatch;
 
     let securing = async {
-        wait_for_place(&socket, &unauthenticated, &shared.context).await?;
-        let fits = listening.check_protocol(&mut socket, source).await?;
+        wait_for_permit(&socket, &unauthenticated, &shared.context).await?;
+        let is_right_protocol = listening.check_protocol(&mut socket, source).await?;
         // In a box, since many connections may wait for a permit.
         match Box::pin(incoming::secure(
             socket,
@@ -43,7 +43,7 @@ pub(super) async fn secure(
         .await
         {
             Ok(secured) => secured,
-            Err(error) if fits && error.kind() == io::ErrorKind::InvalidData => {
+            Err(error) if is_right_protocol && error.kind() == io::ErrorKind::InvalidData => {
                 let detail = format!(
                     "the TLS handshake at {} failed: {error}",
                     listening.port.key()

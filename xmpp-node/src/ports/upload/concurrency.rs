@@ -13,35 +13,38 @@ use xmpp_base::runtime::admission::Source;
 use super::UploadError;
 
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
-/// One address may have this part of all turns.
+/// One address may have this part of all permits.
 const SHARE: usize = 8;
 
-/// The transfers in one direction.
+/// Limits the concurrent transfers in one direction.
 #[derive(Debug)]
-pub(in crate::ports) struct Turns {
-    most: usize,
+pub(in crate::ports) struct TransferLimit {
+    max: usize,
     taken: Arc<watch::Sender<HashMap<Source, usize>>>,
 }
 
 /// The right to one transfer, until it is dropped.
-pub(in crate::ports) struct Turn(Source, Arc<watch::Sender<HashMap<Source, usize>>>);
+pub(in crate::ports) struct TransferPermit(Source, Arc<watch::Sender<HashMap<Source, usize>>>);
 
-impl Turns {
-    pub(in crate::ports) fn new(most: usize) -> Self {
+impl TransferLimit {
+    pub(in crate::ports) fn new(max: usize) -> Self {
         Self {
-            most,
+            max,
             taken: Arc::default(),
         }
     }
 
-    pub(in crate::ports) async fn take(&self, source: Source) -> Result<Turn, UploadError> {
+    pub(in crate::ports) async fn acquire(
+        &self,
+        source: Source,
+    ) -> Result<TransferPermit, UploadError> {
         let mut freed = self.taken.subscribe();
         let waiting = async {
-            while !self.try_take(source) {
+            while !self.try_acquire(source) {
                 // The sender lives as long as this does.
                 let _ = freed.changed().await;
             }
-            Turn(source, Arc::clone(&self.taken))
+            TransferPermit(source, Arc::clone(&self.taken))
         };
         let text = "too many concurrent file transfers: retry the request";
         timeout(QUEUE_TIMEOUT, waiting)
@@ -49,12 +52,12 @@ impl Turns {
             .map_err(|_| UploadError(StatusCode::SERVICE_UNAVAILABLE, text))
     }
 
-    fn try_take(&self, source: Source) -> bool {
+    fn try_acquire(&self, source: Source) -> bool {
         let mut is_free = false;
-        // Those who wait need to hear only of turns that end.
+        // Waiters are woken only when a permit is released.
         self.taken.send_if_modified(|taken| {
             let own = taken.get(&source).copied().unwrap_or(0);
-            is_free = own < self.most / SHARE && taken.values().sum::<usize>() < self.most;
+            is_free = own < self.max / SHARE && taken.values().sum::<usize>() < self.max;
             if is_free {
                 taken.insert(source, own + 1);
             }
@@ -64,7 +67,7 @@ impl Turns {
     }
 }
 
-impl Drop for Turn {
+impl Drop for TransferPermit {
     fn drop(&mut self) {
         self.1.send_modify(|taken| {
             taken.entry(self.0).and_modify(|own| *own -= 1);
@@ -80,16 +83,16 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn an_address_gets_its_share_and_a_request_waits_for_a_turn_that_ends() {
-        let turns = Turns::new(SHARE);
+    async fn an_address_gets_its_share_and_a_request_waits_for_a_free_permit() {
+        let limit = TransferLimit::new(SHARE);
         let source = |last| Source::from(IpAddr::from([192, 0, 2, last]));
-        let mut held = vec![turns.take(source(0)).await.expect("the first")];
-        assert!(turns.take(source(0)).await.is_err(), "beyond its share");
+        let mut held = vec![limit.acquire(source(0)).await.expect("the first")];
+        assert!(limit.acquire(source(0)).await.is_err(), "beyond its share");
         for last in 1..SHARE as u8 {
-            held.push(turns.take(source(last)).await.expect("its first"));
+            held.push(limit.acquire(source(last)).await.expect("its first"));
         }
-        assert!(turns.take(source(99)).await.is_err(), "beyond all");
-        let (late, ()) = tokio::join!(turns.take(source(99)), async { drop(held) });
+        assert!(limit.acquire(source(99)).await.is_err(), "beyond all");
+        let (late, ()) = tokio::join!(limit.acquire(source(99)), async { drop(held) });
         assert!(late.is_ok());
     }
 }

@@ -75,7 +75,7 @@ impl Files {
                 "this is not the PUT URL of an upload slot",
             ));
         }
-        let _turn = self.uploads.take(client.source).await?;
+        let _permit = self.uploads.acquire(client.source).await?;
         client.admitted.notify_one();
         let head = self.slot(file).await?;
         check(request, body, &head)?;

@@ -39,7 +39,7 @@ impl Files {
         client: Client,
     ) -> Result<Response<Body>, UploadError> {
         let (keys, file) = self.named(request.uri.path()).await?;
-        let turn = self.downloads.take(client.source).await?;
+        let permit = self.downloads.acquire(client.source).await?;
         // A proxy would take a connection that the handshake's timeout ends for a failed node.
         client.admitted.notify_one();
         if !self.context.contact.is_open() {
@@ -81,9 +81,10 @@ impl Files {
         let mut page = self.page(&mut download).await?;
         let files = Arc::clone(self);
         let (sender, mut receiver) = mpsc::channel(1);
-        // A task of its own gives up turn and memory also if the connection is never polled again.
+        // A separate task releases the permit and the memory even if the connection is never polled
+        // again.
         tokio::spawn(async move {
-            let _turn = turn;
+            let _permit = permit;
             loop {
                 for part in page {
                     let bytes = part.len();

@@ -4,7 +4,7 @@
 //! Files are read for each request, so installing or upgrading them needs no restart.
 //!
 //! Bounds: [`CONCURRENCY`] downloads, which read [`CHUNK_BYTES`] at a time. They need no login, so
-//! they do not share the turns of uploaded files.
+//! they do not share the transfer limit of uploaded files.
 
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
@@ -18,7 +18,7 @@ use tokio::io::AsyncReadExt as _;
 
 use crate::ports::page::{self, header_text};
 use crate::ports::upload::Client;
-use crate::ports::upload::concurrency::Turns;
+use crate::ports::upload::concurrency::TransferLimit;
 
 /// Names the directory of the files, in place of the default ones.
 const VARIABLE: &str = "XMPP_WEB_CLIENT_DIR";
@@ -49,11 +49,11 @@ impl Installed {
 
 /// The downloads of these files.
 #[derive(Debug)]
-pub(crate) struct Assets(Turns);
+pub(crate) struct Assets(TransferLimit);
 
 impl Default for Assets {
     fn default() -> Self {
-        Self(Turns::new(CONCURRENCY))
+        Self(TransferLimit::new(CONCURRENCY))
     }
 }
 
@@ -68,7 +68,7 @@ impl Assets {
         let Some((kind, directory)) = media_type(path).zip(directory()) else {
             return page::not_found().map(Body::from);
         };
-        let Ok(turn) = self.0.take(client.source).await else {
+        let Ok(permit) = self.0.acquire(client.source).await else {
             let text = Body::from("too many concurrent downloads: retry the request\n");
             return page::respond(StatusCode::SERVICE_UNAVAILABLE, page::TEXT, text);
         };
@@ -86,10 +86,10 @@ impl Assets {
 
         // On a slow link, the script takes longer than a handshake may.
         client.admitted.notify_one();
-        let chunks = stream::try_unfold((file, turn), |(mut file, turn)| async move {
+        let chunks = stream::try_unfold((file, permit), |(mut file, permit)| async move {
             let mut chunk = Vec::with_capacity(CHUNK_BYTES);
             let read = file.read_buf(&mut chunk).await?;
-            io::Result::Ok((read > 0).then_some((chunk, (file, turn))))
+            io::Result::Ok((read > 0).then_some((chunk, (file, permit))))
         });
 
         let mut response = page::respond(StatusCode::OK, kind, Body::from_stream(chunks));

@@ -82,7 +82,7 @@ impl Position {
     /// has in place of its records.
     fn obstacle(&self, now: &Self, stored: &Checksums) -> Option<&'static str> {
         let found =
-            |(place, sum): &(u8, u32)| Some(stored.iter().find(|it| it.0 == *place)?.1 == *sum);
+            |(offset, sum): &(u8, u32)| Some(stored.iter().find(|it| it.0 == *offset)?.1 == *sum);
         // Erased rows are missing too, so one equal record must suffice.
         let equal: Vec<bool> = self.records.iter().filter_map(found).collect();
         if self.cluster != now.cluster {
@@ -145,8 +145,8 @@ impl Store {
                 return false;
             }
 
-            let place = through.saturating_sub(record.number) as u8;
-            all.push((place, checksum(key, record) as u32));
+            let offset = through.saturating_sub(record.number) as u8;
+            all.push((offset, checksum(key, record) as u32));
             last_row = LastRow::of(record, key).or(last_row);
             false
         };

@@ -37,7 +37,7 @@ impl Node {
             .await?;
         if !self.will_have_everyone(&change) {
             let growth = added.len().saturating_sub(removed.len());
-            self.require_places("add_members", &change.domain, &change.name, growth)?;
+            self.require_capacity("add_members", &change.domain, &change.name, growth)?;
         }
 
         // Those who leave must not get the new rooms, nor those who come the former ones.
@@ -119,7 +119,7 @@ impl Node {
     }
 
     /// Checks that a group can take so many more members.
-    pub(in crate::admin::requests) fn require_places(
+    pub(in crate::admin::requests) fn require_capacity(
         &self,
         field: &str,
         domain: &str,

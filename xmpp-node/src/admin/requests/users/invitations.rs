@@ -59,7 +59,7 @@ impl Node {
             None => ("domain", self.local_domain(domain.unwrap_or(first))?),
         };
         for group in &welcome.membership.groups {
-            self.require_places("groups", address.domain(), group, 1)?;
+            self.require_capacity("groups", address.domain(), group, 1)?;
         }
         self.require_admitted("rooms", &welcome.rooms, address.domain())?;
 

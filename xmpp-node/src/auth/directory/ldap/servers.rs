@@ -53,8 +53,8 @@ impl Server {
 
     /// Resolves the host name. The most promising address is the first.
     pub(super) async fn addresses(&self) -> Result<Vec<SocketAddr>, DirectoryFault> {
-        let place = host_and_port(&self.url);
-        self.resolve(async { lookup_host(place).await.map(Iterator::collect) })
+        let authority = host_and_port(&self.url);
+        self.resolve(async { lookup_host(authority).await.map(Iterator::collect) })
             .await
     }
 
@@ -124,11 +124,11 @@ impl Server {
 
 fn host_and_port(url: &str) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or(("ldap", url));
-    let place = rest.trim_end_matches(['/', ':']);
-    if place.contains(':') && !place.ends_with(']') {
-        place.to_owned()
+    let authority = rest.trim_end_matches(['/', ':']);
+    if authority.contains(':') && !authority.ends_with(']') {
+        authority.to_owned()
     } else {
-        format!("{place}:{}", if scheme == "ldaps" { 636 } else { 389 })
+        format!("{authority}:{}", if scheme == "ldaps" { 636 } else { 389 })
     }
 }
 

@@ -11,7 +11,7 @@ use xmpp_core::router::{Router, Session};
 use super::Link;
 
 #[derive(Debug, Default)]
-pub(super) struct Turns {
+pub(super) struct FairQueuing {
     /// The earliest time of the next command; `None` while the link keeps up.
     due: Option<Duration>,
     /// Up to this position, the queue needs no sorting.
@@ -23,31 +23,31 @@ pub(super) struct Turns {
 impl Link<'_> {
     /// Writes what it can, unless the queue must be sorted first. The caller holds the lock of the
     /// router.
-    pub(super) fn fill_in_turns(&mut self, router: &Router, session: &Session, now: Duration) {
-        let turns = &mut self.turns;
+    pub(super) fn fill_fairly(&mut self, router: &Router, session: &Session, now: Duration) {
+        let queuing = &mut self.queuing;
         let queue = &session.queue;
         let pause = INTERVAL + PER_STANZA * u32::try_from(queue.len()).unwrap_or(u32::MAX);
-        if let Some(request) = turns.request {
+        if let Some(request) = queuing.request {
             if self.attachment.links.applied.last_request() < request {
                 return;
             }
-            turns.request = None;
-            turns.due = Some(now + pause);
+            queuing.request = None;
+            queuing.due = Some(now + pause);
         }
-        if turns.due.is_some_and(|it| now >= it) && self.in_flight.has_room() {
+        if queuing.due.is_some_and(|it| now >= it) && self.in_flight.has_room() {
             // The last sorted stanza has the latest turn, so further ones of its sender belong
             // behind it.
             let written = self.in_flight.written();
-            let checked = written.max(turns.sorted.saturating_sub(1));
-            turns.sorted = queue.end();
+            let checked = written.max(queuing.sorted.saturating_sub(1));
+            queuing.sorted = queue.end();
             if session.has_several_senders_after(checked) {
-                turns.request = Some(self.attachment.turns(written));
+                queuing.request = Some(self.attachment.interleave_senders(written));
                 return;
             }
         }
         self.fill(router, session, now);
         let is_behind = queue.end() > self.in_flight.written();
-        self.turns.due = is_behind.then(|| self.turns.due.unwrap_or(now + INTERVAL));
+        self.queuing.due = is_behind.then(|| self.queuing.due.unwrap_or(now + INTERVAL));
     }
 }
 

@@ -21,14 +21,14 @@ pub(super) struct Form {
 }
 
 /// Why a form was not accepted.
-pub(super) struct Fault {
+pub(super) struct FormError {
     pub(super) status: StatusCode,
     /// The field to correct.
     field: Option<&'static str>,
     text: String,
 }
 
-impl Fault {
+impl FormError {
     pub(super) fn unreadable(cause: StatusCode) -> Self {
         let (status, text) = match cause {
             StatusCode::PAYLOAD_TOO_LARGE => (
@@ -56,7 +56,7 @@ impl Fault {
     }
 }
 
-impl From<Refusal> for Fault {
+impl From<Refusal> for FormError {
     fn from(refusal: Refusal) -> Self {
         let (status, field) = match refusal {
             Refusal::NoToken | Refusal::InvalidToken => (StatusCode::NOT_FOUND, None),
@@ -83,10 +83,10 @@ pub(super) fn render(
     invitation: &Invitation,
     has_client: bool,
     name: &str,
-    fault: Option<&Fault>,
+    error: Option<&FormError>,
 ) -> Markup {
     let fixed = invitation.user().map(|it| it.local());
-    let is_wrong = |field| fault.is_some_and(|it| it.field == Some(field));
+    let is_wrong = |field| error.is_some_and(|it| it.field == Some(field));
     let (heading, action) = match invitation.kind {
         Kind::Reset => ("Your new password", "Set the password"),
         _ => ("Your new account", "Create the account"),
@@ -95,7 +95,7 @@ pub(super) fn render(
     html! {
         section.card aria-labelledby="account" {
             h2 id="account" { (heading) }
-            @if let Some(fault) = fault { p.fault role="alert" { (fault.text) } }
+            @if let Some(error) = error { p.fault role="alert" { (error.text) } }
             form method="post" {
                 div.field {
                     label for="name" { "User name" }

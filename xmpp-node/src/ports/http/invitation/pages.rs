@@ -9,7 +9,7 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_web::page::{qr_code, when};
 
 use super::authority;
-use super::form::Fault;
+use super::form::FormError;
 use super::platform::{self, Platform};
 use crate::connection::StreamContext;
 use crate::ports::page::{self, header_text};
@@ -122,7 +122,7 @@ impl<'a> Pages<'a> {
             p { "If you already have an account, " a href={ (self.root) "invite/apps" } { "log in" } "." }
         };
         self.page(
-            Fault::from(refusal).status,
+            FormError::from(refusal).status,
             "This link cannot be used",
             content,
         )
