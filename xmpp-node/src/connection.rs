@@ -98,13 +98,12 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long to wait, before our end of the stream, for the acceptance of what the peer sent before
 /// it closed.
 const ACCEPTANCE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The timer of a stream follows a deadline that has moved so far, or each answer of an idle peer
-/// would be followed by a useless step.
+/// A stream resets its timer once its deadline has moved by this much. Otherwise each answer of an
+/// idle peer would cause a needless wake-up.
 const TIMER_SLACK: Duration = Duration::from_secs(5);
 
-/// Serves a component until its stream is over. It must authenticate until `authenticate_by`; then
-/// it gives its place among the `unauthenticated` back. `certificate` is the one that it showed,
-/// verified.
+/// Serves a component until its stream is over. It must authenticate by `authenticate_by`, which
+/// releases the permit `unauthenticated`. `certificate` is the one that it showed, verified.
 pub fn serve_component<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     certificate: Option<CertificateDer<'static>>,
@@ -134,8 +133,8 @@ pub struct Identification {
     pub token: Option<String>,
 }
 
-/// Serves a client inside TLS until its stream is over, like [`serve_component`]. `channel` is what
-/// authentication can be bound by.
+/// Serves a client inside TLS until its stream is over, like [`serve_component`]. `channel` holds
+/// the data for channel binding.
 pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     channel: Channel,
@@ -265,7 +264,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                 answer = Some(done);
                 false
             }
-            // All streams would share this list of waiters.
+            // A stream with a session is woken through it, which avoids one shared list of waiters.
             _ = welcome.changed(), if !is_watched => false,
             () = displaced(unauthenticated.as_ref()) => {
                 connection.context.displace(connection.source);
@@ -326,7 +325,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     .await;
 }
 
-/// Waits until another peer needs the place of one that has not authenticated yet.
+/// Waits until another peer needs the permit of one that has not authenticated yet.
 pub(crate) async fn displaced(unauthenticated: Option<&Unauthenticated>) {
     match unauthenticated {
         Some(unauthenticated) => unauthenticated.displaced().await,

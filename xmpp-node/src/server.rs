@@ -41,9 +41,9 @@ type Ports = Vec<(TcpListener, listener::Port, Proxies)>;
 
 /// Runs a node until `shutdown`.
 ///
-/// If its id was removed from the cluster, or its memory is outdated, it leaves a tombstone,
-/// deletes its log, and goes on as a new, empty node. After a removal it asks its seeds to take it
-/// in only if it was removed while it was away. Otherwise it waits for a request to join, or for
+/// If its id was removed from the cluster, or its stored state is outdated, it leaves a tombstone,
+/// deletes its log, and goes on as a new, empty node. After a removal it asks its seeds to add it
+/// again only if it was removed while it was away. Otherwise it waits for a request to join, or for
 /// the next start of the process.
 ///
 /// # Errors
@@ -173,13 +173,14 @@ impl Node {
             return Ok((peer::Listener::Simulated(host.bind(address)), None));
         }
 
-        // Strangers can reach real ports, and their handshakes must not delay consensus.
+        // Unauthenticated peers can reach real ports, and their handshakes must not delay
+        // consensus.
         workers::enable();
         let ports = self.ports()?;
         Ok((bind(address, "peer.listen")?.into(), Some(ports)))
     }
 
-    /// Serves everybody but other nodes.
+    /// Starts the listeners and tasks for clients, bridges, remote servers and administrators.
     async fn serve(
         self: &Arc<Self>,
         ports: Ports,
@@ -269,7 +270,7 @@ impl Node {
     }
 }
 
-/// Keeps a task for each directory. It rests while the log does not grow.
+/// Keeps a task for each directory. It looks for changed directories only when the log has grown.
 async fn sync_directories(node: Arc<Node>) {
     let context = &node.streams;
     let mut applied = context.applied.index();

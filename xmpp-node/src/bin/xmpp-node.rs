@@ -99,8 +99,8 @@ fn main() -> ExitCode {
     let arguments = Arguments::parse();
 
     let started = Instant::now();
-    // The first process of a container would not hear a signal to stop, and is started again when
-    // it ends.
+    // PID 1 of a container does not wait for the clock: it ignores signals until it has handlers,
+    // and is restarted when it exits.
     let is_supervised = arguments.exit_with_parent || std::process::id() == 1;
     let waits_for_clock = !arguments.check && !is_supervised;
     let mut told = false;
@@ -184,7 +184,8 @@ fn main() -> ExitCode {
     }
 
     supervision::enable(Duration::from_secs(arguments.apply_timeout));
-    // The serving thread. Streams get further ones when they need them, and the log has its own.
+    // The node runs on this thread. Streams get further threads under load, and the Raft log has
+    // its own.
     let runtime = match tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()

@@ -47,7 +47,7 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// less.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// A question that a state must answer which is as new as the question.
+/// A lookup that waits until this node has caught up with the leader.
 #[derive(Debug)]
 pub(super) enum Question {
     /// Whether a handshake has a secret of this bridge. When it came, this node knew no such
@@ -58,7 +58,7 @@ pub(super) enum Question {
         /// The digest that the component sent.
         presented: String,
     },
-    /// With what this user is authenticated.
+    /// Which credentials this user has.
     User(String),
     /// Which tokens a device of this user has for a mechanism.
     Tokens(String, DeviceId, Mechanism),
@@ -74,7 +74,7 @@ pub(super) enum Question {
 /// The end of a wait.
 #[derive(Debug)]
 pub(super) enum Done {
-    /// The state is as new as this question.
+    /// This node has caught up, and can answer the question.
     UpToDate(Question),
     /// The login of a device is decided.
     Recorded,
@@ -96,7 +96,7 @@ pub(super) enum Done {
     },
 }
 
-/// The wait of a stream before it can answer its peer, if there is one.
+/// The asynchronous step that must finish before the stream answers its peer, if any.
 #[derive(Default)]
 pub(super) struct Pending(Option<BoxFuture<'static, Done>>);
 
@@ -147,7 +147,7 @@ impl Connection {
         });
     }
 
-    /// Answers a question once the state is as new as the question.
+    /// Answers a question once this node has caught up with the leader, or the wait has timed out.
     pub(super) fn ask(&mut self, question: Question) {
         let contact = Arc::clone(&self.context.contact);
         self.pending = Pending::new(async move {
@@ -156,7 +156,7 @@ impl Connection {
         });
     }
 
-    /// Goes on after a wait.
+    /// Continues with the result of the [`Pending`] step.
     pub(super) fn continue_authentication(&mut self, done: Done) {
         match done {
             Done::UpToDate(Question::Secret { domain, presented }) => {
@@ -253,8 +253,8 @@ impl Connection {
         }
     }
 
-    /// The client has proved to be a disabled user. Like a success, that is not told while its
-    /// address has to wait.
+    /// The client has proved to be a disabled user. As with a success, the node does not reveal
+    /// that while the address is throttled.
     pub(super) fn refused_disabled(&mut self, user: &str) {
         match credentials::allowed(&self.context, self.source, user) {
             Ok(()) => {
@@ -271,7 +271,7 @@ impl Connection {
         }
     }
 
-    /// The peer may go on: it has proved who it is, or need not.
+    /// Applies the limits for an authenticated peer, which may be anonymous.
     pub(super) fn mark_authenticated(&mut self) {
         self.authenticated = true;
         self.token = None;

@@ -64,7 +64,7 @@ pub(super) struct Bound {
     pub(super) scratch: String,
     /// Exists while deferred replies are being delivered.
     pub(super) completer: Option<Box<Completer>>,
-    /// Where our last question to the peer ends, in bytes of the stream, until the socket has
+    /// Where our last ping or `<r/>` ends, in bytes of the stream, until the socket has
     /// taken it.
     pub(super) probe_end: Option<u64>,
     /// Position up to which the peer confirmed delivery, if that is not proposed yet.
@@ -87,7 +87,7 @@ pub(super) struct Bound {
     pub(super) answers_again: bool,
     /// The peer has asked for XEP-0198. Nothing is written until that is decided.
     pub(super) enabling: bool,
-    /// What may wait until somebody looks at the client.
+    /// Decides which stanzas are held back while the client is inactive (XEP-0352).
     pub(super) client_state: ClientState,
     /// Number of the last request to remove outdated presences from the queue. Nothing is written
     /// until that is decided.

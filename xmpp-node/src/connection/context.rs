@@ -210,7 +210,7 @@ impl StreamContext {
         );
     }
 
-    /// The same for a connection that has not logged in, and whose place another one needs.
+    /// The same for a connection that has not logged in, and whose permit another one needs.
     pub(crate) fn displace(&self, from: Source) {
         self.metrics.displaced();
         let detail = "limits.unauthenticated or limits.connections is reached; this connection was closed to make room for a connection from another address";

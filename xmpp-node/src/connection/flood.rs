@@ -11,9 +11,9 @@ use tokio::time::Instant;
 use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_core::router::Limits;
 
-/// From each backlog on, which is a part of the limits of a queue: the time in which one sender may
-/// send as much as these limits. With the defaults, that is 140 kB or 83 stanzas a second, and then
-/// 9 kB or 5 stanzas.
+/// Pairs of a backlog, as a fraction of a queue's limits, and the time that one sender must then
+/// take to fill a whole queue. With the defaults, that is 140 kB or 83 stanzas a second, and then 9
+/// kB or 5 stanzas.
 const PACES: [(f64, Duration); 2] = [
     (0.5, Duration::from_secs(120)),
     (1.0, Duration::from_secs(1800)),

@@ -8,7 +8,7 @@ use futures::poll;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use xmpp_base::observability::trace::{self, Step};
 
-/// The write buffer. Those who fill it see to its bounds. It has no memory once it is written.
+/// The write buffer. Its callers enforce the size limit. It frees its memory once it is written.
 #[derive(Debug, Default)]
 pub(crate) struct Outgoing {
     /// Bytes that the socket has not taken yet.

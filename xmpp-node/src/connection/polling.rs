@@ -103,9 +103,9 @@ pub(crate) struct PolledStream {
     repeated: VecDeque<Exchange>,
     /// The number of the proposal that records the next response.
     recording: Option<u64>,
-    /// That of the last response with stanzas.
+    /// The receipt of the last response with stanzas.
     receipt: Receipt,
-    /// The fault in a request that has ended the session, and that request.
+    /// The error in a request that has ended the session, and that request.
     fatal_request: Option<(Condition, Option<Reply>)>,
 }
 

@@ -80,13 +80,13 @@ impl RateLimit {
         self.rates.stanzas_per_second > 0 || self.rates.bytes_per_second > 0
     }
 
-    /// So many bytes of the stream were read, stanzas or not.
+    /// Charges bytes that were read, whether or not they belong to stanzas.
     pub(crate) fn read(&mut self, bytes: usize) {
         let cost = cost(bytes as u64, self.rates.bytes_per_second);
         self.bytes.take(cost, self.at);
     }
 
-    /// So many of the bytes that were read do not count.
+    /// Refunds bytes that were charged but do not count.
     pub(crate) fn refund(&mut self, bytes: usize) {
         let cost = cost(bytes as u64, self.rates.bytes_per_second);
         self.bytes.refund(cost, self.at);

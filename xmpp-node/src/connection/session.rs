@@ -226,7 +226,7 @@ impl ServedSession {
         }
     }
 
-    /// The client says whether somebody looks at it (XEP-0352).
+    /// The client says whether it is active (XEP-0352).
     pub(super) fn set_active(&mut self, context: &StreamContext, active: bool) {
         if let Self::Bound(bound) = self
             && context.applied.router().level() >= Level::DEVICES
@@ -251,8 +251,8 @@ impl ServedSession {
         };
         let seconds = detach_time_when_resumed(context, session);
         let mut requested = Self::propose(context, session, name.to_owned(), true, &resume);
-        // The time follows the request at once, since this node may fail as soon as the client has
-        // resumed.
+        // The timeout is proposed right after the request, since this node may fail as soon as the
+        // client has resumed.
         if let Some(seconds) = seconds {
             propose_detach_time(context, session, requested.request, seconds);
         }
@@ -457,7 +457,7 @@ impl ServedSession {
         matches!(self, Self::Bound(bound) if bound.is_paced())
     }
 
-    /// So many bytes of the stream were read.
+    /// Charges bytes that were read to the rate limits.
     pub(super) fn read(&mut self, bytes: usize) {
         if let Self::Bound(bound) = self {
             bound.rate_limit.read(bytes);
@@ -491,7 +491,7 @@ impl ServedSession {
         }
     }
 
-    /// Appends stanzas that wait for the peer, and a question if one is due.
+    /// Appends stanzas that wait for the peer, and a ping or `<r/>` if one is due.
     pub(super) fn fill(&mut self, context: &StreamContext, start: Instant, out: &mut Outgoing) {
         if let Self::Bound(bound) = self {
             bound.fill(context, start, out);
@@ -696,7 +696,7 @@ fn detach_time_when_detached(
     let router = context.applied.router();
     let session = router.session(id);
     let kind = session.map_or(ClientKind::Other, |it| ClientKind::of(&router, &it.name));
-    // Their short time is for a program that has crashed.
+    // The short timeout of Jitsi's programs is meant for their own crash, not for our shutdown.
     if kind == ClientKind::JitsiProgram && is_shut {
         return attached;
     }

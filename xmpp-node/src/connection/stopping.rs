@@ -1,7 +1,7 @@
 //! Ends a stream because its node stops or drains.
 //!
 //! A peer with a resumable session sends its unacknowledged stanzas again, so its stream ends at
-//! once. Any other peer takes what it has written for sent, so the node takes two steps:
+//! once. Any other peer assumes that what it has written has arrived, so the node takes two steps:
 //!
 //! 1. It reads the peer's backlog. Once the peer is told, it connects elsewhere, and its new stream
 //!    takes the session from this one.

@@ -47,7 +47,7 @@ impl Window {
         }
     }
 
-    /// So many stanzas and bytes were proposed together.
+    /// Adds a group of stanzas that were proposed together.
     pub(crate) fn submit(&mut self, stanzas: u64, bytes: u64, request: u64, permits: Permits) {
         self.submitted += stanzas;
         self.bytes += bytes;
@@ -60,8 +60,8 @@ impl Window {
         });
     }
 
-    /// So many were accepted so far. Returns whether that is news. `observe` gets the time that
-    /// each group took which is accepted now.
+    /// Records the total of accepted stanzas, and returns whether it has changed. `observe` gets
+    /// the latency of each newly accepted group.
     pub(crate) fn accepted(&mut self, accepted: u64, mut observe: impl FnMut(Duration)) -> bool {
         let has_advanced = accepted != self.accepted;
         self.accepted = accepted;

@@ -1,5 +1,5 @@
-//! What a bound session writes to its stream: the stanzas of its queue, and the questions by which
-//! the peer confirms them or shows that it is alive.
+//! What a bound session writes to its stream: the stanzas of its queue, and the pings and `<r/>`
+//! requests by which the peer confirms them or shows that it is alive.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -118,7 +118,7 @@ impl Bound {
         self.asked(before, out);
     }
 
-    /// Notes where a question ends that was appended to `out`.
+    /// Notes where a ping or `<r/>` ends that was appended to `out`.
     fn asked(&mut self, before: usize, out: &Outgoing) {
         if out.len() > before {
             self.probe_end = Some(out.end());

@@ -62,8 +62,8 @@ const IDLE: Duration = Duration::from_secs(1800);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Serves a stream inside TLS until it is over. `chain` is what the peer has shown in the
-/// handshake, unverified. The peer must authenticate by `authenticate_by`, and then gives its place
-/// among the `unauthenticated` back.
+/// handshake, unverified. The peer must authenticate by `authenticate_by`, which releases the
+/// permit `unauthenticated`.
 pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     chain: Vec<CertificateDer<'static>>,

@@ -40,7 +40,7 @@ impl Connection {
                 (None, password)
             };
 
-            // A local user's wrong password is no token.
+            // A local user's wrong password is not reported as an invalid token.
             let report = |cause: ClientRefusalCause, detail: &str| {
                 if !is_guess || cause != ClientRefusalCause::OidcToken {
                     context.refuse(cause, source, detail);

@@ -1,4 +1,4 @@
-//! The two beginnings of a [`Connection`] without a socket.
+//! Creates a [`Connection`] for BOSH, either for a new session or for one that moves to this node.
 
 use std::sync::Arc;
 
