@@ -26,8 +26,8 @@ use super::{CATCH_UP, SLOW, Store, blocking};
 /// How long the journal keeps what a server has committed, while it has space. So a standby that
 /// takes over gets the last commits again.
 const KEPT: Duration = Duration::from_secs(10);
-/// How the cause in the status of a complete store begins if the target of a move does not do its
-/// work.
+/// How the cause in the status of a complete store begins if the target of a move is stalled. Other
+/// members match this released text, so never reword it.
 pub(super) const WAITS: &str = "the move waits: ";
 /// What a sealed login is bound to. No bridge or user has this name.
 const LABEL: &str = "the store's database";

@@ -27,7 +27,6 @@ use crate::store::backend::Backend;
 const COMPARED: u64 = 64;
 /// A recovery skips 2^32 record numbers.
 const RECOVERY_BITS: u32 = 32;
-const GONE: &str = "the last records of the previous backup are no longer in the store";
 
 /// A place in the history of a store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,6 +45,23 @@ pub(crate) struct Position {
 /// The records that exist among the last [`COMPARED`] numbers: how far before the end each is, and
 /// its checksum.
 type Checksums = Vec<(u8, u32)>;
+
+/// Why an incremental backup cannot continue after the previous one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+enum ChainBreak {
+    #[error("the position of the previous backup is invalid")]
+    InvalidPosition,
+    #[error("the previous backup is from another cluster")]
+    OtherCluster,
+    #[error("the cluster was recovered after the previous backup")]
+    Recovered,
+    #[error("the store was created or moved after the previous backup")]
+    OtherDatabase,
+    #[error("the store has lost records that the previous backup contains")]
+    LostRecords,
+    #[error("the last records of the previous backup are no longer in the store")]
+    LastRecordsGone,
+}
 
 impl Position {
     /// The position of a state, still without its records.
@@ -80,21 +96,21 @@ impl Position {
 
     /// Why a backup at `now` cannot continue after this position. `stored` is what the store now
     /// has in place of its records.
-    fn obstacle(&self, now: &Self, stored: &Checksums) -> Option<&'static str> {
+    fn obstacle(&self, now: &Self, stored: &Checksums) -> Option<ChainBreak> {
         let found =
             |(offset, sum): &(u8, u32)| Some(stored.iter().find(|it| it.0 == *offset)?.1 == *sum);
         // Erased rows are missing too, so one equal record must suffice.
         let equal: Vec<bool> = self.records.iter().filter_map(found).collect();
         if self.cluster != now.cluster {
-            Some("the previous backup is from another cluster")
+            Some(ChainBreak::OtherCluster)
         } else if self.recoveries != now.recoveries {
-            Some("the cluster was recovered after the previous backup")
+            Some(ChainBreak::Recovered)
         } else if self.database != now.database {
-            Some("the store was created or moved after the previous backup")
+            Some(ChainBreak::OtherDatabase)
         } else if self.through > now.through || equal.contains(&false) {
-            Some("the store has lost records that the previous backup contains")
+            Some(ChainBreak::LostRecords)
         } else if equal.is_empty() && !self.records.is_empty() {
-            Some(GONE)
+            Some(ChainBreak::LastRecordsGone)
         } else {
             None
         }
@@ -114,11 +130,14 @@ impl Store {
         (now.records, now.last_row) = self.checksums(key, now.through).await?;
         let (cursor, reason) = match Position::decode(after) {
             None if after.is_empty() => (None, None),
-            None => (None, Some("the position of the previous backup is invalid")),
+            None => (None, Some(ChainBreak::InvalidPosition)),
             Some(old) => {
                 let (stored, _) = self.checksums(key, old.through.min(now.through)).await?;
                 let mut obstacle = old.obstacle(&now, &stored);
-                if obstacle == Some(GONE) && stored.is_empty() && self.has_erased(&old, key).await {
+                if obstacle == Some(ChainBreak::LastRecordsGone)
+                    && stored.is_empty()
+                    && self.has_erased(&old, key).await
+                {
                     obstacle = None;
                 }
                 (obstacle.is_none().then_some(old.through), obstacle)
@@ -127,7 +146,7 @@ impl Store {
         let increment = Increment {
             position: now.encode(),
             continues: cursor.is_some(),
-            reason: reason.map(str::to_owned),
+            reason: reason.map(|it| it.to_string()),
         };
         Some((increment, cursor.unwrap_or(0)))
     }
@@ -214,7 +233,7 @@ mod tests {
             (at(|_| (), &[]), "no longer in the store"),
         ] {
             assert!(
-                obstacle.is_some_and(|it| it.contains(words)),
+                obstacle.is_some_and(|it| it.to_string().contains(words)),
                 "{words}: {obstacle:?}"
             );
         }
