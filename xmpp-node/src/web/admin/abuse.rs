@@ -9,7 +9,7 @@ use xmpp_node_api::admin::{AdminError, MessagePage, MessageSearch, Secret, TopCo
 use xmpp_web::page::{card, when};
 
 use super::form::{Form, Kind, invalid};
-use super::parts::{ACTION, report, table, text, url};
+use super::parts::{ACTION, action_table, report, table, text, url};
 use super::{Admin, Page, Routes};
 
 const SECTION: &str = "/abuse";
@@ -120,7 +120,7 @@ fn results(form: &Form, page: &MessagePage) -> Markup {
         )
     });
     html! {
-        (table(["Time (UTC)", "From", "To", "Text", ACTION], rows, "No message matches."))
+        (action_table(["Time (UTC)", "From", "To", "Text", ACTION], rows, "No message matches."))
         @if let Some(older) = older { div.actions.pager { a.button href=(older) { "Older messages" } } }
     }
 }

@@ -11,7 +11,7 @@ use xmpp_node_api::dns_name;
 use xmpp_web::page::{Mood, badge, when, with_commands};
 
 use super::form::{Form, Kind, invalid};
-use super::parts::{ACTION, about, count, done, report, table, text, url};
+use super::parts::{ACTION, about, action_table, count, done, report, text, url};
 use super::{Admin, Dialog, Page, Routes, Trouble};
 
 const SECTION: &str = "/domains";
@@ -68,7 +68,7 @@ async fn list(admin: Admin, form: Form) -> Page {
             (admin.actions(html! { a.button.primary href="/domains/add" { "Add a domain" } }))
         }
         (report(&form, &REPORTS))
-        div.card { (table(["Domain", "Login method", "Certificate", ACTION], domains.into_iter().map(row), "This node is not in a cluster yet.")) }
+        div.card { (action_table(["Domain", "Login method", "Certificate", ACTION], domains.into_iter().map(row), "This node is not in a cluster yet.")) }
         p.sub { (with_commands("To configure directories, tokens and certificates, use `xmpp domain`, or `spec.domains` on Kubernetes.")) }
     };
     Ok(admin.page(SECTION, "Domains", main))

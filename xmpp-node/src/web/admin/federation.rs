@@ -11,7 +11,7 @@ use xmpp_node_api::status::FederationLink;
 use xmpp_web::page::{card, rows, when};
 
 use super::form::{Form, Kind, invalid};
-use super::parts::{ACTION, done, number, report, table, text, url};
+use super::parts::{ACTION, action_table, done, number, report, table, text, url};
 use super::{Admin, Dialog, Page, Routes};
 
 const SECTION: &str = "/federation";
@@ -155,7 +155,7 @@ async fn reports(admin: Admin, form: Form) -> Page {
     let main = html! {
         h1 { "Spam reports" }
         (report(&form, &CHANGES))
-        (card("reports", "Newest first", table(columns, all.iter().rev().map(spam_report), "There are no reports.")))
+        (card("reports", "Newest first", action_table(columns, all.iter().rev().map(spam_report), "There are no reports.")))
     };
     Ok(admin.page(SECTION, "Spam reports", main))
 }

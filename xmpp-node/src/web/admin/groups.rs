@@ -8,7 +8,7 @@ use xmpp_node_api::admin::{Group, GroupDetails, call};
 use xmpp_web::page::{Mood, badge, card};
 
 use super::form::{Form, Kind};
-use super::parts::{ACTION, about, count, number, report, table, text, url};
+use super::parts::{ACTION, about, action_table, count, number, report, table, text, url};
 use super::{Admin, Page, Routes, Trouble};
 
 const SECTION: &str = "/groups";
@@ -121,8 +121,8 @@ async fn show(admin: Admin, form: Form) -> Page {
             (fullness(&group))
         }
         (admin.actions(actions))
-        (card("rooms", "Rooms", table(["Address", "Title", ACTION], rooms, "The group has no rooms.")))
-        (card("members", "Members", table(["Address", "Display name", "Note", ACTION], members, "The group has no members.")))
+        (card("rooms", "Rooms", action_table(["Address", "Title", ACTION], rooms, "The group has no rooms.")))
+        (card("members", "Members", action_table(["Address", "Display name", "Note", ACTION], members, "The group has no members.")))
     };
     Ok(admin.page(SECTION, &group.name, main))
 }

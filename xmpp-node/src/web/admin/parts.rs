@@ -82,7 +82,26 @@ pub(super) fn table<const N: usize>(
     rows: impl IntoIterator<Item = [Markup; N]>,
     none: &str,
 ) -> Markup {
+    render_table(columns, rows, none, None)
+}
+
+/// A [`table`] whose last column holds links. Only screen readers announce its heading.
+pub(super) fn action_table<const N: usize>(
+    columns: [&str; N],
+    rows: impl IntoIterator<Item = [Markup; N]>,
+    none: &str,
+) -> Markup {
+    render_table(columns, rows, none, Some(N - 1))
+}
+
+fn render_table<const N: usize>(
+    columns: [&str; N],
+    rows: impl IntoIterator<Item = [Markup; N]>,
+    none: &str,
+    action_column: Option<usize>,
+) -> Markup {
     let rows: Vec<_> = rows.into_iter().collect();
+    let is_action = |at: usize| action_column == Some(at);
     let is_used = |at: usize| at == 0 || rows.iter().any(|row| !row[at].0.is_empty());
     let columns: Vec<_> = columns
         .into_iter()
@@ -92,13 +111,13 @@ pub(super) fn table<const N: usize>(
     html! {
         @if rows.is_empty() { p.none { (with_commands(none)) } } @else {
             table.stack.list {
-                thead { tr { @for (_, name) in &columns { th scope="col" { span.unseen[*name == ACTION] { (name) } } } } }
+                thead { tr { @for (at, name) in &columns { th scope="col" { span.unseen[is_action(*at)] { (name) } } } } }
                 tbody {
                     @for row in &rows {
                         tr {
                             th scope="row" { (row[0]) }
                             @for (at, name) in columns.iter().skip(1) {
-                                td.action[*name == ACTION] data-label=[(!row[*at].0.is_empty() && *name != ACTION).then_some(name)] { (row[*at]) }
+                                td.action[is_action(*at)] data-label=[(!row[*at].0.is_empty() && !is_action(*at)).then_some(name)] { (row[*at]) }
                             }
                         }
                     }
@@ -108,7 +127,7 @@ pub(super) fn table<const N: usize>(
     }
 }
 
-/// The heading of a column of links, which only screen readers tell.
+/// The heading of the last column of an [`action_table`].
 pub(super) const ACTION: &str = "Action";
 
 /// The search that the query of a list asks for.

@@ -11,7 +11,8 @@ use xmpp_web::page::{Mood, badge, card, when};
 
 use super::form::Form;
 use super::parts::{
-    ACTION, about, count, number, pager, report, search, search_form, table, text, url,
+    ACTION, about, action_table, count, number, pager, report, search, search_form, table, text,
+    url,
 };
 use super::{Admin, Page, Routes, Trouble};
 
@@ -133,7 +134,7 @@ async fn show(admin: Admin, form: Form) -> Page {
         div.columns {
             div {
                 (card("occupants", "Occupants", table(["Nickname", "Address", "Role"], occupants, "The room has no occupants.")))
-                (card("affiliations", "Affiliations", table(["Address", "Affiliation", ACTION], affiliations, "The room has no affiliations.")))
+                (card("affiliations", "Affiliations", action_table(["Address", "Affiliation", ACTION], affiliations, "The room has no affiliations.")))
             }
             div { (card("settings", "Settings", settings::shown(&details))) }
         }

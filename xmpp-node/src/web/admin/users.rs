@@ -10,7 +10,8 @@ use xmpp_web::page::{Mood, badge, card, rows, when};
 
 use super::form::Form;
 use super::parts::{
-    ACTION, about, count, number, pager, report, search, search_form, table, text, url,
+    ACTION, about, action_table, count, number, pager, report, search, search_form, table, text,
+    url,
 };
 use super::{Admin, Page, Routes, Trouble};
 
@@ -150,7 +151,7 @@ fn devices(user: &UserDetails, may_change: bool) -> Markup {
             html! { @if may_change { a href=(end) { "End the session" span.unseen { " of " (text(&device.resource)) } } } },
         ]
     });
-    table(
+    action_table(
         [
             "Resource",
             "Node",
@@ -186,5 +187,5 @@ fn known_devices(user: &UserDetails, may_change: bool) -> Markup {
         "Token expires (UTC)",
         ACTION,
     ];
-    table(columns, rows, "")
+    action_table(columns, rows, "")
 }

@@ -10,7 +10,7 @@ use xmpp_web::page::{card, qr_code, rows, when, with_commands};
 
 use super::{SECTION, user};
 use crate::web::admin::form::{Form, Kind, invalid};
-use crate::web::admin::parts::{ACTION, about, count, done, report, table, text, url};
+use crate::web::admin::parts::{ACTION, about, action_table, count, done, report, text, url};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
 const LIST: &str = "/users/invitations";
@@ -75,7 +75,7 @@ async fn list(admin: Admin, form: Form) -> Page {
             (form.field(Kind::Name, "name", "User", form.get("name"), ""))
             button type="submit" { "Search" }
         }
-        div.card { (table(columns, shown, "There are no pending invitations.")) }
+        div.card { (action_table(columns, shown, "There are no pending invitations.")) }
         @if all.invitations.len() > ROWS { p.note { "Only the first " (ROWS) " are shown. Search for a user to see others." } }
         (card("rules", "Settings", settings))
     };
