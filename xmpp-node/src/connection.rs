@@ -74,8 +74,8 @@ pub(crate) use completion::Completer;
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
 pub(crate) use ending::{LINGER, close};
-pub(crate) use fan_out::Turn;
-pub use fan_out::Turns;
+pub use fan_out::FanOutLimiter;
+pub(crate) use fan_out::Reservation;
 pub(crate) use flood::Flood;
 pub(crate) use incoming::receive;
 use machine::Machine;
@@ -87,6 +87,9 @@ use session::ServedSession;
 pub use starttls::starttls;
 pub(crate) use window::Window;
 
+/// The released name of [`FanOutLimiter`].
+pub type Turns = FanOutLimiter;
+
 /// The task stops reading from a peer that leaves so many bytes of answers unread.
 const UNREAD_BYTES: usize = 64 * 1024;
 /// How long the peer may take to close its side after we closed ours (RFC 6120, 4.4).
@@ -94,14 +97,13 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How long to wait, before our end of the stream, for the acceptance of what the peer sent before
 /// it closed.
-const ACCEPTANCE: Duration = Duration::from_secs(5);
-/// The timer of a stream follows a deadline that has moved so far, or each answer of an idle peer
-/// would be followed by a useless step.
-const POSTPONEMENT: Duration = Duration::from_secs(5);
+const ACCEPTANCE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A stream resets its timer once its deadline has moved by this much. Otherwise each answer of an
+/// idle peer would cause a needless wake-up.
+const TIMER_SLACK: Duration = Duration::from_secs(5);
 
-/// Serves a component until its stream is over. It must authenticate until `authenticate_by`; then
-/// it gives its place among the `unauthenticated` back. `certificate` is the one that it showed,
-/// verified.
+/// Serves a component until its stream is over. It must authenticate by `authenticate_by`, which
+/// releases the permit `unauthenticated`. `certificate` is the one that it showed, verified.
 pub fn serve_component<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     certificate: Option<CertificateDer<'static>>,
@@ -118,6 +120,7 @@ pub fn serve_component<S: AsyncRead + AsyncWrite + Unpin>(
         connection.certificate = certificate;
         Box::new(connection)
     });
+
     serve(split(socket), connection, unauthenticated)
 }
 
@@ -130,8 +133,8 @@ pub struct Identification {
     pub token: Option<String>,
 }
 
-/// Serves a client inside TLS until its stream is over, like [`serve_component`]. `channel` is what
-/// authentication can be bound by.
+/// Serves a client inside TLS until its stream is over, like [`serve_component`]. `channel` holds
+/// the data for channel binding.
 pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
     socket: S,
     channel: Channel,
@@ -141,6 +144,7 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
     authenticate_by: Instant,
 ) -> impl Future<Output = ()> {
     let Identification { certificate, token } = identification;
+
     let connection = sealing::random().ok().map(|entropy| {
         let certified = certificate.as_ref().map(addresses).unwrap_or_default();
         let server = Server {
@@ -148,6 +152,7 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
             level: context.applied.router().level(),
             ..context.server.clone()
         };
+
         let machine = ClientStream::new(server, entropy, channel, &certified);
         let machine = Machine::Client(Box::new(machine));
         let mut connection =
@@ -156,6 +161,7 @@ pub fn serve_client<S: AsyncRead + AsyncWrite + Unpin>(
         connection.token = token.filter(|it| !it.is_empty());
         Box::new(connection)
     });
+
     serve(split(socket), connection, unauthenticated)
 }
 
@@ -170,14 +176,17 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     let Some(mut connection) = connection else {
         return;
     };
+
     let mut unauthenticated = Some(unauthenticated);
     let mut welcome = connection.context.welcome.subscribe();
     let mut flushed = true;
-    let mut alarm = std::pin::pin!(sleep_until(connection.deadline()));
+    let mut timer = std::pin::pin!(sleep_until(connection.deadline()));
+
     loop {
         if *welcome.borrow_and_update() == Welcome::Shut && connection.has_header() {
             connection.stop();
         }
+
         let reading = connection.advance();
         if connection.authenticated {
             unauthenticated = None;
@@ -185,30 +194,40 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         if connection.finished || connection.drain_by.is_some_and(|it| it <= Instant::now()) {
             break;
         }
-        if std::mem::take(&mut connection.out.has_large_stanza) && connection.takes_turns() {
-            Box::pin(connection.bulk_turn()).await;
+
+        // Large stanzas wait for the node's meter, here before they are written, and below before
+        // they are parsed.
+        if std::mem::take(&mut connection.out.has_large_stanza) && connection.paces_large_stanzas()
+        {
+            Box::pin(connection.pace_large_stanza()).await;
             continue;
         }
+        // A stopping node first reads what the peer has already sent.
         if reading && connection.reads_backlog() {
-            match Box::pin(connection.read_backlog(&mut reader)).await {
-                true => continue,
-                false => break,
+            let is_open = Box::pin(connection.read_backlog(&mut reader)).await;
+            if !is_open {
+                break;
             }
+            continue;
         }
+
+        // TLS may still hold bytes when our own buffer is empty.
         let writing = if connection.out.is_empty() {
             !flushed
         } else {
             connection.may_write()
         };
+
         let deadline = connection.deadline();
         // Most steps postpone the deadline a little. It is cheaper to wake up too early now and
         // then than to move the timer each time.
-        if deadline < alarm.deadline()
-            || alarm.is_elapsed()
-            || deadline > alarm.deadline() + POSTPONEMENT
+        if deadline < timer.deadline()
+            || timer.is_elapsed()
+            || deadline > timer.deadline() + TIMER_SLACK
         {
-            alarm.as_mut().reset(deadline);
+            timer.as_mut().reset(deadline);
         }
+
         let Connection {
             framer,
             out,
@@ -235,7 +254,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                         flushed = all;
                         session.taken_by_socket(out.position(), *start);
                     }
-                    Err(_) if matches!(session, ServedSession::Bound(_)) => *drain_by = Some(Instant::now() + ACCEPTANCE),
+                    Err(_) if matches!(session, ServedSession::Bound(_)) => *drain_by = Some(Instant::now() + ACCEPTANCE_TIMEOUT),
                     Err(_) => break,
                 }
                 false
@@ -245,44 +264,55 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                 answer = Some(done);
                 false
             }
-            // All streams would share this list of waiters.
+            // A stream with a session is woken through it, which avoids one shared list of waiters.
             _ = welcome.changed(), if !is_watched => false,
             () = displaced(unauthenticated.as_ref()) => {
                 connection.context.displace(connection.source);
                 connection.close(StreamError::new(StreamCondition::ResourceConstraint));
                 false
             }
-            () = &mut alarm => false,
+            () = &mut timer => false,
         };
+
         if let Some(answer) = answer {
-            connection.go_on(answer);
+            connection.continue_authentication(answer);
         }
         if heard {
             connection.heard();
             if let Some(unauthenticated) = &unauthenticated {
                 unauthenticated.step().await;
-            } else if connection.framer.buffer().len() >= LARGE_STANZA && connection.takes_turns() {
-                Box::pin(connection.bulk_turn()).await;
+            } else if connection.framer.buffer().len() >= LARGE_STANZA
+                && connection.paces_large_stanzas()
+            {
+                Box::pin(connection.pace_large_stanza()).await;
             }
         }
     }
-    let share = match &mut connection.session {
+
+    let permits = match &mut connection.session {
         ServedSession::Bound(bound) => {
-            Box::pin(bound.last_turn(&connection.context, connection.closed_by_peer)).await
+            Box::pin(bound.reserve_for_detach(&connection.context, connection.closed_by_peer)).await
         }
-        ServedSession::Nothing | ServedSession::Asked(_) => Permits::default(),
+        ServedSession::Unbound | ServedSession::Requested(_) => Permits::default(),
     };
+
     let detached = connection.detach();
     drop(unauthenticated);
     connection.log_end();
+
     if let Some(request) = detached
-        && (connection.closed_by_peer || !share.is_empty())
+        && (connection.closed_by_peer || !permits.is_empty())
     {
         // A peer that closes its stream in order may take our closing tag as a confirmation that
         // everything was accepted.
-        let _ = timeout(ACCEPTANCE, connection.context.applied.wait_for(request)).await;
+        let _ = timeout(
+            ACCEPTANCE_TIMEOUT,
+            connection.context.applied.wait_for(request),
+        )
+        .await;
     }
-    drop(share);
+    drop(permits);
+
     let _ = timeout(
         CLOSE_TIMEOUT,
         close(
@@ -295,7 +325,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     .await;
 }
 
-/// Waits until another peer needs the place of one that has not authenticated yet.
+/// Waits until another peer needs the permit of one that has not authenticated yet.
 pub(crate) async fn displaced(unauthenticated: Option<&Unauthenticated>) {
     match unauthenticated {
         Some(unauthenticated) => unauthenticated.displaced().await,
@@ -367,12 +397,13 @@ impl Connection {
         if matches!(machine, Machine::Client(_)) {
             framer.limit_elements();
         }
+
         Self {
             machine,
             framer,
             out: Outgoing::default(),
             actions: Vec::new(),
-            session: ServedSession::Nothing,
+            session: ServedSession::Unbound,
             session_id: None,
             start: now,
             negotiate_by: authenticate_by,
@@ -403,7 +434,7 @@ impl Connection {
         // buffer would grow.
         loop {
             let is_exhausted = self.step();
-            if !self.reads() {
+            if !self.may_read() {
                 return false;
             }
             if is_exhausted {
@@ -415,8 +446,9 @@ impl Connection {
     /// Handles frames, timers and the session's queue. Returns whether the framer needs more bytes.
     fn step(&mut self) -> bool {
         self.observe();
+
         let mut is_exhausted = false;
-        while !is_exhausted && self.reads() {
+        while !is_exhausted && self.may_read() {
             let before = self.framer.buffer().len();
             let next = self.framer.next_frame();
             self.session.read(before - self.framer.buffer().len());
@@ -429,10 +461,12 @@ impl Connection {
                 self.session.submit(&self.context.proposals);
             }
         }
+
         if self.session.is_paced() {
             // We do not read, so the peer's silence means nothing.
             self.heard_at = Instant::now();
         }
+
         self.tick();
         self.session.submit(&self.context.proposals);
         if self.drain_by.is_none() {
@@ -441,28 +475,28 @@ impl Connection {
         is_exhausted
     }
 
-    fn reads(&mut self) -> bool {
+    fn may_read(&mut self) -> bool {
         // Besides stanzas from its queue, a peer gets answers, and it may ask for more of them than
         // it reads.
         let answers = FILL_BYTES + self.context.limits.framer.max_stanza_bytes + UNREAD_BYTES;
         !self.finished
             && !self.pending.is_under_way()
             && self.out.len() < answers
-            && self.session.reads(&self.context)
+            && self.session.may_read(&self.context)
     }
 
-    fn takes_turns(&self) -> bool {
+    fn paces_large_stanzas(&self) -> bool {
         matches!(&self.session, ServedSession::Bound(bound) if !bound.account.is_program())
     }
 
     /// Waits until a large stanza may be parsed or written. Meanwhile the session returns its
     /// permits, which others may need.
-    async fn bulk_turn(&mut self) {
+    async fn pace_large_stanza(&mut self) {
         let context = Arc::clone(&self.context);
-        let mut turn = std::pin::pin!(context.applied.meter().bulk.turn());
+        let mut ready = std::pin::pin!(context.applied.meter().bulk.turn());
         while !self.finished {
             tokio::select! {
-                () = &mut turn => break,
+                () = &mut ready => break,
                 () = self.session.changed() => {}
             }
             self.observe();
@@ -478,7 +512,7 @@ impl Connection {
         {
             // The login was proposed before the request for the session.
             self.recorded();
-            self.note(&input);
+            self.log_binding(&input);
             if matches!(input, Input::Bound { .. })
                 && let Some(claims) = self.claims.take()
             {
@@ -490,7 +524,7 @@ impl Connection {
 
     /// Logs whether a bridge that has authenticated got its session, and which limit keeps a client
     /// from getting one.
-    fn note(&mut self, input: &Input) {
+    fn log_binding(&mut self, input: &Input) {
         let Some(domain) = self.machine.bridge() else {
             return match input {
                 Input::Refused(Refusal::TooManyResources) => {
@@ -502,6 +536,7 @@ impl Connection {
                 _ => {}
             };
         };
+
         match input {
             Input::Bound { .. } => {
                 let event = Event::Registered {
@@ -520,6 +555,7 @@ impl Connection {
     }
 
     fn input(&mut self, input: Input) {
+        // The vector is put back at the end, so that its memory is reused.
         let mut actions = std::mem::take(&mut self.actions);
         let header = match &input {
             Input::Frame(Frame::Open(header)) => Some((header.to.clone(), header.from.clone())),
@@ -528,6 +564,7 @@ impl Connection {
         if let Some((asked, from)) = header.as_ref().filter(|_| !self.has_header()) {
             self.choose_host(asked.as_deref(), from.as_deref());
         }
+
         self.machine.handle(input, &mut actions);
         if let Some((asked, _)) =
             header.filter(|_| self.machine.error() == Some(StreamCondition::HostUnknown))
@@ -538,6 +575,7 @@ impl Connection {
             self.context
                 .refuse(ClientRefusalCause::Token, self.source, &reason);
         }
+
         for action in actions.drain(..) {
             // If one of the actions ends the stream, the others must not be performed.
             if !self.finished {
@@ -578,7 +616,7 @@ impl Connection {
             Action::CheckToken => self.check_token(),
             Action::Device(request) => self.serve_device(*request),
             Action::Register(step, reply) => self.register(step, reply),
-            Action::Admitted => self.has_authenticated(),
+            Action::Admitted => self.mark_authenticated(),
             Action::RefusedDisabled { user } => self.refused_disabled(&user),
             Action::CheckPassword { user, password }
             | Action::CheckBearer {
@@ -660,14 +698,14 @@ impl Connection {
             self.session.answered_peer();
         }
 
-        let fault = self.session.tick(
+        let error = self.session.tick(
             &self.context,
             self.start,
             (self.heard_at, now),
             &mut self.out,
         );
-        if let Some(fault) = fault {
-            self.close(fault);
+        if let Some(error) = error {
+            self.close(error);
         }
     }
 
@@ -733,7 +771,7 @@ impl Connection {
     /// Ends the stream: proposes what was read, then gives the session up. Returns the number of
     /// that last request.
     fn detach(&mut self) -> Option<u64> {
-        let session = std::mem::replace(&mut self.session, ServedSession::Nothing);
+        let session = std::mem::replace(&mut self.session, ServedSession::Unbound);
         session.detach(&self.context, self.closed_by_peer)
     }
 }

@@ -93,14 +93,16 @@ fn main() -> ExitCode {
             Err(error) => fail(&error),
         };
     }
+
     xmpp_node::identity::write_for_owner_alone();
     xmpp_node::tls::install_provider();
     let arguments = Arguments::parse();
+
     let started = Instant::now();
-    // The first process of a container would not hear a signal to stop, and is started again when
-    // it ends.
-    let alone = arguments.exit_with_parent || std::process::id() == 1;
-    let waits = !arguments.check && !alone;
+    // PID 1 of a container does not wait for the clock: it ignores signals until it has handlers,
+    // and is restarted when it exits.
+    let is_supervised = arguments.exit_with_parent || std::process::id() == 1;
+    let waits_for_clock = !arguments.check && !is_supervised;
     let mut told = false;
     let mut renewed = false;
     let settings = loop {
@@ -108,7 +110,9 @@ fn main() -> ExitCode {
             Ok(settings) => break settings,
             // Some hosts start with a wrong clock, and get the time from the network a little
             // later.
-            Err(error) if waits && error.passes() && started.elapsed() < CLOCK_TIMEOUT => {
+            Err(error)
+                if waits_for_clock && error.passes() && started.elapsed() < CLOCK_TIMEOUT =>
+            {
                 if !told {
                     let now = Timestamp::now();
                     let _ = writeln!(
@@ -134,6 +138,7 @@ fn main() -> ExitCode {
             },
         }
     };
+
     if arguments.check {
         let web = settings
             .web
@@ -150,6 +155,7 @@ fn main() -> ExitCode {
             web.filter(|web| !warnings.iter().any(|told| told.ends_with(web)))
                 .collect::<Vec<_>>(),
         );
+
         for warning in warnings {
             let _ = writeln!(
                 std::io::stderr(),
@@ -162,11 +168,13 @@ fn main() -> ExitCode {
         let _ = writeln!(std::io::stdout(), "configuration is valid");
         return ExitCode::SUCCESS;
     }
+
     let filter = EnvFilter::new(&arguments.log_filter);
     xmpp_web::log::start(filter, arguments.log_format == LogFormat::Json);
     for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
         tracing::warn!("clients.token.jwks: {skipped}");
     }
+
     let origin = Origin {
         copy_of: arguments.copy_of.as_deref(),
         is_isolated: arguments.isolated,
@@ -174,8 +182,10 @@ fn main() -> ExitCode {
     if let Err(error) = copies::admit(&settings, origin) {
         return fail(&format_args!("{error:#}"));
     }
+
     supervision::enable(Duration::from_secs(arguments.apply_timeout));
-    // The serving thread. Streams get further ones when they need them, and the log has its own.
+    // The node runs on this thread. Streams get further threads under load, and the Raft log has
+    // its own.
     let runtime = match tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -183,6 +193,7 @@ fn main() -> ExitCode {
         Ok(runtime) => runtime,
         Err(error) => return fail(&error),
     };
+
     let served = async {
         if let Some(file) = arguments.log_file {
             tokio::spawn(xmpp_node::log_file::keep(file));
@@ -226,6 +237,7 @@ async fn serve(settings: Settings, exit_with_parent: bool) -> anyhow::Result<()>
                 gone.cancel();
             })?;
     }
+
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let asked = shutdown.clone();
@@ -242,6 +254,7 @@ async fn serve(settings: Settings, exit_with_parent: bool) -> anyhow::Result<()>
             asked.cancel();
         }
     });
+
     xmpp_node::run(settings, shutdown).await
 }
 

@@ -45,9 +45,9 @@ use handshake::{Handshake, Proof};
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a password or a token may wait for a worker. The queue is bounded, so it takes much
 /// less.
-const QUEUED: Duration = Duration::from_secs(600);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// A question that a state must answer which is as new as the question.
+/// A lookup that waits until this node has caught up with the leader.
 #[derive(Debug)]
 pub(super) enum Question {
     /// Whether a handshake has a secret of this bridge. When it came, this node knew no such
@@ -58,7 +58,7 @@ pub(super) enum Question {
         /// The digest that the component sent.
         presented: String,
     },
-    /// With what this user is authenticated.
+    /// Which credentials this user has.
     User(String),
     /// Which tokens a device of this user has for a mechanism.
     Tokens(String, DeviceId, Mechanism),
@@ -74,7 +74,7 @@ pub(super) enum Question {
 /// The end of a wait.
 #[derive(Debug)]
 pub(super) enum Done {
-    /// The state is as new as this question.
+    /// This node has caught up, and can answer the question.
     UpToDate(Question),
     /// The login of a device is decided.
     Recorded,
@@ -96,7 +96,7 @@ pub(super) enum Done {
     },
 }
 
-/// The wait of a stream before it can answer its peer, if there is one.
+/// The asynchronous step that must finish before the stream answers its peer, if any.
 #[derive(Default)]
 pub(super) struct Pending(Option<BoxFuture<'static, Done>>);
 
@@ -124,15 +124,17 @@ impl Connection {
     /// Tells the stream of a client which domain it is for, and how one logs in there. The stream
     /// itself refuses an unknown one.
     pub(super) fn choose_host(&mut self, asked: Option<&str>, from: Option<&str>) {
-        let (Machine::Client(stream), router) = (&mut self.machine, self.context.applied.router())
-        else {
+        let Machine::Client(stream) = &mut self.machine else {
             return;
         };
+
+        let router = self.context.applied.router();
         self.host = self
             .context
             .domains
             .asked_for(&router, asked)
             .unwrap_or_else(|| self.context.domains.first());
+
         let domain = self.host.settings.name.clone();
         stream.set_device_key(devices::key(&self.context));
         stream.set_host(Host {
@@ -145,7 +147,7 @@ impl Connection {
         });
     }
 
-    /// Answers a question once the state is as new as the question.
+    /// Answers a question once this node has caught up with the leader, or the wait has timed out.
     pub(super) fn ask(&mut self, question: Question) {
         let contact = Arc::clone(&self.context.contact);
         self.pending = Pending::new(async move {
@@ -154,8 +156,8 @@ impl Connection {
         });
     }
 
-    /// Goes on after a wait.
-    pub(super) fn go_on(&mut self, done: Done) {
+    /// Continues with the result of the [`Pending`] step.
+    pub(super) fn continue_authentication(&mut self, done: Done) {
         match done {
             Done::UpToDate(Question::Secret { domain, presented }) => {
                 self.verify(domain, presented, true);
@@ -163,13 +165,13 @@ impl Connection {
             Done::UpToDate(Question::User(user)) => {
                 match credentials::find(&self.context, self.source, &user) {
                     Ok(found) => self.input(found.into_input()),
-                    Err(wait) => self.too_early(wait),
+                    Err(wait) => self.close_throttled(wait),
                 }
             }
             Done::UpToDate(Question::Password { user, password }) => {
                 match credentials::find(&self.context, self.source, &user) {
                     Ok(found) => self.check_password(user, found, password),
-                    Err(wait) => self.too_early(wait),
+                    Err(wait) => self.close_throttled(wait),
                 }
             }
             Done::UpToDate(Question::Tokens(user, device, mechanism)) => {
@@ -209,7 +211,7 @@ impl Connection {
         match handshake.check(&self.context, caught_up) {
             None => self.ask(Question::Secret { domain, presented }),
             Some(Proof::Right(generation)) => {
-                self.has_authenticated();
+                self.mark_authenticated();
                 self.input(Input::Verified(Some(generation)));
             }
             Some(Proof::Wrong) => {
@@ -218,7 +220,7 @@ impl Connection {
                 secret_owner::search(&self.context, self.source, &domain, stream, &presented);
             }
             Some(Proof::Uncertified) => self.input(Input::Verified(None)),
-            Some(Proof::TooEarly(wait)) => self.too_early(wait),
+            Some(Proof::Throttled(wait)) => self.close_throttled(wait),
         }
     }
 
@@ -232,29 +234,33 @@ impl Connection {
             mechanism == "OAUTHBEARER"
                 || mechanism == "PLAIN" && takes_tokens && !self.host.settings.passwords
         };
-        let attempt = match succeeded {
-            true => Attempt::Succeeded,
-            false if is_token() => Attempt::TokenRefused,
-            false => Attempt::Failed,
+
+        let attempt = if succeeded {
+            Attempt::Succeeded
+        } else if is_token() {
+            Attempt::TokenRefused
+        } else {
+            Attempt::Failed
         };
+
         match credentials::count_attempt(&self.context, self.source, user, mechanism, attempt) {
             Ok(()) if succeeded => {
-                self.has_authenticated();
+                self.mark_authenticated();
                 self.limit_management(user);
             }
             Ok(()) => {}
-            Err(wait) => self.too_early(wait),
+            Err(wait) => self.close_throttled(wait),
         }
     }
 
-    /// The client has proved to be a disabled user. Like a success, that is not told while its
-    /// address has to wait.
+    /// The client has proved to be a disabled user. As with a success, the node does not reveal
+    /// that while the address is throttled.
     pub(super) fn refused_disabled(&mut self, user: &str) {
         match credentials::allowed(&self.context, self.source, user) {
             Ok(()) => {
                 tracing::info!(user, from = %self.source, "refused a disabled user")
             }
-            Err(wait) => self.too_early(wait),
+            Err(wait) => self.close_throttled(wait),
         }
     }
 
@@ -265,22 +271,24 @@ impl Connection {
         }
     }
 
-    /// The peer may go on: it has proved who it is, or need not.
-    pub(super) fn has_authenticated(&mut self) {
-        (self.authenticated, self.token) = (true, None);
+    /// Applies the limits for an authenticated peer, which may be anonymous.
+    pub(super) fn mark_authenticated(&mut self) {
+        self.authenticated = true;
+        self.token = None;
         self.context.refusals.logged_in();
         let most = self.context.limits.framer.max_stanza_bytes;
         self.framer.allow_stanzas_of(most);
         self.negotiate_by = Instant::now() + self.context.limits.enable;
     }
 
-    fn too_early(&mut self, wait: Duration) {
+    fn close_throttled(&mut self, wait: Duration) {
         // A bridge has a record of its own.
         if self.machine.bridge().is_none() {
             let detail = "logins from this address are delayed after too many failures";
             self.context
                 .refuse(ClientRefusalCause::TooManyFailures, self.source, detail);
         }
+
         let seconds = wait.as_secs() + 1;
         let text = format!("too many failed handshakes, try again in {seconds} s");
         self.close(StreamError::new(StreamCondition::PolicyViolation).with_text(text));

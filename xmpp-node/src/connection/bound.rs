@@ -21,7 +21,7 @@ use xmpp_replication::proposals::Proposals;
 
 use super::completion::Completer;
 use super::context::rates;
-use super::fan_out::Turn;
+use super::fan_out::Reservation;
 use super::flood::Flood;
 use super::lost::why_lost;
 use super::outgoing::Outgoing;
@@ -60,13 +60,13 @@ pub(super) struct Bound {
     pub(super) waits_until: Option<Instant>,
     pub(super) packer: StanzaPacker,
     /// Whether the stanzas in the packer may be proposed.
-    pub(super) turn: Turn,
+    pub(super) reservation: Reservation,
     pub(super) scratch: String,
     /// Exists while deferred replies are being delivered.
     pub(super) completer: Option<Box<Completer>>,
-    /// Where our last question to the peer ends, in bytes of the stream, until the socket has
+    /// Where our last ping or `<r/>` ends, in bytes of the stream, until the socket has
     /// taken it.
-    pub(super) question_end: Option<u64>,
+    pub(super) probe_end: Option<u64>,
     /// Position up to which the peer confirmed delivery, if that is not proposed yet.
     pub(super) acknowledge: Option<u64>,
     /// The position up to which it is proposed.
@@ -79,7 +79,7 @@ pub(super) struct Bound {
     pub(super) owed: Option<Instant>,
     /// Another stream wants the name, so the peer was asked whether it is alive.
     pub(super) probed: bool,
-    pub(super) idle_asked: bool,
+    pub(super) idle_probed: bool,
     pub(super) ended: bool,
     /// The node stops, and only reads the rest of the stream.
     pub(super) is_stopping: bool,
@@ -87,7 +87,7 @@ pub(super) struct Bound {
     pub(super) answers_again: bool,
     /// The peer has asked for XEP-0198. Nothing is written until that is decided.
     pub(super) enabling: bool,
-    /// What may wait until somebody looks at the client.
+    /// Decides which stanzas are held back while the client is inactive (XEP-0352).
     pub(super) client_state: ClientState,
     /// Number of the last request to remove outdated presences from the queue. Nothing is written
     /// until that is decided.
@@ -116,6 +116,7 @@ impl Bound {
         if self.ended || !self.signal.take_change() {
             return None;
         }
+
         let router = context.applied.router();
         let run = context.applied.run();
         let Some(session) = router
@@ -132,6 +133,7 @@ impl Bound {
             );
             return Some(Input::Close(error));
         };
+
         self.more = session.queue.end() > self.confirmation.written();
         let accepted = session.accepted;
         let base = session.counter_base.accepted;
@@ -145,26 +147,28 @@ impl Bound {
             seconds => context.detach_times(self.client_kind).detached(seconds),
         };
         drop(router);
+
         self.rate_limit.set(rates);
         // A stopping stream does not defend its name, or the bridge's new stream would be refused.
         if self.signal.take_probe() && !self.is_stopping {
             self.probed = true;
-            self.ask_for_life(context, start, out);
+            self.send_probe(context, start, out);
         }
-        let news = self
+
+        let has_advanced = self
             .window
             .accepted(accepted, |took| context.metrics.accepted(took));
         if enabled {
             self.enabling = false;
             self.confirmation.manage();
-            self.question_end = None;
+            self.probe_end = None;
             return Some(Input::Enabled {
                 accepted,
                 base,
                 resume_seconds,
             });
         }
-        news.then_some(Input::Accepted(accepted))
+        has_advanced.then_some(Input::Accepted(accepted))
     }
 
     /// Reads the addresses of a stanza that may be other servers', and returns its error. The
@@ -202,6 +206,7 @@ impl Bound {
 
         let derivation = self.take_password(context, &mut stanza, &mut reject);
         context.put_invitation_ticket(&self.name, &mut stanza);
+
         let router = context.applied.router();
         xmpp_core::modules::invitations::hide_tokens(&router, &mut stanza);
         // An invalid recipient has no domain yet.
@@ -211,6 +216,7 @@ impl Bound {
             let invalid = stanza.normalise_for_rooms(has_rooms, is_own).err();
             reject = reject.or(invalid);
         }
+
         // The bridge may become a gateway before the stanza is applied.
         if self.name.local().is_none() && router.is_local(to) {
             let invalid = stanza
@@ -218,6 +224,7 @@ impl Bound {
                 .err();
             reject = reject.or(invalid);
         }
+
         let mut host = None;
         if !router.domains().is_empty() {
             stanza.remove_stanza_ids(|domain| router.is_local(domain));
@@ -227,11 +234,13 @@ impl Bound {
                 .filter(|it| it.local().is_none())
                 .and_then(|it| context.domains.get(&router, it.as_str()));
         }
+
         // A derivation must follow its request at once, and a stream has only one at a time.
         let is_metered = derivation.is_none() || stanza.sent_len() > PASSWORD_BYTES;
         let sender = (self.session, &self.account, &mut self.flood);
-        let turn = pace(context, &router, sender, &stanza, is_metered);
+        let reservation = pace(context, &router, sender, &stanza, is_metered);
         drop(router);
+
         match reject {
             Some(condition) => context.metrics.rejected(condition),
             None => {
@@ -246,26 +255,31 @@ impl Bound {
                 stanza.fill_in_uptime(domain, || context.started.elapsed().as_secs());
             }
         }
-        match (turn, &mut self.turn) {
+
+        match (reservation, &mut self.reservation) {
             (None, _) => {}
-            (Some((Turn::Now(more), _)), Turn::Now(held)) => held.merge(more),
-            (Some((turn, reason)), _) => {
+            (Some((Reservation::Granted(more), _)), Reservation::Granted(held)) => held.merge(more),
+            (Some((reservation, reason)), _) => {
+                // The stanzas that are already packed need not wait with this one.
                 self.submit(&context.proposals);
-                self.turn = turn;
+                self.reservation = reservation;
                 if let Some(reason) = reason {
                     context.metrics.paced(reason);
                 }
             }
         }
+
         let to = stanza.to.as_ref().map_or(to, Jid::domain);
         let before = self.packer.len();
         self.packer.push(&stanza, to, reject);
+
         // Its bytes on the stream were counted when they were read. A short stanza from a long
         // address is long in the log.
         let grown = (self.packer.len() - before).saturating_sub(stanza.sent_len() + FREE_BYTES);
         self.rate_limit.read(grown);
         self.rate_limit.took_stanza();
         self.overhead.refund(stanza.sent_len() + FREE_BYTES);
+
         if let Some(derivation) = derivation {
             self.submit(&context.proposals);
             self.deriving = Some(tokio::spawn(derivation));
@@ -273,15 +287,16 @@ impl Bound {
     }
 
     pub(super) fn submit(&mut self, proposals: &Proposals) {
-        if !self.packer.is_empty() && !self.turn.is_later() {
+        if !self.packer.is_empty() && !self.reservation.is_pending() {
             let stanzas = u64::from(self.packer.count());
             let bytes = self.packer.len() as u64;
             let (command, raw) = self.packer.finish(self.session, self.stream);
             trace::passed(Step::Checked, [&raw]);
             let request = proposals.push(command, raw);
             self.window
-                .submit(stanzas, bytes, request, self.turn.take());
+                .submit(stanzas, bytes, request, self.reservation.take());
         }
+
         if std::mem::take(&mut self.answers_again) {
             let session = self.session;
             let stream = self.stream;
@@ -291,6 +306,7 @@ impl Bound {
                 on: false,
             });
         }
+
         if let Some(upto) = self.acknowledge.take() {
             let acknowledge = Command::Acknowledge {
                 session: self.session,
@@ -300,12 +316,13 @@ impl Bound {
             let stanzas = upto - std::mem::replace(&mut self.acknowledged, upto).min(upto);
             // A peer that resumes its session says again what it has, so it sees nothing twice if
             // this node fails meanwhile.
-            match self.has_long_queue
+            if self.has_long_queue
                 && self.confirmation.mode() == Mode::Managed
                 && stanzas < FEW_STANZAS
             {
-                true => proposals.propose_idly(&acknowledge),
-                false => proposals.propose_lazily(&acknowledge),
+                proposals.propose_idly(&acknowledge);
+            } else {
+                proposals.propose_lazily(&acknowledge);
             }
         }
     }
@@ -336,32 +353,41 @@ impl Bound {
         });
     }
 
-    /// Waits for the turn of the last commands of a stream: if its session ends with it, all its
-    /// rooms are told.
-    pub(super) async fn last_turn(&mut self, context: &StreamContext, closed: bool) -> Permits {
+    /// Reserves permits for the last commands of a stream. If the session ends too, each of its
+    /// rooms broadcasts a presence.
+    pub(super) async fn reserve_for_detach(
+        &mut self,
+        context: &StreamContext,
+        closed: bool,
+    ) -> Permits {
         let lasts = !closed && self.can_resume();
-        let turns = async {
-            // The stream could otherwise wait for its own shares.
+        let reserving = async {
+            // The stream could otherwise wait for permits that it holds itself.
             self.window.release(&context.applied).await;
-            self.turn.come().await;
+            self.reservation.wait().await;
             self.submit(&context.proposals);
             self.window.release(&context.applied).await;
-            let fan_out = match lasts || self.ended {
-                true => 0,
-                false => context.applied.router().fan_out_of_leaving(&self.name),
+
+            let fan_out = if lasts || self.ended {
+                0
+            } else {
+                context.applied.router().fan_out_of_leaving(&self.name)
             };
-            if let Some(turn) = Turn::ask(&context.turns, "", Kind::Presence, fan_out, None) {
-                self.turn = turn;
-                self.turn.come().await;
+            if let Some(reservation) =
+                Reservation::request(&context.turns, "", Kind::Presence, fan_out, None)
+            {
+                self.reservation = reservation;
+                self.reservation.wait().await;
             }
         };
+
         let mut welcome = context.welcome.subscribe();
         tokio::select! {
-            () = turns => {}
-            // The node stops, or has no quorum, without which no turn comes.
+            () = reserving => {}
+            // The node stops, or has no quorum, without which no permit is released.
             _ = welcome.wait_for(|now| *now == Welcome::Shut) => {}
         }
-        self.turn.take()
+        self.reservation.take()
     }
 
     /// Whether neither a pause nor a full window keeps a further stanza from being read.
@@ -378,6 +404,6 @@ impl Bound {
 
     /// Whether reading pauses, since the peer is faster than it may be.
     pub(super) fn is_paced(&self) -> bool {
-        self.waits_until.is_some() || self.turn.is_later()
+        self.waits_until.is_some() || self.reservation.is_pending()
     }
 }

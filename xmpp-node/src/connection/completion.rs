@@ -40,8 +40,10 @@ impl Completer {
         if self.is_reading() {
             return None;
         }
+
         if self.lookup != item.lookup {
-            (self.lookup, self.has_failed) = (item.lookup, false);
+            self.lookup = item.lookup;
+            self.has_failed = false;
             self.rows = store.take_page(item.lookup);
         }
         if self.has_failed {
@@ -50,12 +52,14 @@ impl Completer {
         if let Some((_, Err(Failure::Unavailable))) = self.rows {
             self.unavailable_until = self.unavailable_until.max(session.queue.end());
         }
+
         loop {
             let rows = self.rows.as_ref().map(|(query, answer)| (query, answer));
             match item.complete(router, rows) {
                 Completion::Ready(stanza) => return Some(stanza),
                 Completion::Failed(error) => {
-                    (self.rows, self.has_failed) = (None, true);
+                    self.rows = None;
+                    self.has_failed = true;
                     return Some(error);
                 }
                 Completion::Needs(query) if position <= self.unavailable_until => {

@@ -97,9 +97,10 @@ pub(super) fn rates(context: &StreamContext, router: &Router, session: &Session)
                 .any(|account| account == session.name.bare_str())
         })
     };
-    match session.is_client() && !is_program() {
-        true => context.client_rates,
-        false => session.limits.into(),
+    if session.is_client() && !is_program() {
+        context.client_rates
+    } else {
+        session.limits.into()
     }
 }
 
@@ -143,7 +144,7 @@ pub struct StreamContext {
     /// The relays that clients are told of, unless their domain has its own.
     pub relays: Arc<Relays>,
     /// The streams that wait with a command for a large room.
-    pub turns: Arc<super::Turns>,
+    pub turns: Arc<super::FanOutLimiter>,
     /// Whether this node serves streams.
     pub welcome: watch::Sender<Welcome>,
     /// Delays after failed attempts to authenticate.
@@ -158,9 +159,10 @@ impl StreamContext {
     /// The timeouts of a client that has not said yet who it is.
     pub(crate) fn initial_timing(&self) -> ClientTiming {
         let router = self.applied.router();
-        match phones::is_chat_domain(&router, router.domain()) {
-            true => self.chat_timing,
-            false => self.client_timing,
+        if phones::is_chat_domain(&router, router.domain()) {
+            self.chat_timing
+        } else {
+            self.client_timing
         }
     }
 
@@ -208,7 +210,7 @@ impl StreamContext {
         );
     }
 
-    /// The same for a connection that has not logged in, and whose place another one needs.
+    /// The same for a connection that has not logged in, and whose permit another one needs.
     pub(crate) fn displace(&self, from: Source) {
         self.metrics.displaced();
         let detail = "limits.unauthenticated or limits.connections is reached; this connection was closed to make room for a connection from another address";
@@ -223,6 +225,7 @@ impl StreamContext {
             "the client requested the domain {asked:?}, but xmpp.domain is {}",
             self.server.domain
         );
+
         let further = self
             .applied
             .router()

@@ -51,6 +51,7 @@ pub(super) fn fill(
         if out.len() >= FILL_BYTES {
             break;
         }
+
         let Some(item) = completed(item, |it| complete(position + 1, it)) else {
             break;
         };
@@ -135,9 +136,10 @@ fn insert(router: &Router, session: &Session, item: &Item, is_late: bool, text: 
         router.domain()
     };
 
-    let by = match session.is_client() && router.level() >= Level::DEVICES {
-        true => archive::issuer(router, session, &item.stanza),
-        false => Some(domain),
+    let by = if session.is_client() && router.level() >= Level::DEVICES {
+        archive::issuer(router, session, &item.stanza)
+    } else {
+        Some(domain)
     };
     if let Some(by) = by {
         let id = router.stanza_id(item.index, item.offset);
@@ -149,6 +151,7 @@ fn insert(router: &Router, session: &Session, item: &Item, is_late: bool, text: 
                 .empty(),
         );
     }
+
     if is_late && !item.stanza.has_child("delay", ns::DELAY) {
         let stamp =
             jiff::Timestamp::from_millisecond(i64::try_from(item.stamp).unwrap_or(i64::MAX))

@@ -11,9 +11,9 @@ use tokio::time::Instant;
 use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_core::router::Limits;
 
-/// From each backlog on, which is a part of the limits of a queue: the time in which one sender may
-/// send as much as these limits. With the defaults, that is 140 kB or 83 stanzas a second, and then
-/// 9 kB or 5 stanzas.
+/// Pairs of a backlog, as a fraction of a queue's limits, and the time that one sender must then
+/// take to fill a whole queue. With the defaults, that is 140 kB or 83 stanzas a second, and then 9
+/// kB or 5 stanzas.
 const PACES: [(f64, Duration); 2] = [
     (0.5, Duration::from_secs(120)),
     (1.0, Duration::from_secs(1800)),
@@ -59,9 +59,11 @@ impl Flood {
         if !self.rooms.iter().any(|known| known == room) {
             self.rooms.push(room.to_owned());
         }
+
         if self.sent < STEP {
             return false;
         }
+
         let backlog = self
             .rooms
             .drain(..)
@@ -96,7 +98,8 @@ mod tests {
     /// each. The last of each hundred goes to a room without a backlog.
     fn seconds(bytes: usize, pause: u64, backlog: f64) -> u64 {
         let start = Instant::now();
-        let (mut flood, mut now) = (Flood::new(start), start);
+        let mut flood = Flood::new(start);
+        let mut now = start;
         for number in 1..=1000 {
             now += Duration::from_millis(pause);
             let room = if number % 100 == 0 { "quiet" } else { "hall" };

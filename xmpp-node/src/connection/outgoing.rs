@@ -8,12 +8,12 @@ use futures::poll;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use xmpp_base::observability::trace::{self, Step};
 
-/// The write buffer. Those who fill it see to its bounds. It has no memory once it is written.
+/// The write buffer. Its callers enforce the size limit. It frees its memory once it is written.
 #[derive(Debug, Default)]
 pub(crate) struct Outgoing {
     /// Bytes that the socket has not taken yet.
     pub(crate) bytes: BytesMut,
-    /// Set when a large stanza is appended, which needs a turn before it is written.
+    /// Set when a large stanza is appended, which must be paced before it is written.
     pub(super) has_large_stanza: bool,
     taken: u64,
 }
@@ -69,7 +69,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_written_buffer_has_no_memory() -> io::Result<()> {
-        let (mut out, mut socket) = (Outgoing::default(), Vec::new());
+        let mut out = Outgoing::default();
+        let mut socket = Vec::new();
         out.bytes.resize(100_000, b' ');
 
         assert!(out.put(&mut socket).await?);

@@ -40,7 +40,7 @@ use xmpp_replication::meter::LARGE_STANZA;
 use self::preparing::Prepared;
 use super::delivery::has_large_stanza;
 use super::session::ServedSession;
-use super::{ACCEPTANCE, Connection, StreamContext, Welcome, displaced};
+use super::{ACCEPTANCE_TIMEOUT, Connection, StreamContext, Welcome, displaced};
 
 /// A request, and where its outcome goes.
 pub(crate) type Exchange = (Request, Reply);
@@ -103,10 +103,10 @@ pub(crate) struct PolledStream {
     repeated: VecDeque<Exchange>,
     /// The number of the proposal that records the next response.
     recording: Option<u64>,
-    /// That of the last response with stanzas.
+    /// The receipt of the last response with stanzas.
     receipt: Receipt,
-    /// The fault in a request that has ended the session, and that request.
-    fault: Option<(Condition, Option<Reply>)>,
+    /// The error in a request that has ended the session, and that request.
+    fatal_request: Option<(Condition, Option<Reply>)>,
 }
 
 /// What a session needs until a resource is bound.
@@ -147,13 +147,15 @@ impl PolledStream {
         source: Source,
     ) -> Option<Self> {
         let mut connection = Connection::taking_over(Arc::clone(&context), id, source)?;
+
         let mut welcome = context.welcome.subscribe();
-        while !connection.finished && matches!(connection.session, ServedSession::Asked(_)) {
+        while !connection.finished && matches!(connection.session, ServedSession::Requested(_)) {
             tokio::select! {
                 () = connection.session.changed() => connection.observe(),
                 _ = welcome.wait_for(|now| *now == Welcome::Shut) => break,
             }
         }
+
         let progress = connection.with_session(|_, session| {
             let polling = session.polling.as_ref()?;
             let skip = session.accepted.saturating_sub(polling.accepted);
@@ -163,6 +165,7 @@ impl PolledStream {
             connection.detach();
             return None;
         };
+
         let mut stream = Self::new(connection, id, rid.saturating_add(1), wait);
         stream.skip = skip;
         Some(stream)
@@ -183,7 +186,7 @@ impl PolledStream {
             repeated: VecDeque::new(),
             recording: None,
             receipt: Receipt::default(),
-            fault: None,
+            fatal_request: None,
         }
     }
 
@@ -198,6 +201,7 @@ impl PolledStream {
             if self.connection.finished {
                 break;
             }
+
             let Connection {
                 session, pending, ..
             } = &mut *self.connection;
@@ -213,7 +217,7 @@ impl PolledStream {
                 }
                 () = session.changed() => {}
                 () = self.prepared.read() => {}
-                done = pending.done() => self.connection.go_on(done),
+                done = pending.done() => self.connection.continue_authentication(done),
                 _ = welcome.changed() => {}
                 () = displaced(unauthenticated) => {
                     self.connection.context.displace(self.connection.source);
@@ -221,19 +225,21 @@ impl PolledStream {
                 }
                 () = sleep_until(deadline) => {}
             }
+
             let connection = &mut *self.connection;
             is_large |= connection.with_session(|_, it| has_large_stanza(it, it.queue.confirmed()))
                 == Some(true);
-            if is_large && connection.takes_turns() {
-                Box::pin(connection.bulk_turn()).await;
+            if is_large && connection.paces_large_stanzas() {
+                Box::pin(connection.pace_large_stanza()).await;
             }
         }
+
         let outcome = Box::pin(self.end()).await;
         inbox.close();
         let late = std::iter::from_fn(|| inbox.try_recv().ok());
         let late = late.chain(self.repeated).map(|(_, reply)| reply);
-        let faulty = self.fault.and_then(|(_, reply)| reply);
-        for reply in self.requests.into_replies().chain(faulty).chain(late) {
+        let fatal = self.fatal_request.and_then(|(_, reply)| reply);
+        for reply in self.requests.into_replies().chain(fatal).chain(late) {
             outcome.clone().send(reply);
         }
     }
@@ -245,7 +251,7 @@ impl PolledStream {
             Arrival::Repeated(request, reply) => self.repeat(request, reply),
             Arrival::Stale(reply) => Outcome::terminal(Condition::ItemNotFound).send(reply),
             Arrival::Fatal(condition, reply) => {
-                self.fault = Some((condition, Some(reply)));
+                self.fatal_request = Some((condition, Some(reply)));
                 self.close(StreamCondition::PolicyViolation);
             }
         }
@@ -255,6 +261,7 @@ impl PolledStream {
     fn advance(&mut self) -> Instant {
         self.connection.observe();
         let now = self.now();
+
         // A response may let the next request be read.
         while !self.connection.finished {
             self.prepare();
@@ -264,16 +271,19 @@ impl PolledStream {
                 break;
             }
         }
+
         for reply in self.requests.overdue(now) {
             Outcome::Unavailable.send(reply);
         }
+
         let connection = &self.connection;
         let negotiation = (!connection.machine.is_established()).then_some(connection.negotiate_by);
         let paced = match &connection.session {
             ServedSession::Bound(bound) => bound.waits_until,
-            ServedSession::Nothing | ServedSession::Asked(_) => None,
+            ServedSession::Unbound | ServedSession::Requested(_) => None,
         };
         let requests = self.requests.deadline(now).map(|at| connection.start + at);
+
         if self.requests.is_abandoned(now) || negotiation.is_some_and(|by| Instant::now() >= by) {
             self.close(StreamCondition::ConnectionTimeout);
         }
@@ -288,21 +298,24 @@ impl PolledStream {
         let context = Arc::clone(&connection.context);
         connection.log_end();
         let error = connection.machine.error();
+        // A session outlives the shutdown of its node, because another node can take it over.
         let ends = error != Some(StreamCondition::SystemShutdown);
         connection.closed_by_peer = ends;
-        let share = match &mut connection.session {
-            ServedSession::Bound(bound) => bound.last_turn(&context, ends).await,
-            ServedSession::Nothing | ServedSession::Asked(_) => {
+
+        let permits = match &mut connection.session {
+            ServedSession::Bound(bound) => bound.reserve_for_detach(&context, ends).await,
+            ServedSession::Unbound | ServedSession::Requested(_) => {
                 xmpp_replication::meter::Permits::default()
             }
         };
-        if let Some(request) = connection.detach().filter(|_| ends || !share.is_empty()) {
-            let _ = timeout(ACCEPTANCE, context.applied.wait_for(request)).await;
+        if let Some(request) = connection.detach().filter(|_| ends || !permits.is_empty()) {
+            let _ = timeout(ACCEPTANCE_TIMEOUT, context.applied.wait_for(request)).await;
         }
+
         if !ends || context.applied.router().session(self.id).is_some() {
             return Outcome::Moved;
         }
-        match &self.fault {
+        match &self.fatal_request {
             Some((condition, _)) => Outcome::terminal(*condition),
             None => Outcome::Body(bosh::terminate(
                 error.map(Into::into),

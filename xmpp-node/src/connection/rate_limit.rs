@@ -17,7 +17,7 @@ use xmpp_core::router::BridgeLimits;
 /// How far a stream may be ahead of its rate.
 const BURST: Duration = Duration::from_secs(1);
 /// The shortest wait: a shorter one is not worth a timer.
-const LEAST: Duration = Duration::from_millis(1);
+const MIN_WAIT: Duration = Duration::from_millis(1);
 
 /// What a stream may send in a second. 0: without a limit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -80,13 +80,13 @@ impl RateLimit {
         self.rates.stanzas_per_second > 0 || self.rates.bytes_per_second > 0
     }
 
-    /// So many bytes of the stream were read, stanzas or not.
+    /// Charges bytes that were read, whether or not they belong to stanzas.
     pub(crate) fn read(&mut self, bytes: usize) {
         let cost = cost(bytes as u64, self.rates.bytes_per_second);
         self.bytes.take(cost, self.at);
     }
 
-    /// So many of the bytes that were read do not count.
+    /// Refunds bytes that were charged but do not count.
     pub(crate) fn refund(&mut self, bytes: usize) {
         let cost = cost(bytes as u64, self.rates.bytes_per_second);
         self.bytes.refund(cost, self.at);
@@ -104,7 +104,7 @@ impl RateLimit {
 
         let wait = |bucket: &TokenBucket| bucket.wait(Duration::ZERO, BURST, now);
         let wait = wait(&self.stanzas).max(wait(&self.bytes));
-        (!wait.is_zero()).then(|| now + wait.max(LEAST))
+        (!wait.is_zero()).then(|| now + wait.max(MIN_WAIT))
     }
 }
 
@@ -122,7 +122,8 @@ mod tests {
     fn read(rates: Rates, bytes: usize, seconds: u64) -> u32 {
         let start = Instant::now();
         let mut limit = RateLimit::new(rates, start);
-        let (mut now, mut count) = (start, 0);
+        let mut now = start;
+        let mut count = 0;
         let end = start + Duration::from_secs(seconds);
         while now < end && count < 1_000_000 {
             match limit.waits_until(now) {

@@ -1,7 +1,7 @@
 //! Ends a stream because its node stops or drains.
 //!
 //! A peer with a resumable session sends its unacknowledged stanzas again, so its stream ends at
-//! once. Any other peer takes what it has written for sent, so the node takes two steps:
+//! once. Any other peer assumes that what it has written has arrived, so the node takes two steps:
 //!
 //! 1. It reads the peer's backlog. Once the peer is told, it connects elsewhere, and its new stream
 //!    takes the session from this one.
@@ -99,23 +99,25 @@ impl Connection {
     /// Ends the step whose time is over.
     pub(super) fn tick_stop(&mut self, now: Instant) {
         if self.stop.is_some_and(|it| it.deadline() <= now) {
-            match self.lingers() {
-                true => self.finished = true,
-                false => self.linger(),
+            if self.lingers() {
+                self.finished = true;
+            } else {
+                self.linger();
             }
         }
     }
 
     fn linger(&mut self) {
-        let (Some(stop), ServedSession::Bound(bound), false) =
-            (&mut self.stop, &mut self.session, self.finished)
-        else {
+        if self.finished {
+            return;
+        }
+        let (Some(stop), ServedSession::Bound(bound)) = (&mut self.stop, &mut self.session) else {
             return;
         };
 
         // What the peer confirms now is not sent to it again.
         if bound.confirmation.written() > bound.confirmation.confirmed() && !bound.enabling {
-            bound.ask_for_life(&self.context, self.start, &mut self.out);
+            bound.send_probe(&self.context, self.start, &mut self.out);
         }
 
         stop.heard_at = Some(Instant::now());

@@ -1,5 +1,5 @@
-//! What a bound session writes to its stream: the stanzas of its queue, and the questions by which
-//! the peer confirms them or shows that it is alive.
+//! What a bound session writes to its stream: the stanzas of its queue, and the pings and `<r/>`
+//! requests by which the peer confirms them or shows that it is alive.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -48,6 +48,7 @@ impl Bound {
         if !self.writes(context) {
             return;
         }
+
         if self.more && out.len() < delivery::FILL_BYTES {
             let router = context.applied.router();
             // What the queue got after another stream took over is for that one.
@@ -66,12 +67,14 @@ impl Bound {
                         completer.complete((&context.store, &router, session), position, item)
                     },
                 );
+
                 out.has_large_stanza |= has_large_stanza;
                 self.more = position < session.queue.end();
                 self.completer.take_if(|_| !self.more);
-                let confirmed = match may_stay_queued(&router, session, cursor..position) {
-                    true => self.confirmation.wrote_presences(position),
-                    false => self.confirmation.wrote(position),
+                let confirmed = if may_stay_queued(&router, session, cursor..position) {
+                    self.confirmation.wrote_presences(position)
+                } else {
+                    self.confirmation.wrote(position)
                 };
                 drop(router);
                 self.acknowledge = confirmed.or(self.acknowledge);
@@ -85,6 +88,7 @@ impl Bound {
                 return;
             }
         }
+
         let server = own_domain(&self.name, context);
         let peer = &self.address;
         self.confirmation
@@ -93,11 +97,12 @@ impl Bound {
         self.confirmation
             .ask(start.elapsed(), server, peer, &mut out.bytes);
         self.asked(before, out);
+
         // If delivery counts as soon as something is written, the lines above confirmed it.
         self.submit(&context.proposals);
     }
 
-    pub(super) fn ask_for_life(
+    pub(super) fn send_probe(
         &mut self,
         context: &StreamContext,
         start: Instant,
@@ -113,16 +118,16 @@ impl Bound {
         self.asked(before, out);
     }
 
-    /// Notes where a question ends that was appended to `out`.
+    /// Notes where a ping or `<r/>` ends that was appended to `out`.
     fn asked(&mut self, before: usize, out: &Outgoing) {
         if out.len() > before {
-            self.question_end = Some(out.end());
+            self.probe_end = Some(out.end());
         }
     }
 
     /// The socket took everything up to `position` of the stream.
     pub(super) fn taken_by_socket(&mut self, position: u64, start: Instant) {
-        if self.question_end.take_if(|end| *end <= position).is_some() {
+        if self.probe_end.take_if(|end| *end <= position).is_some() {
             self.confirmation.sent(start.elapsed());
         }
     }

@@ -112,6 +112,7 @@ impl Host for Federation {
 }
 
 impl Links {
+    /// Creates the links of a node. None connects before [`Self::run`] is polled.
     pub fn new(federation: Arc<Federation>, network: Arc<dyn Network>) -> Arc<Self> {
         let context = Arc::clone(&federation.context);
         Arc::new(Self {
@@ -151,6 +152,7 @@ impl Links {
             // The route may still need a link.
             return sleep(claims::RANK_DELAY).await;
         };
+
         let names = attachment
             .session(&self.applied.router())
             .and_then(|session| {
@@ -167,6 +169,7 @@ impl Links {
         let local = local.as_str();
         let remote = remote.as_str();
         let pair = Pair { local, remote };
+
         let deadline = Instant::now() + ATTEMPT_TIMEOUT;
         let settings = self.dial_settings(remote);
         let opened = Notify::new();
@@ -183,11 +186,13 @@ impl Links {
             drop(slot);
             std::future::pending().await
         };
+
         let dialled = tokio::select! {
             dialled = connecting => dialled,
             () = displaced => Err(Failure::new(LinkFault::Connect, DISPLACED)),
             () = attachment.ended() => return,
         };
+
         let (end, written) = match dialled {
             Ok(Dialled {
                 stream,
@@ -205,23 +210,25 @@ impl Links {
             }
             Err(failure) => (End::Failed(failure.cause, failure.detail), 0),
         };
+
         match end {
             End::Failed(cause, error) => {
-                match has_failed {
-                    true => debug!(
+                if has_failed {
+                    debug!(
                         local,
                         remote,
                         cause = cause.as_str(),
                         error,
                         "outgoing link failed again"
-                    ),
-                    false => info!(
+                    );
+                } else {
+                    info!(
                         local,
                         remote,
                         cause = cause.as_str(),
                         error,
                         "outgoing link failed"
-                    ),
+                    );
                 }
                 attachment.fail(cause, error, written);
             }
@@ -232,7 +239,8 @@ impl Links {
     /// A hash of the settings that decide where a link to this domain leads, and whether that
     /// server is trusted.
     fn dial_settings(&self, remote: &str) -> u64 {
-        let (router, mut hasher) = (self.applied.router(), DefaultHasher::new());
+        let router = self.applied.router();
+        let mut hasher = DefaultHasher::new();
         let settings = federation::settings(&router);
         let address = settings.addresses.get(remote);
         let address = address.map(|it| (&it.host, it.port, it.direct_tls));

@@ -54,7 +54,7 @@ const KEEPALIVE: Duration = Duration::from_secs(25);
 pub(super) async fn serve_stream(
     upgraded: Upgraded,
     token: Option<String>,
-    (_place, unauthenticated): (ConnectionPermit, Unauthenticated),
+    (_permit, unauthenticated): (ConnectionPermit, Unauthenticated),
     context: Arc<StreamContext>,
     handshake: Duration,
 ) {
@@ -62,18 +62,21 @@ pub(super) async fn serve_stream(
         () = unauthenticated.placed() => {}
         () = unauthenticated.displaced() => return context.displace(unauthenticated.source()),
     }
+
     // A proxy may have opened the connection long before a browser needed it.
     let authenticate_by = Instant::now() + handshake;
-    let most = context.limits.framer.max_stanza_bytes + SLACK;
-    let at_first = context.limits.before_authentication().max_stanza_bytes + SLACK;
-    let now: SizeLimit = Arc::new(AtomicUsize::new(at_first));
-    let socket = Gauge::new(TokioIo::new(upgraded), Arc::clone(&now));
+
+    let full_limit = context.limits.framer.max_stanza_bytes + SLACK;
+    let initial_limit = context.limits.before_authentication().max_stanza_bytes + SLACK;
+    let size_limit: SizeLimit = Arc::new(AtomicUsize::new(initial_limit));
+    let socket = Gauge::new(TokioIo::new(upgraded), Arc::clone(&size_limit));
     let config = WebSocketConfig::default()
         .read_buffer_size(4096)
         .write_buffer_size(BUFFER_BYTES)
-        .max_message_size(Some(most))
-        .max_frame_size(Some(most));
+        .max_message_size(Some(full_limit))
+        .max_frame_size(Some(full_limit));
     let socket = Messages::new(socket, config);
+
     let (near, far) = Pipe::pair(BUFFER_BYTES);
     // A proxy may end TLS, so the channel says nothing about the client.
     let channel = Channel::default();
@@ -88,8 +91,9 @@ pub(super) async fn serve_stream(
         unauthenticated,
         authenticate_by,
     );
+
     let mut translation = Box::pin(translate(socket, far, || {
-        now.store(most, Ordering::Relaxed)
+        size_limit.store(full_limit, Ordering::Relaxed)
     }));
     let mut stream = pin!(stream);
     tokio::select! {
@@ -107,17 +111,19 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
     let (mut sink, mut source) = socket.split();
     let (mut reader, mut writer) = split(stream);
     // What is wrong with a message that no stream can answer (RFC 6455, 7.4.1).
-    let fault = OnceLock::new();
+    let error_code = OnceLock::new();
     let (pinged, mut pings) = mpsc::channel(1);
+
     let incoming = async {
         while let Some(message) = source.next().await {
             let message = match message {
                 Ok(message) => message,
                 Err(error) => {
-                    let _ = fault.set(close_code(&error));
+                    let _ = error_code.set(close_code(&error));
                     break;
                 }
             };
+
             let text = match &message {
                 Message::Text(text) => to_stream(text),
                 // The library answers pings, and would keep any number of answers. So wait until
@@ -128,7 +134,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
                 }
                 Message::Pong(_) | Message::Frame(_) => continue,
                 Message::Binary(_) => {
-                    let _ = fault.set(CloseCode::Unsupported);
+                    let _ = error_code.set(CloseCode::Unsupported);
                     break;
                 }
                 Message::Close(_) => break,
@@ -140,6 +146,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
         // Without its closing tag the stream has ended by accident, and its session can be resumed.
         let _ = writer.shutdown().await;
     };
+
     let outgoing = async {
         let mut framer = Framer::for_output();
         // Without its closing tag the stream was ended so that the browser resumes its session
@@ -169,7 +176,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
                     }
                     tokio::select! {
                         read = connection::receive(&mut reader, &mut framer) => if matches!(read, Ok(0) | Err(_)) {
-                            break Some(*fault.get().unwrap_or(&ending));
+                            break Some(*error_code.get().unwrap_or(&ending));
                         },
                         Some(()) = pings.recv() => {}
                         () = sleep(KEEPALIVE) => if sink.feed(Message::Ping(Bytes::new())).await.is_err() {
@@ -184,6 +191,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
                 }
             }
         };
+
         if let Some(code) = code {
             let frame = CloseFrame {
                 code,
@@ -194,6 +202,7 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
         // If the browser has closed first, the library has an answer ready instead.
         let _ = timeout(CLOSE_TIMEOUT, sink.flush()).await;
     };
+
     let mut incoming = Box::pin(incoming);
     let mut outgoing = Box::pin(outgoing);
     tokio::select! {

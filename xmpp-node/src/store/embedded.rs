@@ -120,6 +120,7 @@ impl Embedded {
         if old.is_some() && old == fs::canonicalize(target).ok() {
             return Ok(());
         }
+
         if let Some(old) = old.as_ref().filter(|_| !target.join(Sqlite::FILE).exists()) {
             info!(from = %old.display(), to = %target.display(), "moving the store");
             let part = target.with_extension("part");
@@ -132,13 +133,16 @@ impl Embedded {
             fs::rename(&part, target)?;
             sync_parent(target)?;
         }
+
         create(target)?;
         if let Some(old) = &old {
             require_copy(old, target)?;
         }
+
         old.map_or(Ok(()), fs::remove_dir_all)?;
         absent_is_fine(fs::remove_file(&self.dir))?;
         symlink(target, &self.dir)?;
+
         let neighbours = fs::read_dir(target.parent().unwrap_or(target))?.flatten();
         for other in neighbours.filter(|it| {
             it.file_name().to_string_lossy().starts_with(STORE_PREFIX) && it.path() != *target
@@ -287,7 +291,8 @@ mod tests {
             tempfile::tempdir()?,
             tempfile::tempdir()?,
         ];
-        let (node, name) = (node.path(), format!("{STORE_PREFIX}1"));
+        let node = node.path();
+        let name = format!("{STORE_PREFIX}1");
         store(node, None, 1).accept_gap(
             "c",
             Gap {
@@ -310,7 +315,8 @@ mod tests {
     #[test]
     fn a_store_moves_to_another_volume_and_shares_the_fate_of_its_node() -> anyhow::Result<()> {
         let [node, volume] = [tempfile::tempdir()?, tempfile::tempdir()?];
-        let (node, volume) = (node.path(), volume.path());
+        let node = node.path();
+        let volume = volume.path();
         store(node, None, 1).accept_gap(
             "c",
             Gap {

@@ -20,14 +20,14 @@ use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_store::{Database, Epoch, Error, Shared};
 use zeroize::Zeroizing;
 
-use super::backend::{Backend, Place, Server};
+use super::backend::{Backend, Location, Server};
 use super::{CATCH_UP, SLOW, Store, blocking};
 
 /// How long the journal keeps what a server has committed, while it has space. So a standby that
 /// takes over gets the last commits again.
 const KEPT: Duration = Duration::from_secs(10);
-/// How the cause in the status of a complete store begins if the target of a move does not do its
-/// work.
+/// How the cause in the status of a complete store begins if the target of a move is stalled. Other
+/// members match this released text, so never reword it.
 pub(super) const WAITS: &str = "the move waits: ";
 /// What a sealed login is bound to. No bridge or user has this name.
 const LABEL: &str = "the store's database";
@@ -230,6 +230,7 @@ impl Store {
         if known.bytes == *wanted.borrow() {
             return known;
         }
+
         let cluster = self.applied.router().cluster().to_owned();
         let bytes = wanted.borrow().clone();
         let external = |server: &Server| {
@@ -252,18 +253,20 @@ impl Store {
                     })
                 })
         };
+
         let backend = Backend::decode(&bytes);
         let plan = Arc::new(Plan {
             present: backend.present.server().map(external),
             target: backend
                 .target
                 .as_ref()
-                .and_then(Place::server)
+                .and_then(Location::server)
                 .map(external),
             former: backend.former.iter().map(external).collect(),
             backend,
             bytes,
         });
+
         // What was given up for one move is not given up for the next.
         self.shared.lock().waived = 0;
         // All callers must share one view of each database.
@@ -314,12 +317,11 @@ impl Store {
             ),
             (None, None) => (None, None),
         };
+
         let mut status = StoreStatus { moving, ..embedded };
         if let Some(present) = &plan.present {
-            let (obstacle, trimmed) = (
-                present.obstacle(),
-                journal(&self.applied.router()).trimmed(),
-            );
+            let obstacle = present.obstacle();
+            let trimmed = journal(&self.applied.router()).trimmed();
             status.backend = StoreBackend::Postgresql;
             // The leader has seen what it has dropped, which may be later than this node's last
             // look.
@@ -330,6 +332,7 @@ impl Store {
             (status.state, status.cause) =
                 obstacle.map_or((StoreState::Complete, None), |it| (it.0, Some(it.1)));
         }
+
         if status.state == StoreState::Complete {
             let left = plan
                 .former

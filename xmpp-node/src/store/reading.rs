@@ -70,6 +70,7 @@ impl Store {
                 sleep(RETRY).await;
             }
         };
+
         let (by, answer) = timeout_at(end, attempts)
             .await
             .unwrap_or(("", Err(Failure::Unavailable)));
@@ -93,6 +94,7 @@ impl Store {
             _ if query.limit == 0 || query.peer.is_some() => &self.lanes.scans,
             _ => &self.lanes.pages,
         };
+
         let attempt = async {
             let external = self.plan().present.clone();
             let unwritten = match &external {
@@ -114,6 +116,7 @@ impl Store {
                     None
                 }
             };
+
             let query = query.clone();
             self.read(external, lane, move |database| match unwritten {
                 Some(unwritten) => database.query_with(&unwritten, &query),
@@ -121,6 +124,7 @@ impl Store {
             })
             .await
         };
+
         let answer = timeout(ATTEMPT, attempt).await.ok()??;
         // A plain page runs out of time only if the machine stalls, so another attempt is
         // worthwhile.
@@ -131,7 +135,10 @@ impl Store {
 
     /// Whether the store is full, but lacks no record of this collection up to `cursor`.
     fn is_spared(&self, collection: Collection, cursor: u64) -> bool {
-        let (erased, written) = (self.shared.lock().erased_ahead, *self.written.borrow());
+        let (erased, written) = {
+            let shared = self.shared.lock();
+            (shared.erased_ahead, *self.written.borrow())
+        };
         erased.is_some_and(|erased| {
             journal(&self.applied.router()).spares(collection, (written, cursor), erased)
         })
@@ -139,7 +146,10 @@ impl Store {
 
     /// What a full store lacks of this collection, if the journal has it all.
     fn unwritten(&self, collection: Collection, cursor: u64) -> Option<Batch> {
-        let (is_full, after) = (self.shared.lock().is_full(), *self.written.borrow());
+        let (is_full, after) = {
+            let shared = self.shared.lock();
+            (shared.is_full(), *self.written.borrow())
+        };
         let router = self.applied.router();
         let journal = journal(&router);
         (is_full && journal.trimmed() <= after && cursor <= journal.last()).then(|| Batch {

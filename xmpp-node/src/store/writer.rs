@@ -60,6 +60,7 @@ pub(super) async fn run(store: &Store) {
         store.await_embedded().await;
         let served = async { Writer::open(store).await?.serve().await };
         let Err(error) = served.await else { continue };
+
         let state = if matches!(error, Error::Full(_)) {
             StoreState::Full
         } else {
@@ -71,6 +72,7 @@ pub(super) async fn run(store: &Store) {
         if let Error::Damaged(_) | Error::Foreign(_) = error {
             store.note_damage(&error);
         }
+
         // Closing may wait for the disk.
         let database = store.shared.lock().database.take();
         let _ = store
@@ -79,6 +81,7 @@ pub(super) async fn run(store: &Store) {
                 Ok(())
             })
             .await;
+
         if store.is_replaceable() {
             let embedded = store.embedded.clone();
             match store.work(move || embedded.set_aside()).await {
@@ -86,7 +89,8 @@ pub(super) async fn run(store: &Store) {
                     warn!("moved the damaged store aside; rebuilding the store");
                     store.written.send_replace(0);
                     let mut shared = store.shared.lock();
-                    (shared.damage, shared.synced) = (None, 0);
+                    shared.damage = None;
+                    shared.synced = 0;
                     shared.bad_rows.clear();
                     continue;
                 }
@@ -99,20 +103,21 @@ pub(super) async fn run(store: &Store) {
 
 impl<'a> Writer<'a> {
     async fn open(store: &'a Store) -> Result<Self, Error> {
-        let (embedded, cluster) = (
-            store.embedded.clone(),
-            store.applied.router().cluster().to_owned(),
-        );
+        let embedded = store.embedded.clone();
+        let cluster = store.applied.router().cluster().to_owned();
         let opened = store.work(move || {
             let database = embedded.open(&cluster)?;
             // The last process may have written more than it has synced.
             Ok((database.sync()?, database.bytes()?, database))
         });
         let (written, bytes, database) = opened.await?;
+
         let mut shared = store.shared.lock();
-        (shared.database, shared.synced, shared.bytes) =
-            (Some(Arc::clone(&database)), written, bytes);
+        shared.database = Some(Arc::clone(&database));
+        shared.synced = written;
+        shared.bytes = bytes;
         store.written.send_replace(written);
+
         let now = Instant::now();
         Ok(Self {
             store,
@@ -130,22 +135,24 @@ impl<'a> Writer<'a> {
     /// Ends when the rows have moved to another database.
     async fn serve(&mut self) -> Result<(), Error> {
         while self.store.plan().backend.has_embedded() {
-            self.turn().await?;
+            self.step().await?;
         }
         Ok(())
     }
 
-    async fn turn(&mut self) -> Result<(), Error> {
+    async fn step(&mut self) -> Result<(), Error> {
         if self.store.is_replaceable() {
             return Err(Error::Damaged(
                 self.store.shared.lock().damage.clone().unwrap_or_default(),
             ));
         }
+
         let began = Instant::now();
-        // A purge takes many turns, and each batch would be copied from the journal in vain.
-        let next = match self.is_still_full().await {
-            true => None,
-            false => Some(self.store.next_batch(self.written)),
+        // A purge takes many steps, and each batch would be copied from the journal in vain.
+        let next = if self.is_still_full().await {
+            None
+        } else {
+            Some(self.store.next_batch(self.written))
         };
         let mut has_more = match next {
             None => false,
@@ -161,6 +168,7 @@ impl<'a> Writer<'a> {
             }
             Some(Err(trimmed)) => self.fill(trimmed).await?,
         };
+
         has_more |= self.erase_ahead().await?;
         self.mend().await?;
         if self.synced.0 < self.written && self.is_sync_due(began) {
@@ -170,6 +178,7 @@ impl<'a> Writer<'a> {
             self.purge().await?;
         }
         self.index().await?;
+
         if !has_more {
             self.wait().await;
         }
@@ -191,6 +200,7 @@ impl<'a> Writer<'a> {
         if batch.through <= self.written {
             return Ok(true);
         }
+
         let erases = batch
             .records
             .iter()
@@ -212,6 +222,7 @@ impl<'a> Writer<'a> {
             }
             Err(error) => return Err(error),
         }
+
         self.store.shared.lock().erased_ahead = None;
         self.store.written.send_replace(self.written);
         self.indexing.note_change();
@@ -245,7 +256,8 @@ impl<'a> Writer<'a> {
             .await?;
         self.synced = (synced, began);
         let mut shared = self.store.shared.lock();
-        (shared.synced, shared.bytes) = (synced, bytes);
+        shared.synced = synced;
+        shared.bytes = bytes;
         Ok(())
     }
 
@@ -296,6 +308,7 @@ impl<'a> Writer<'a> {
                 shared.damage.is_some() || !shared.bad_rows.is_empty(),
             )
         };
+
         let records = async {
             if self.synced.0 == self.written && !is_hindered && !is_damaged {
                 // The sender lives as long as the store.
@@ -314,6 +327,7 @@ impl<'a> Writer<'a> {
                 ticks::next(PERIOD).await;
             }
         };
+
         tokio::select! {
             () = records => {}
             () = self.store.hurry.notified() => {}

@@ -38,7 +38,7 @@ pub(super) enum Proof {
     Uncertified,
     /// Too many attempts before failed, so nothing was compared. The next attempt may come after
     /// this time.
-    TooEarly(Duration),
+    Throttled(Duration),
 }
 
 /// A handshake to check.
@@ -78,9 +78,10 @@ fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) ->
     // One lock from the check to the count, or each thread would allow a further guess.
     let mut throttle = context.throttle.lock();
     let now = Instant::now();
-    let allowed = match caught_up {
-        true => Ok(()),
-        false => throttle.check(source, domain, now),
+    let allowed = if caught_up {
+        Ok(())
+    } else {
+        throttle.check(source, domain, now)
     };
     let proof = match allowed.map(|()| compare(context, handshake)) {
         Ok(Some(generation)) if handshake.is_certified(context) => {
@@ -98,9 +99,10 @@ fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) ->
             return None;
         }
         Ok(None) => Proof::Wrong,
-        Err(wait) => Proof::TooEarly(wait),
+        Err(wait) => Proof::Throttled(wait),
     };
     drop(throttle);
+
     // The peer gets the same answer for all reasons. Administrators see the reason in the status.
     let known = || context.applied.router().bridge(domain).is_some();
     let reason = match proof {
@@ -108,15 +110,16 @@ fn check(context: &StreamContext, handshake: &Handshake<'_>, caught_up: bool) ->
         _ if !known() => Some(RefusalReason::UnknownBridge),
         Proof::Wrong => Some(RefusalReason::WrongSecret),
         Proof::Uncertified => Some(RefusalReason::WrongCertificate),
-        Proof::TooEarly(_) => Some(RefusalReason::TooManyFailures),
+        Proof::Throttled(_) => Some(RefusalReason::TooManyFailures),
     };
     if let Some(reason) = reason {
         context.refusals.refused(domain, reason, source);
     }
+
     context.metrics.handshake(match proof {
         Proof::Right(_) => Outcome::Proved,
         Proof::Wrong | Proof::Uncertified => Outcome::Failed,
-        Proof::TooEarly(_) => Outcome::Throttled,
+        Proof::Throttled(_) => Outcome::Throttled,
     });
     Some(proof)
 }
@@ -136,6 +139,7 @@ fn compare(context: &StreamContext, handshake: &Handshake<'_>) -> Option<u32> {
         .bridge(domain)
         .map(|bridge| bridge.secrets.clone())
         .unwrap_or_default();
+
     let mut found = None;
     for at in 0..SECRETS.max(secrets.len()) {
         let secret = secrets.get(at);

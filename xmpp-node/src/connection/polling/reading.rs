@@ -18,11 +18,13 @@ impl PolledStream {
         let is_exhausted = self.begin() && self.frames();
         let connection = &mut *self.connection;
         connection.session.submit(&connection.context.proposals);
+
         if let Some(login) = self.login.as_mut().filter(|_| connection.authenticated)
             && login.unauthenticated.take().is_some()
         {
             connection.negotiate_by = Instant::now() + login.handshake;
         }
+
         let Some((rid, purpose)) = self.reading.take_if(|_| is_exhausted) else {
             return false;
         };
@@ -43,11 +45,14 @@ impl PolledStream {
         if self.reading.is_some() {
             return true;
         }
-        let may = self.connection.reads();
-        let Some(request) = may.then(|| self.requests.begin()).flatten() else {
+        if !self.connection.may_read() {
+            return false;
+        }
+        let Some(request) = self.requests.begin() else {
             return false;
         };
         self.reading = Some((request.rid, request.purpose));
+
         let text = match (request.purpose, &self.login) {
             (Purpose::Open, Some(login)) => &login.creation.header,
             (Purpose::Open, None) => {
@@ -56,22 +61,25 @@ impl PolledStream {
             }
             (Purpose::Exchange | Purpose::Terminate | Purpose::Fault(_), _) => &request.payload,
         };
+
         let connection = &mut *self.connection;
         connection
             .framer
             .buffer()
             .extend_from_slice(text.as_bytes());
         // An empty request costs a command in the log, too.
-        if let (true, ServedSession::Bound(bound)) = (text.is_empty(), &mut connection.session) {
+        if text.is_empty()
+            && let ServedSession::Bound(bound) = &mut connection.session
+        {
             bound.rate_limit.took_stanza();
         }
         true
     }
 
     /// Passes frames to the stream machine while it takes them. Returns whether there are no more,
-    /// and no stanza waits for its turn.
+    /// and no stanza waits for its reservation.
     fn frames(&mut self) -> bool {
-        while self.connection.reads() {
+        while self.connection.may_read() {
             let connection = &mut *self.connection;
             let before = connection.framer.buffer().len();
             let next = connection.framer.next_frame();
@@ -88,6 +96,7 @@ impl PolledStream {
                 connection.session.submit(&connection.context.proposals);
             }
         }
+
         // Only responses empty this buffer, and the request gets none before it is read.
         if self.connection.out.len() > UNREAD_BYTES {
             self.close(StreamCondition::PolicyViolation);
@@ -105,6 +114,7 @@ impl PolledStream {
         if self.skip == 0 {
             return connection.input(Input::Frame(frame));
         }
+
         // Only the machine knows which elements are stanzas for the log.
         let mut actions = Vec::new();
         connection.machine.handle(Input::Frame(frame), &mut actions);
@@ -122,6 +132,7 @@ impl PolledStream {
         self.skip = 0;
         let connection = &mut *self.connection;
         connection.framer.release();
+
         let written = std::mem::take(&mut connection.out.bytes);
         if !written.is_empty() {
             let login = self.login.as_deref_mut();
@@ -132,6 +143,7 @@ impl PolledStream {
             self.written.push_back((rid, response));
         }
         self.written.retain(|(of, _)| rid - of <= OPEN_REQUESTS);
+
         let ServedSession::Bound(bound) = &mut connection.session else {
             return;
         };
@@ -139,6 +151,7 @@ impl PolledStream {
         let stream = bound.stream;
         let wait = self.wait;
         let proposals = &connection.context.proposals;
+
         if self.login.take().is_some() {
             // A client notices a silent node only when a request has had its time.
             let seconds = u32::from(wait) + INACTIVITY.as_secs() as u32;
@@ -149,6 +162,7 @@ impl PolledStream {
             });
             bound.enable(proposals);
         }
+
         let step = Poll::Request { rid, wait };
         proposals.propose(&Command::Poll {
             session,
@@ -164,7 +178,7 @@ impl PolledStream {
             .connection
             .with_session(|_, session| session.responded());
         let is_known = self.receipt.is_signed() && self.recording.is_none();
-        if let (true, ServedSession::Bound(bound)) = (is_known, &mut self.connection.session) {
+        if is_known && let ServedSession::Bound(bound) = &mut self.connection.session {
             bound.acknowledge = end;
         }
     }

@@ -46,13 +46,16 @@ pub(super) async fn run(links: Arc<Links>) {
     let mut gate = links.contact.watch();
     let mut wanted = HashMap::new();
     let mut attempts = Attempts::default();
-    let (mut tasks, mut served) = (JoinSet::new(), HashMap::<Id, Served>::new());
+    let mut tasks = JoinSet::new();
+    let mut served = HashMap::<Id, Served>::new();
     let mut capacities = links.capacity.subscribe();
+
     loop {
         changes.mark_unchanged();
         let busy: HashSet<SessionId> = served.values().map(|it| it.route).collect();
         let capacity = *capacities.borrow_and_update();
         wanted = scan(&links, &wanted);
+
         let now = Instant::now();
         let is_ready = !links.is_shut() && links.contact.is_open();
         let free = wanted
@@ -62,7 +65,8 @@ pub(super) async fn run(links: Arc<Links>) {
         let mut next = later.iter().map(|(_, it)| it.claim_at).min();
         due.sort_unstable_by_key(|(id, it)| (it.is_unknown, it.claim_at, **id));
         let due = due.into_iter().map(|(route, it)| (it.sender, (*route, it)));
-        let mut due = VecDeque::from(capacity::in_turns(due, by_sender(&served)));
+        let mut due = VecDeque::from(capacity::round_robin(due, by_sender(&served)));
+
         while let Some(&(_, (route, &Wanted { epoch, sender, .. }))) = due.front()
             && served.len() < capacity.links
             && let Some(slot) = attempts.begin(capacity.attempts, now)
@@ -82,19 +86,21 @@ pub(super) async fn run(links: Arc<Links>) {
             );
             due.pop_front();
         }
+
         if !due.is_empty() || served.len() > capacity.links {
             next = Some(now + RANK_DELAY);
         }
         if served.len() >= capacity.links {
             due.retain(|(_, (_, it))| now >= it.claim_at + EVICTION_DELAY);
-            let turn = due.front().map_or(0, |(turn, _)| *turn);
+            let round = due.front().map_or(0, |(round, _)| *round);
             evict(
                 &links,
                 &served,
                 capacity.links.saturating_sub(due.len()),
-                turn,
+                round,
             );
         }
+
         let is_waiting = !is_ready && !wanted.is_empty();
         tokio::select! {
             _ = changes.changed() => {}
@@ -106,6 +112,7 @@ pub(super) async fn run(links: Arc<Links>) {
                 served.remove(&ended.map_or_else(|error| error.id(), |(id, ())| id));
             }
         }
+
         // A scan reads all routes.
         if wanted.len() + served.len() > FEW_ROUTES {
             sleep(SCAN_INTERVAL).await;
@@ -125,14 +132,15 @@ fn by_sender(served: &HashMap<Id, Served>) -> HashMap<u64, usize> {
     counts
 }
 
-/// Closes established links for a route with this `turn`, so that at most `remaining` tasks stay.
-fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, turn: usize) {
+/// Closes established links for a route with this `round`, so that at most `remaining` tasks stay.
+fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, round: usize) {
     let staying = served.values().filter(|it| !it.eviction.is_cancelled());
     let excess = staying.clone().count().saturating_sub(remaining);
     if excess == 0 {
         return;
     }
-    let (router, counts) = (links.applied.router(), by_sender(served));
+    let router = links.applied.router();
+    let counts = by_sender(served);
     let established = staying.filter_map(|it| {
         let session = router.session(it.route)?;
         let usage = Usage {
@@ -142,7 +150,7 @@ fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, turn: us
         };
         session.route()?.is_connected.then_some((usage, it))
     });
-    let candidates = capacity::evictable(established.collect(), turn, Instant::now());
+    let candidates = capacity::evictable(established.collect(), round, Instant::now());
     for link in candidates.into_iter().take(excess) {
         link.eviction.cancel();
     }
@@ -151,13 +159,15 @@ fn evict(links: &Links, served: &HashMap<Id, Served>, remaining: usize, turn: us
 /// The routes that need a link. A back-off counts from the moment at which this node first sees it,
 /// so clocks need not agree.
 fn scan(links: &Links, known: &HashMap<SessionId, Wanted>) -> HashMap<SessionId, Wanted> {
-    let (router, now) = (links.applied.router(), Instant::now());
+    let router = links.applied.router();
+    let now = Instant::now();
     let node = links.applied.run().node;
     let mut wanted = HashMap::new();
     for (id, session, route) in router.routes() {
         let Some(since) = session.wants_link() else {
             continue;
         };
+
         let same = known
             .get(&id)
             .filter(|it| (it.epoch, it.since) == (session.epoch, since));

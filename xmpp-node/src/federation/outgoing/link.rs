@@ -12,8 +12,8 @@
 //! receives and 1 KiB for each stanza, in bursts of up to 2 MiB. It may return as many errors as it
 //! has received stanzas.
 
+mod fair_queuing;
 mod filling;
-mod turns;
 
 use std::io;
 use std::time::Duration;
@@ -29,7 +29,7 @@ use xmpp_core::stream::handled_too_high;
 use xmpp_core::stream::server::Dropped;
 use xmpp_core::stream::server::outgoing::{Fault, InFlight, Negotiated, OutgoingStream, Step};
 
-use self::turns::Turns;
+use self::fair_queuing::FairQueuing;
 use super::attachment::Attachment;
 use super::negotiation::{CONNECTION_CLOSED, Stream, TOO_MUCH_DATA, next_step};
 use crate::connection::{Completer, Outgoing, receive};
@@ -60,7 +60,7 @@ struct Link<'a> {
     out: Outgoing,
     is_flushed: bool,
     in_flight: InFlight,
-    turns: Turns,
+    queuing: FairQueuing,
     epoch: u32,
     start: Instant,
     /// The queue has more than was written.
@@ -98,6 +98,7 @@ pub(super) async fn serve(
     let Some((epoch, confirmed)) = attachment.session(&links.applied.router()).map(state) else {
         return (End::Detached, 0);
     };
+
     let (mut reader, mut writer) = split(stream.socket);
     let mut link = Link {
         attachment,
@@ -107,7 +108,7 @@ pub(super) async fn serve(
         out: Outgoing::default(),
         is_flushed: true,
         in_flight: InFlight::new(negotiated.mode, confirmed),
-        turns: Turns::default(),
+        queuing: FairQueuing::default(),
         epoch,
         start: Instant::now(),
         has_more: true,
@@ -121,6 +122,7 @@ pub(super) async fn serve(
         closing: None,
         broken: None,
     };
+
     let mut gate = links.contact.watch();
     let mut alarm = std::pin::pin!(sleep_until(link.start));
     let mut outdated = std::pin::pin!(outdated);
@@ -129,11 +131,13 @@ pub(super) async fn serve(
         if let Err(end) = link.advance() {
             break end;
         }
+
         let deadline = link.start + link.deadline();
         // It is cheaper to wake up too early now and then than to move the timer for each stanza.
         if deadline < alarm.deadline() || alarm.is_elapsed() {
             alarm.as_mut().reset(deadline);
         }
+
         let writes = links.contact.is_open() && !link.is_sent() && link.broken.is_none();
         tokio::select! {
             read = receive(&mut reader, &mut link.framer) => if let Err(end) = link.count(read) {
@@ -154,6 +158,7 @@ pub(super) async fn serve(
             () = &mut alarm => {}
         }
     };
+
     if !matches!(end, End::Detached) && links.contact.is_open() {
         let goodbye = async {
             while !link.out.put(&mut writer).await? {}
@@ -190,7 +195,7 @@ impl Link<'_> {
             }
             self.in_flight.confirm(session.queue.confirmed(), now);
             if self.closing.is_none() && !self.is_evicted && attachment.links.contact.is_open() {
-                self.fill_in_turns(&router, session, now);
+                self.fill_fairly(&router, session, now);
             }
             self.has_more = session.queue.end() > self.in_flight.written();
             self.completer.take_if(|_| !self.has_more);
@@ -227,11 +232,13 @@ impl Link<'_> {
                 }
                 Some(Err(fault)) => fault,
             };
-            break Err(match fault.blames_stanza() && !self.in_flight.is_empty() {
-                true => End::Failed(LinkFault::Rejected, fault.to_string()),
-                false => self.lost(&fault.to_string()),
+            break Err(if fault.blames_stanza() && !self.in_flight.is_empty() {
+                End::Failed(LinkFault::Rejected, fault.to_string())
+            } else {
+                self.lost(&fault.to_string())
             });
         };
+
         self.out.bytes.extend_from_slice(text.as_bytes());
         if let Some(position) = confirmed {
             self.attachment.acknowledge(position);
@@ -268,21 +275,26 @@ impl Link<'_> {
 
     fn tick(&mut self, now: Duration) -> Result<(), End> {
         if let Some((error, until)) = &self.broken {
-            return match now >= *until {
-                true => Err(self.lost(&error.to_string())),
-                false => Ok(()),
+            return if now >= *until {
+                Err(self.lost(&error.to_string()))
+            } else {
+                Ok(())
             };
         }
+
         let is_stopping = self.is_outdated || self.attachment.links.is_shut();
         if let Some((reason, until)) = &mut self.closing {
             if is_stopping {
-                (*reason, *until) = (Closing::Stopping, (*until).min(now + CLOSE_TIMEOUT));
+                *reason = Closing::Stopping;
+                *until = (*until).min(now + CLOSE_TIMEOUT);
             }
-            return match now >= *until {
-                true => Err(self.lost("the server did not close the stream")),
-                false => Ok(()),
+            return if now >= *until {
+                Err(self.lost("the server did not close the stream"))
+            } else {
+                Ok(())
             };
         }
+
         let is_unanswered = self.in_flight.timeout_at().is_some_and(|it| now >= it);
         if is_stopping {
             if self.negotiated.mode == Mode::Managed {

@@ -75,7 +75,7 @@ impl Files {
                 "this is not the PUT URL of an upload slot",
             ));
         }
-        let _turn = self.uploads.take(client.source).await?;
+        let _permit = self.uploads.acquire(client.source).await?;
         client.admitted.notify_one();
         let head = self.slot(file).await?;
         check(request, body, &head)?;
@@ -143,7 +143,8 @@ impl Files {
             let decided = self.consensus.configure(&part.clone().into()).await;
             let parts = uploads(&applied.router()).parts();
             let intervals = parts.saturating_sub(pace.seen).clamp(1, MAX_INTERVALS);
-            (pace.next, pace.seen) = (Some(began + INTERVAL * intervals as u32), parts);
+            pace.next = Some(began + INTERVAL * intervals as u32);
+            pace.seen = parts;
             // Another node has taken the space meanwhile.
             if !matches!(decided, Err(ConsensusError::Refused(ConfigureError::Full))) {
                 return decided.map_err(refusal);

@@ -53,8 +53,8 @@ impl Server {
 
     /// Resolves the host name. The most promising address is the first.
     pub(super) async fn addresses(&self) -> Result<Vec<SocketAddr>, DirectoryFault> {
-        let place = host_and_port(&self.url);
-        self.resolve(async { lookup_host(place).await.map(Iterator::collect) })
+        let authority = host_and_port(&self.url);
+        self.resolve(async { lookup_host(authority).await.map(Iterator::collect) })
             .await
     }
 
@@ -124,11 +124,11 @@ impl Server {
 
 fn host_and_port(url: &str) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or(("ldap", url));
-    let place = rest.trim_end_matches(['/', ':']);
-    if place.contains(':') && !place.ends_with(']') {
-        place.to_owned()
+    let authority = rest.trim_end_matches(['/', ':']);
+    if authority.contains(':') && !authority.ends_with(']') {
+        authority.to_owned()
     } else {
-        format!("{place}:{}", if scheme == "ldaps" { 636 } else { 389 })
+        format!("{authority}:{}", if scheme == "ldaps" { 636 } else { 389 })
     }
 }
 
@@ -159,10 +159,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_silent_name_server_delays_only_the_first_call() {
-        let (server, address) = (
-            Server::new("ldap://a.test"),
-            SocketAddr::from(([192, 0, 2, 1], 389)),
-        );
+        let server = Server::new("ldap://a.test");
+        let address = SocketAddr::from(([192, 0, 2, 1], 389));
         assert!(server.resolve(pending()).await.is_err());
         let slow = async {
             tokio::time::sleep(Duration::from_secs(5)).await;
