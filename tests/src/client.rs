@@ -13,8 +13,8 @@ mod unmanaged;
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use base64::Engine as _;
@@ -31,6 +31,7 @@ use xmpp_core::ns;
 use xmpp_demo::site::DOMAIN;
 
 use crate::crowd::{USERS, user};
+use parking_lot::Mutex;
 use scram::proof;
 pub use serving::result_for;
 
@@ -146,7 +147,7 @@ impl Clients {
     }
 
     fn salted(&self, salt: &[u8], iterations: u32) -> Result<[u8; 32]> {
-        let known = || self.salted.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = || self.salted.lock();
         if let Some(salted) = known().get(salt) {
             return Ok(*salted);
         }

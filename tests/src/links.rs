@@ -8,11 +8,12 @@ use std::collections::HashMap;
 use std::fs;
 use std::io::{self, Read as _, Write as _};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, mpsc};
+use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
+use parking_lot::{Condvar, Mutex};
 use xmpp_demo::Cluster;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::Config;
@@ -69,25 +70,25 @@ impl Links {
 
     /// Delays all bytes by half of this time from now on.
     pub fn delay(&self, round_trip: Duration) {
-        self.0.lock().round_trip = round_trip;
+        self.0.state.lock().round_trip = round_trip;
     }
 
     /// Lets nothing pass to the peer port of a node, like a wrong firewall rule. The node's own
     /// links still work.
     pub fn close_port(&self, cluster: &Cluster, node: usize) {
-        self.0.lock().closed = Some(cluster.sites()[node].addresses.peer);
+        self.0.state.lock().closed = Some(cluster.sites()[node].addresses.peer);
     }
 
     /// Lets nothing pass between a node and the others.
     pub fn cut_off(&self, cluster: &Cluster, node: usize) {
-        let mut state = self.0.lock();
+        let mut state = self.0.state.lock();
         state.closed = Some(cluster.sites()[node].addresses.peer);
         state.muted = cluster.process(node).map(|process| process.pid());
     }
 
     /// Ends the fault. What was held back arrives now.
     pub fn heal(&self) {
-        let mut state = self.0.lock();
+        let mut state = self.0.state.lock();
         (state.closed, state.muted) = (None, None);
         self.0.healed.notify_all();
     }
@@ -96,7 +97,7 @@ impl Links {
 impl Drop for Links {
     fn drop(&mut self) {
         self.heal();
-        let mut state = self.0.lock();
+        let mut state = self.0.state.lock();
         state.dropped = true;
         for proxy in state.proxies.values() {
             // That wakes the thread that accepts.
@@ -106,14 +107,10 @@ impl Drop for Links {
 }
 
 impl Shared {
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The proxy of a peer port, which is started if there is none yet.
     fn proxy(self: &Arc<Self>, port: &HostPort) -> Result<HostPort> {
         let target: SocketAddr = port.to_string().parse()?;
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if let Some(proxy) = state.proxies.get(&target) {
             return Ok(proxy.to_string().parse()?);
         }
@@ -122,7 +119,10 @@ impl Shared {
         state.proxies.insert(target, proxy);
         let shared = Arc::clone(self);
         thread::spawn(move || {
-            for socket in listener.incoming().take_while(|_| !shared.lock().dropped) {
+            for socket in listener
+                .incoming()
+                .take_while(|_| !shared.state.lock().dropped)
+            {
                 // If the node is down, the caller finds its connection closed.
                 let _ = socket.and_then(|socket| shared.connect(socket, target));
             }
@@ -138,7 +138,7 @@ impl Shared {
         };
         let far = TcpStream::connect(target)?;
         // The handshake of TCP would take a round trip.
-        let established = Instant::now() + self.lock().round_trip;
+        let established = Instant::now() + self.state.lock().round_trip;
         self.pass(near.try_clone()?, far.try_clone()?, route, established)?;
         self.pass(far, near, route, established)
     }
@@ -158,7 +158,7 @@ impl Shared {
             let mut buffer = vec![0; 64 << 10];
             loop {
                 let count = from.read(&mut buffer).unwrap_or(0);
-                let due = Instant::now().max(established) + shared.lock().round_trip / 2;
+                let due = Instant::now().max(established) + shared.state.lock().round_trip / 2;
                 if sender.send((due, buffer[..count].to_vec())).is_err() || count == 0 {
                     return;
                 }
@@ -182,7 +182,7 @@ impl Shared {
     /// Waits while a fault holds this connection. `known` keeps for each process whether it is the
     /// caller.
     fn wait_until_open(&self, route: Route, known: &mut HashMap<u32, bool>) {
-        let muted = self.lock().muted;
+        let muted = self.state.lock().muted;
         // A socket that is no longer found was closed, and its last bytes can wait.
         let look_up = |pid| {
             *known
@@ -193,7 +193,7 @@ impl Shared {
         let holds = |state: &mut State| {
             state.closed == Some(route.target) || (is_muted && state.muted == muted)
         };
-        drop(self.healed.wait_while(self.lock(), holds));
+        self.healed.wait_while(&mut self.state.lock(), holds);
     }
 }
 

@@ -10,7 +10,7 @@ mod direction;
 mod end;
 mod sending;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
@@ -124,7 +124,7 @@ pub(crate) async fn run_and<T, U>(
     };
     let directions: Vec<_> = ends.routes().into_iter().map(direction).collect();
     let ends = ends.open(&directions).await?;
-    let arrivals = || directions.iter().map(|one| lock(&one.arrivals));
+    let arrivals = || directions.iter().map(|one| one.arrivals.lock());
     // The nodes of ejabberd learn of a bridge only after its handshake was answered.
     sleep(warm_up / 4).await;
     let stop = CancellationToken::new();
@@ -136,11 +136,11 @@ pub(crate) async fn run_and<T, U>(
     for mut one in arrivals() {
         one.gap = Duration::ZERO;
     }
-    *lock(&latency) = Some(latencies());
+    *latency.lock() = Some(latencies());
     let start = Instant::now();
     let result = during.await;
     let seconds = start.elapsed().as_secs_f64();
-    let latency = lock(&latency).take().context("the latencies")?;
+    let latency = latency.lock().take().context("the latencies")?;
     let silence = directions.iter().map(|one| one.silence()).max();
 
     stop.cancel();
@@ -167,10 +167,6 @@ pub(crate) async fn run_and<T, U>(
     let result = then(result).await;
     futures::future::join_all(ends.into_iter().map(end::End::close)).await;
     Ok((measured, result))
-}
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Without XEP-0198, what is missing after so long a silence will not come.

@@ -5,12 +5,13 @@
 //! what it reads, and keeps a checksum of the order, which is compared within the room.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use bytes::Bytes;
 use futures::future::try_join_all;
+use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
@@ -19,7 +20,7 @@ use xmpp_core::framer::Element;
 use xmpp_tests::crowd::crowd;
 use xmpp_tests::lab::PATIENCE;
 
-use crate::load::{lock, ticks};
+use crate::load::ticks;
 use crate::measure::Meter;
 use crate::report::{milliseconds, quantile};
 use crate::server::Server;
@@ -158,7 +159,7 @@ impl Audience {
             }
             let heard = Arc::<Mutex<Heard>>::default();
             let hearing = Arc::clone(&heard);
-            let says = client.serve(move |stanza| lock(&hearing).note(stanza, clock));
+            let says = client.serve(move |stanza| hearing.lock().note(stanza, clock));
             anyhow::Ok(Occupant { room, says, heard })
         });
         let occupants = timeout(STORM, try_join_all(entering))
@@ -249,7 +250,7 @@ impl Audience {
         })
         .await?
         .context("an occupant has lost its stream")?;
-        let heard = || self.occupants.iter().map(|one| lock(&one.heard));
+        let heard = || self.occupants.iter().map(|one| one.heard.lock());
         let (mut read, mut since) = (0, Instant::now());
         while read < messages * occupants && since.elapsed() < patience {
             sleep(Duration::from_millis(5)).await;

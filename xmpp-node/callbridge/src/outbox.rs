@@ -5,9 +5,9 @@
 
 use std::collections::VecDeque;
 use std::pin::pin;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
 use crate::config::Window;
@@ -55,7 +55,7 @@ impl Outbox {
         if !looks_like_stanza(&stanza) {
             return Err(TrySendError::NotAStanza(stanza));
         }
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         if queue.closed {
             return Err(TrySendError::Stopped);
         }
@@ -105,7 +105,7 @@ impl Outbox {
             if *accepted.borrow_and_update() >= id.0 {
                 return Ok(());
             }
-            if self.lock().dead {
+            if self.queue.lock().dead {
                 return Err(Stopped);
             }
             // This never fails, since `self` owns the sender. A stop is notified without a new
@@ -116,7 +116,7 @@ impl Outbox {
 
     /// Numbers of submitted and of accepted stanzas.
     pub(crate) fn figures(&self) -> (u64, u64) {
-        let queue = self.lock();
+        let queue = self.queue.lock();
         (queue.submitted, queue.accepted)
     }
 
@@ -127,7 +127,7 @@ impl Outbox {
 
     /// Passes all waiting stanzas to `push`, in order.
     pub(crate) fn take(&self, push: impl FnMut(Bytes)) {
-        let waiting = std::mem::take(&mut self.lock().waiting);
+        let waiting = std::mem::take(&mut self.queue.lock().waiting);
         waiting.into_iter().for_each(push);
     }
 
@@ -136,7 +136,7 @@ impl Outbox {
         if count == 0 {
             return;
         }
-        let mut queue = self.lock();
+        let mut queue = self.queue.lock();
         queue.accepted += count as u64;
         queue.bytes = queue.bytes.saturating_sub(bytes);
         let accepted = queue.accepted;
@@ -147,20 +147,20 @@ impl Outbox {
 
     /// Refuses new stanzas.
     pub(crate) fn close(&self) {
-        self.lock().closed = true;
+        self.queue.lock().closed = true;
         self.room.notify_waiters();
         self.work.notify_one();
     }
 
     /// Ends all waits for acceptance, since no stanza will be accepted any more.
     pub(crate) fn bury(&self) {
-        self.lock().dead = true;
+        self.queue.lock().dead = true;
         self.close();
         self.accepted.send_modify(|_| ());
     }
 
     fn would_take(&self, bytes: usize) -> bool {
-        let queue = self.lock();
+        let queue = self.queue.lock();
         queue.closed || self.has_room(&queue, bytes)
     }
 
@@ -169,10 +169,6 @@ impl Outbox {
         unaccepted == 0
             || (unaccepted < self.window.stanzas as u64
                 && queue.bytes.saturating_add(bytes) <= self.window.bytes)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

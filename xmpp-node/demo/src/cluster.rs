@@ -8,8 +8,8 @@
 mod nodes;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -26,6 +26,7 @@ use super::pki::{Pki, make_private_dir};
 use super::process::Process;
 use super::settled::role_text;
 use super::site::{DOMAIN, Ports, Site, check_free};
+use parking_lot::Mutex;
 use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint};
 
 /// Describes the cluster to set up.
@@ -264,10 +265,7 @@ impl Cluster {
     /// # Errors
     /// [`DemoError::File`].
     pub fn publish(&self, statuses: &[Option<NodeStatus>]) -> Result<(), DemoError> {
-        let mut published = self
-            .published
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut published = self.published.lock();
         let nodes = self.sites.iter().enumerate().map(|(node, site)| {
             let process = self.process(node);
             let up = process
@@ -293,10 +291,6 @@ impl Cluster {
         }
         Ok(())
     }
-}
-
-fn lock<T>(value: &Mutex<T>) -> MutexGuard<'_, T> {
-    value.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The longest wait for a whole cluster. It takes seconds on an idle machine, but much longer

@@ -8,10 +8,11 @@
 
 mod tasks;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use callbridge::{Bridge, Counters, State, Status};
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -149,12 +150,12 @@ impl Run {
 
     /// Records a fault, so that gaps count for it. To be called right before the fault.
     pub fn fault(&self) {
-        self.inner.deliveries().fault(self.inner.now());
+        self.inner.deliveries.lock().fault(self.inner.now());
     }
 
     /// Records that the last fault is over, so that later gaps do not count for it.
     pub fn over(&self) {
-        self.inner.deliveries().over(self.inner.now());
+        self.inner.deliveries.lock().over(self.inner.now());
     }
 
     /// All ordered pairs with traffic.
@@ -166,7 +167,7 @@ impl Run {
     /// Messages delivered to each of these pairs.
     #[must_use]
     pub fn delivered(&self) -> Vec<u64> {
-        let deliveries = self.inner.deliveries();
+        let deliveries = self.inner.deliveries.lock();
         let delivered = self.directions().map(|pair| deliveries.delivered(pair));
         delivered.collect()
     }
@@ -174,13 +175,13 @@ impl Run {
     /// The longest gap of one ordered pair by fault.
     #[must_use]
     pub fn gaps(&self, direction: Direction) -> Vec<Duration> {
-        self.inner.deliveries().gaps(direction).by_fault()
+        self.inner.deliveries.lock().gaps(direction).by_fault()
     }
 
     /// The present totals of the delivery log.
     #[must_use]
     pub fn totals(&self) -> Totals {
-        self.inner.deliveries().totals()
+        self.inner.deliveries.lock().totals()
     }
 
     /// Offered messages per second in total.
@@ -238,7 +239,7 @@ impl Run {
     /// Number of stanzas that others sent to the bridges.
     #[must_use]
     pub fn foreign(&self) -> u64 {
-        *lock(&self.inner.foreign)
+        *self.inner.foreign.lock()
     }
 
     /// Stops sending, waits at most `patience` until every message is received or answered, then a
@@ -248,21 +249,21 @@ impl Run {
         inner.stop.cancel();
         self.senders.close();
         self.senders.wait().await;
-        inner.deliveries().close(inner.now());
+        inner.deliveries.lock().close(inner.now());
         let deadline = Instant::now() + patience;
-        while inner.deliveries().open() > 0 && Instant::now() < deadline {
+        while inner.deliveries.lock().open() > 0 && Instant::now() < deadline {
             sleep(POLL).await;
         }
         // The wait for duplicates is no part of a gap.
-        inner.deliveries().finish(inner.now());
+        inner.deliveries.lock().finish(inner.now());
         sleep(QUIET).await;
-        inner.deliveries().totals()
+        inner.deliveries.lock().totals()
     }
 
     /// Open numbers as text; see [`DeliveryLog::open_numbers`].
     #[must_use]
     pub fn open_numbers(&self, most: usize) -> Vec<String> {
-        self.inner.deliveries().open_numbers(most)
+        self.inner.deliveries.lock().open_numbers(most)
     }
 
     /// Stops the bridges.
@@ -299,10 +300,6 @@ impl Inner {
     fn now(&self) -> Duration {
         self.clock.elapsed()
     }
-
-    fn deliveries(&self) -> MutexGuard<'_, DeliveryLog> {
-        lock(&self.deliveries)
-    }
 }
 
 /// A status in one line, with the full cause of the last failure.
@@ -313,10 +310,6 @@ pub fn explain(status: &Status) -> String {
         Some(last) if status.state != State::Registered => format!("{line}: {}", last.failure),
         _ => line,
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 const POLL: Duration = Duration::from_millis(5);

@@ -5,9 +5,10 @@
 
 use std::hash::{BuildHasher as _, Hash as _, Hasher as _, RandomState};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::Arc;
 use std::{fmt, fs, io};
 
+use parking_lot::{Mutex, RwLock};
 use zeroize::Zeroizing;
 
 /// A value, and the files that it was loaded from. Readers of the value never wait for the disk.
@@ -62,7 +63,7 @@ impl<T> WatchedFile<T> {
     /// The value in force.
     #[must_use]
     pub fn value(&self) -> Arc<T> {
-        Arc::clone(&self.value.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.value.read())
     }
 
     /// Calls `load` if the files have changed, and returns whether there is a new value.
@@ -83,7 +84,7 @@ impl<T> WatchedFile<T> {
     }
 
     fn update<E>(&self, load: impl FnOnce() -> Result<T, E>, retry: bool) -> Result<bool, E> {
-        let mut version = self.version.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut version = self.version.lock();
         let found = self.version_on_disk();
         if found == *version {
             return Ok(false);
@@ -93,7 +94,7 @@ impl<T> WatchedFile<T> {
             *version = found;
         }
         let value = Arc::new(loaded?);
-        *self.value.write().unwrap_or_else(PoisonError::into_inner) = value;
+        *self.value.write() = value;
         Ok(true)
     }
 

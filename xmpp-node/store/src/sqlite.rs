@@ -21,9 +21,9 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 use xmpp_core::modules::store::{Answer, Collection, Content, Query, Record, RowId};
 
@@ -168,7 +168,7 @@ impl Sqlite {
         &self,
         work: impl FnOnce(&mut Connection) -> Result<T, Error>,
     ) -> Result<T, Error> {
-        let idle = lock(&self.readers).pop();
+        let idle = self.readers.lock().pop();
         let mut connection = match idle {
             Some(connection) => connection,
             None => connect(&self.path, OpenFlags::SQLITE_OPEN_READ_ONLY)?,
@@ -179,7 +179,7 @@ impl Sqlite {
         if !connection.is_autocommit() {
             connection.prepare_cached("COMMIT")?.execute([])?;
         }
-        let mut readers = lock(&self.readers);
+        let mut readers = self.readers.lock();
         if readers.len() < READERS {
             readers.push(connection);
         }
@@ -193,19 +193,19 @@ impl Database for Sqlite {
     }
 
     fn write(&self, batch: &Batch) -> Result<u64, Error> {
-        lock(&self.writer).write(batch)
+        self.writer.lock().write(batch)
     }
 
     fn erase_ahead(&self, erasures: &[Record]) -> Result<bool, Error> {
-        lock(&self.writer).erase_ahead(erasures).map(|()| true)
+        self.writer.lock().erase_ahead(erasures).map(|()| true)
     }
 
     fn replace(&self, batch: &Batch) -> Result<(), Error> {
-        lock(&self.writer).replace(batch)
+        self.writer.lock().replace(batch)
     }
 
     fn sync(&self) -> Result<u64, Error> {
-        let writer = lock(&self.writer);
+        let writer = self.writer.lock();
         // SQLite syncs only around a checkpoint, which writes everything a second time. It has no
         // locks on the WAL, which closing this descriptor would release.
         let wal = File::open(self.wal())?;
@@ -221,7 +221,9 @@ impl Database for Sqlite {
     }
 
     fn query_with(&self, unwritten: &Batch, query: &Query) -> Result<Answer, Error> {
-        lock(&self.writer).preview(unwritten, |it| reading::query(it, query, self.query_time))
+        self.writer
+            .lock()
+            .preview(unwritten, |it| reading::query(it, query, self.query_time))
     }
 
     fn collections(&self) -> Result<Vec<Collection>, Error> {
@@ -233,15 +235,15 @@ impl Database for Sqlite {
     }
 
     fn purge(&self) -> Result<bool, Error> {
-        lock(&self.writer).purge()
+        self.writer.lock().purge()
     }
 
     fn compact(&self, may_begin: bool) -> Result<bool, Error> {
-        lock(&self.writer).compact(may_begin)
+        self.writer.lock().compact(may_begin)
     }
 
     fn index(&self) -> Result<bool, Error> {
-        lock(&self.writer).index()
+        self.writer.lock().index()
     }
 
     fn bytes(&self) -> Result<u64, Error> {
@@ -333,11 +335,6 @@ fn checksum(key: i64, id: RowId, peer: &str, data: &[u8]) -> u32 {
         hasher.update(part);
     }
     hasher.finalize()
-}
-
-/// Locks, also after a panic: a transaction that was dropped is rolled back.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl From<rusqlite::Error> for Error {

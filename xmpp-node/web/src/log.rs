@@ -9,8 +9,9 @@ mod repeats;
 use std::collections::VecDeque;
 use std::fmt::{Debug, Write as _};
 use std::io::IsTerminal as _;
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock};
 
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
@@ -131,7 +132,7 @@ impl Ring {
     /// At most `most` selected lines with numbers above `after`, newest first.
     #[must_use]
     pub fn newest(&self, filter: &Filter, after: u64, most: usize) -> Vec<Arc<Line>> {
-        let lines = self.lock();
+        let lines = self.lines.lock();
         let newest = lines.lines.iter().rev();
         let newer = newest.take_while(|line| line.number > after);
         newer
@@ -149,7 +150,7 @@ impl Ring {
 
     /// Removes all lines and returns their number.
     pub fn clear(&self) -> usize {
-        let mut lines = self.lock();
+        let mut lines = self.lines.lock();
         let count = lines.lines.len();
         lines.lines.clear();
         lines.mark.cleared += 1;
@@ -160,7 +161,7 @@ impl Ring {
     /// Adds a line.
     pub fn push(&self, at: Timestamp, level: Level, message: &str) {
         let message = cut(message);
-        let mut lines = self.lock();
+        let mut lines = self.lines.lock();
         lines.mark.last += 1;
         let number = lines.mark.last;
         if lines.lines.len() >= MAX_LINES {
@@ -180,10 +181,6 @@ impl Ring {
         // Woken tasks lock the lines.
         drop(lines);
         self.changed.send_replace(mark);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Lines> {
-        self.lines.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

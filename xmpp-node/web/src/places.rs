@@ -6,8 +6,9 @@
 //! is idle, the newcomer waits, and later ones wait in the kernel's bounded backlog.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 
@@ -39,7 +40,7 @@ impl Places {
         let permit = match Arc::clone(&free).try_acquire_owned() {
             Ok(permit) => Some(permit),
             Err(_) => {
-                let longest = self.resting().connections.pop_first();
+                let longest = self.resting.lock().connections.pop_first();
                 longest.inspect(|(_, displaced)| displaced.cancel());
                 free.acquire_owned().await.ok()
             }
@@ -52,10 +53,6 @@ impl Places {
         };
         place.rests();
         place
-    }
-
-    fn resting(&self) -> MutexGuard<'_, Resting> {
-        lock(&self.resting)
     }
 }
 
@@ -73,16 +70,16 @@ pub(crate) struct Place {
 impl Place {
     /// Marks the connection as busy, since a request has arrived.
     pub(crate) fn works(&self) {
-        lock(&self.resting).connections.remove(&lock(&self.number));
+        self.resting.lock().connections.remove(&self.number.lock());
     }
 
     /// Marks the connection as idle, since the request is answered.
     pub(crate) fn rests(&self) {
-        let mut resting = lock(&self.resting);
+        let mut resting = self.resting.lock();
         resting.next += 1;
         let number = resting.next;
         resting.connections.insert(number, self.displaced.clone());
-        *lock(&self.number) = number;
+        *self.number.lock() = number;
     }
 
     /// Waits until another connection needs the place. Then this one must end. Cancel safe.
@@ -95,10 +92,6 @@ impl Drop for Place {
     fn drop(&mut self) {
         self.works();
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
@@ -143,6 +136,6 @@ mod tests {
         assert!(is_displaced(&one));
         drop(one);
         assert!(take(&places).is_some());
-        assert!(lock(&places.resting).connections.is_empty());
+        assert!(places.resting.lock().connections.is_empty());
     }
 }

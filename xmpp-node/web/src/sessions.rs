@@ -5,11 +5,11 @@
 //! the process. There are at most 64; a new one replaces the one that would end first.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
+use parking_lot::Mutex;
 use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom as _, SystemRandom};
 use subtle::ConstantTimeEq as _;
@@ -68,7 +68,7 @@ impl Sessions {
     pub(crate) fn begin(&self, proof: Proof, now: Instant) -> Option<String> {
         let token = random()?;
         let csrf = random()?;
-        let mut sessions = self.lock();
+        let mut sessions = self.sessions.lock();
         sessions.retain(|_, session| session.until > now);
         if sessions.len() >= MAX_SESSIONS {
             let first = sessions.iter().min_by_key(|(_, session)| session.until);
@@ -98,21 +98,22 @@ impl Sessions {
     }
 
     pub(crate) fn end(&self, visitor: &Visitor) {
-        self.lock().remove(&visitor.key);
+        self.sessions.lock().remove(&visitor.key);
     }
 
     pub(crate) fn count(&self) -> usize {
         let now = Instant::now();
-        self.lock()
+        self.sessions
+            .lock()
             .values()
             .filter(|session| session.until > now)
             .count()
     }
 
     fn look(&self, key: [u8; 32], passwords: &Passwords, now: Instant) -> Option<Visitor> {
-        let session = self.lock().get(&key).cloned()?;
+        let session = self.sessions.lock().get(&key).cloned()?;
         if session.until <= now || !passwords.holds(&session.proof) {
-            self.lock().remove(&key);
+            self.sessions.lock().remove(&key);
             return None;
         }
         Some(Visitor {
@@ -121,10 +122,6 @@ impl Sessions {
             csrf: session.csrf,
             key,
         })
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<[u8; 32], Session>> {
-        self.sessions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,16 +1,16 @@
 //! Counts the stanzas of a load that has an end, until all that are due have arrived.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
+use parking_lot::Mutex;
 use tokio::time::sleep;
 use xmpp_core::framer::Element;
 use xmpp_tests::lab::PATIENCE;
 
 use super::turns::usage;
-use crate::load::lock;
 use crate::measure::Meter;
 use crate::record::{Figure, Figures};
 use crate::report::{milliseconds, quantile};
@@ -35,7 +35,7 @@ impl Tally {
 
     /// Notes how long a user has waited.
     pub(super) fn waited(&self, since: Instant) {
-        lock(&self.delays).push(since.elapsed());
+        self.delays.lock().push(since.elapsed());
     }
 
     /// The type of a stanza, which is empty if it has none. An error fails the measurement.
@@ -44,7 +44,9 @@ impl Tally {
         if kind == "error" {
             let text = String::from_utf8_lossy(stanza.bytes());
             let error = text.find("<error").map_or(&*text, |at| &text[at..]);
-            lock(&self.error).get_or_insert_with(|| error.chars().take(400).collect());
+            self.error
+                .lock()
+                .get_or_insert_with(|| error.chars().take(400).collect());
         }
         kind.into_owned()
     }
@@ -60,7 +62,7 @@ impl Tally {
         let (mut arrived, mut last) = (0, Instant::now());
         while arrived < due {
             sleep(POLL).await;
-            if let Some(error) = lock(&self.error).take() {
+            if let Some(error) = self.error.lock().take() {
                 bail!("a client got an error: {error}");
             }
             let now = self.arrived.load(Ordering::Relaxed);
@@ -74,7 +76,7 @@ impl Tally {
         sleep(ACKNOWLEDGED).await;
         server.calm().await;
         let spent = meter.stop()();
-        let mut delays = std::mem::take(&mut *lock(&self.delays));
+        let mut delays = std::mem::take(&mut *self.delays.lock());
         delays.sort_unstable();
         let surplus = self.arrived.load(Ordering::Relaxed).saturating_sub(due);
         let doubled = surplus + self.doubled.load(Ordering::Relaxed);

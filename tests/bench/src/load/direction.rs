@@ -2,16 +2,15 @@
 //! received ones.
 
 use std::fmt::Write as _;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use hdrhistogram::Histogram;
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use xmpp_core::framer::Element;
-
-use super::lock;
 
 /// The latencies of all directions in microseconds, while they are measured.
 pub(super) type Latency = Arc<Mutex<Option<Histogram<u64>>>>;
@@ -77,20 +76,20 @@ impl Direction {
     /// Number of sent messages that have not arrived.
     pub(super) fn lost(&self) -> u64 {
         let sent = self.sent.load(Ordering::Relaxed);
-        sent.saturating_sub(lock(&self.arrivals).count)
+        sent.saturating_sub(self.arrivals.lock().count)
     }
 
     /// The time since the last message arrived.
     pub(super) fn silence(&self) -> Duration {
         self.clock
             .elapsed()
-            .saturating_sub(lock(&self.arrivals).last)
+            .saturating_sub(self.arrivals.lock().last)
     }
 
     /// Counts the messages among stanzas that have just arrived.
     pub(super) fn receive<'a>(&self, stanzas: impl IntoIterator<Item = &'a Element>) {
-        let (now, mut arrivals) = (self.clock.elapsed(), lock(&self.arrivals));
-        let mut latency = lock(&self.latency);
+        let (now, mut arrivals) = (self.clock.elapsed(), self.arrivals.lock());
+        let mut latency = self.latency.lock();
         // An error may quote a message of the other direction.
         let messages = stanzas
             .into_iter()

@@ -27,7 +27,7 @@ async fn over_tls_stanzas_are_accepted_and_come_back_in_order() {
     in_time(bridge.accepted(last.expect("a number")))
         .await
         .expect("accepted");
-    assert_eq!(cluster.lock().accepted, ids(300));
+    assert_eq!(cluster.state.lock().accepted, ids(300));
     for number in 1..=300_u32 {
         let incoming = in_time(receiver.recv()).await.expect("a stanza");
         assert_eq!(incoming.id().as_deref(), Some(number.to_string().as_str()));
@@ -55,7 +55,7 @@ async fn a_certificate_for_another_name_or_of_another_ca_is_refused() {
             _ => None,
         });
         assert_eq!(in_time(reason).await, "TLS error");
-        assert_eq!(cluster.lock().sessions_made, 0);
+        assert_eq!(cluster.state.lock().sessions_made, 0);
     }
 }
 
@@ -96,7 +96,7 @@ async fn when_servers_are_killed_under_load_nothing_is_lost_or_doubled() {
     sending.await.expect("all sent");
     assert_eq!(received, ids(total));
     assert_eq!(in_time(bridge.stop()).await, 0);
-    assert_eq!(cluster.lock().accepted, ids(total));
+    assert_eq!(cluster.state.lock().accepted, ids(total));
     assert_eq!(bridge.counters().resumed, 11);
 }
 
@@ -127,7 +127,7 @@ async fn asked_to_reconnect_a_bridge_goes_home_with_its_session() {
         assert_eq!(incoming.id().as_deref(), Some(number.to_string().as_str()));
     }
     assert_eq!(in_time(bridge.stop()).await, 0);
-    assert_eq!(cluster.lock().accepted, ids(200));
+    assert_eq!(cluster.state.lock().accepted, ids(200));
     assert_eq!(bridge.counters().failures, 1, "leaving is no failure");
 }
 
@@ -158,7 +158,7 @@ async fn a_silent_server_is_given_up_and_another_one_resumes() {
         in_time(receiver.recv()).await.expect("a stanza").bytes(),
         &message(1)
     );
-    assert_eq!(cluster.lock().accepted, ids(1));
+    assert_eq!(cluster.state.lock().accepted, ids(1));
 }
 
 #[tokio::test]
@@ -209,7 +209,7 @@ async fn a_wrong_secret_is_named_and_a_corrected_file_is_found() {
 async fn a_forgotten_session_is_replaced_and_only_the_rest_is_sent_again() {
     for remembers in [true, false] {
         let cluster = Cluster::new();
-        cluster.lock().remembers_counts = remembers;
+        cluster.state.lock().remembers_counts = remembers;
         let mut nodes = [Node::start(&cluster).await, Node::start(&cluster).await];
         let mut config = config(&[&nodes[0], &nodes[1]]);
         // Nothing is asked for, so that nothing is known to be accepted when the server dies.
@@ -220,7 +220,7 @@ async fn a_forgotten_session_is_replaced_and_only_the_rest_is_sent_again() {
         for number in 1..=10 {
             bridge.send(message(number)).await.expect("taken");
         }
-        in_time(until(|| cluster.lock().accepted.len() == 10)).await;
+        in_time(until(|| cluster.state.lock().accepted.len() == 10)).await;
         cluster.forget();
         nodes[0].kill();
         let again = event(&mut events, |event| match event {
@@ -234,7 +234,7 @@ async fn a_forgotten_session_is_replaced_and_only_the_rest_is_sent_again() {
         assert_eq!(in_time(again).await, expected);
         bridge.send(message(11)).await.expect("taken");
         assert_eq!(in_time(bridge.stop()).await, 0);
-        let accepted = cluster.lock().accepted.clone();
+        let accepted = cluster.state.lock().accepted.clone();
         let all = if remembers {
             ids(11)
         } else {
@@ -247,7 +247,7 @@ async fn a_forgotten_session_is_replaced_and_only_the_rest_is_sent_again() {
 #[tokio::test]
 async fn a_stanza_that_ends_every_stream_is_given_up_and_the_others_arrive() {
     let cluster = Cluster::new();
-    cluster.lock().poison = Some("3".to_owned());
+    cluster.state.lock().poison = Some("3".to_owned());
     let nodes = [Node::start(&cluster).await, Node::start(&cluster).await];
     let (bridge, _receiver, mut events) = start(config(&[&nodes[0], &nodes[1]]));
     for number in 1..=5 {
@@ -259,7 +259,7 @@ async fn a_stanza_that_ends_every_stream_is_given_up_and_the_others_arrive() {
     });
     assert_eq!(in_time(given_up).await, message(3));
     assert_eq!(in_time(bridge.stop()).await, 0);
-    assert_eq!(cluster.lock().accepted, ["1", "2", "4", "5"]);
+    assert_eq!(cluster.state.lock().accepted, ["1", "2", "4", "5"]);
     assert_eq!(bridge.counters().given_up, 1);
 }
 
@@ -272,8 +272,8 @@ async fn a_stop_closes_the_stream_after_everything_was_accepted() {
         bridge.send(message(number)).await.expect("taken");
     }
     assert_eq!(in_time(bridge.stop()).await, 0);
-    assert_eq!(cluster.lock().accepted, ids(100));
-    assert_eq!(cluster.lock().closed, 1);
+    assert_eq!(cluster.state.lock().accepted, ids(100));
+    assert_eq!(cluster.state.lock().closed, 1);
     assert_eq!(bridge.send(message(101)).await, Err(TrySendError::Stopped));
     assert!(receiver.recv().await.is_none());
     assert_eq!(bridge.status().borrow().state, State::Stopped);
@@ -349,7 +349,10 @@ async fn an_application_that_does_not_take_loses_nothing_and_keeps_its_stream() 
             sender.send(message(number)).await.expect("taken");
         }
     });
-    in_time(until(|| cluster.lock().accepted.len() == total as usize)).await;
+    in_time(until(|| {
+        cluster.state.lock().accepted.len() == total as usize
+    }))
+    .await;
     tokio::time::sleep(2 * silence).await;
     let before = bridge.counters().received;
     assert!(before < 600, "reading stopped at {before}");
@@ -370,5 +373,5 @@ async fn taken_stanzas_are_acknowledged_without_being_asked() {
     in_time(registered(&mut events)).await;
     cluster.deliver("<message id='7'/>");
     in_time(receiver.recv()).await.expect("a stanza");
-    in_time(until(|| cluster.lock().confirmed == 1)).await;
+    in_time(until(|| cluster.state.lock().confirmed == 1)).await;
 }

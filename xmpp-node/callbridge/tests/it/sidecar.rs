@@ -69,8 +69,8 @@ async fn stanzas_pass_in_both_directions_and_a_stop_is_told() {
             .expect("stopped"),
         0
     );
-    assert_eq!(cluster.lock().accepted.len(), 200);
-    assert_eq!(cluster.lock().closed, 1);
+    assert_eq!(cluster.state.lock().accepted.len(), 200);
+    assert_eq!(cluster.state.lock().closed, 1);
 }
 
 #[tokio::test]
@@ -89,12 +89,12 @@ async fn a_stanza_is_acknowledged_to_the_cluster_only_when_a_ping_came_back() {
     in_time(running.bridge.accepted(id))
         .await
         .expect("accepted");
-    assert_eq!(cluster.lock().confirmed, 0);
+    assert_eq!(cluster.state.lock().confirmed, 0);
     component.answers = true;
     drop(component);
     let mut component = in_time(Component::connect(running.address)).await;
     in_time(component.next_ping()).await;
-    in_time(until(|| cluster.lock().confirmed == 2)).await;
+    in_time(until(|| cluster.state.lock().confirmed == 2)).await;
 }
 
 #[tokio::test]
@@ -106,7 +106,7 @@ async fn what_a_crashed_component_may_not_have_read_comes_first_at_its_next_conn
     cluster.deliver(stanza("a"));
     assert_eq!(in_time(component.next_id()).await, "a");
     in_time(component.next_ping()).await;
-    in_time(until(|| cluster.lock().confirmed == 1)).await;
+    in_time(until(|| cluster.state.lock().confirmed == 1)).await;
     component.answers = false;
     for id in ["b", "c"] {
         cluster.deliver(stanza(id));
@@ -138,7 +138,7 @@ async fn a_restarted_component_first_gets_the_latest_privileges_again() {
         assert_eq!(in_time(component.next_id()).await, id);
         in_time(component.next_ping()).await;
     }
-    in_time(until(|| cluster.lock().confirmed == 3)).await;
+    in_time(until(|| cluster.state.lock().confirmed == 3)).await;
 
     drop(component);
     cluster.deliver(stanza("a"));
@@ -169,7 +169,7 @@ async fn the_component_does_not_notice_the_death_of_a_node() {
         assert_eq!(in_time(component.next_id()).await, number.to_string());
     }
     let expected: Vec<String> = (1..=300).map(|number| number.to_string()).collect();
-    assert_eq!(cluster.lock().accepted, expected);
+    assert_eq!(cluster.state.lock().accepted, expected);
 }
 
 #[tokio::test]
@@ -188,9 +188,9 @@ async fn a_component_that_answers_no_ping_is_believed_after_a_while_and_reported
     in_time(status.wait_for(|status| status.unconfirmed))
         .await
         .expect("reported");
-    in_time(until(|| cluster.lock().confirmed == 1)).await;
+    in_time(until(|| cluster.state.lock().confirmed == 1)).await;
     cluster.deliver(stanza("b"));
-    in_time(until(|| cluster.lock().confirmed == 2)).await;
+    in_time(until(|| cluster.state.lock().confirmed == 2)).await;
 }
 
 #[tokio::test]
@@ -203,8 +203,8 @@ async fn without_a_component_stanzas_are_answered_after_a_while() {
     .await;
     cluster.deliver(stanza("a"));
     cluster.deliver("<message id='e' type='error' from='cb2.example.test' to='cb1.example.test'/>");
-    in_time(until(|| cluster.lock().confirmed == 2)).await;
-    in_time(until(|| cluster.lock().accepted == ["a"])).await;
+    in_time(until(|| cluster.state.lock().confirmed == 2)).await;
+    in_time(until(|| cluster.state.lock().accepted == ["a"])).await;
     let mut component = in_time(Component::connect(running.address)).await;
     cluster.deliver(stanza("b"));
     assert_eq!(in_time(component.next_id()).await, "b");

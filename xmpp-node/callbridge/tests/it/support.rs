@@ -7,11 +7,12 @@ pub mod node;
 pub mod pki;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use callbridge::{Bridge, Config, Event, Receiver, Secret, Security, Servers};
+use parking_lot::Mutex;
 use tokio::sync::{Notify, broadcast};
 
 pub use node::{Conduct, Node};
@@ -61,18 +62,14 @@ impl Cluster {
 
     pub fn echoing() -> Arc<Self> {
         let cluster = Self::new();
-        cluster.lock().echo = true;
+        cluster.state.lock().echo = true;
         cluster
-    }
-
-    pub fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("no test panicked with the lock")
     }
 
     /// Queues a stanza for the bridge in every session there is.
     pub fn deliver(&self, stanza: impl Into<Bytes>) {
         let stanza = stanza.into();
-        for session in self.lock().sessions.values_mut() {
+        for session in self.state.lock().sessions.values_mut() {
             session.queue.push(stanza.clone());
         }
         self.news.notify_waiters();
@@ -80,7 +77,7 @@ impl Cluster {
 
     /// Every session expires.
     pub fn forget(&self) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let counts = state
             .sessions
             .drain()

@@ -11,7 +11,7 @@ use futures::future::{join_all, select_all};
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Cluster, POLL, lock};
+use super::{Cluster, POLL};
 use crate::error::DemoError;
 use crate::files;
 use crate::process::Process;
@@ -22,7 +22,7 @@ impl Cluster {
     /// The present or last process of a node.
     #[must_use]
     pub fn process(&self, node: usize) -> Option<Arc<Process>> {
-        lock(&self.processes[node]).clone()
+        self.processes[node].lock().clone()
     }
 
     /// Starts a stopped node with its present directory, and returns at once.
@@ -45,15 +45,15 @@ impl Cluster {
         let mut config = files::config(site, &others, &self.pki)?;
         (self.plan.tune)(&mut config);
         files::write_config(&config, &(self.plan.sections)(site), &site.config)?;
-        let binary = lock(&self.binaries[node]).clone();
+        let binary = self.binaries[node].lock().clone();
         let process = Process::spawn(&site.name, &binary, &site.config, &site.log)?;
-        *lock(&self.processes[node]) = Some(Arc::new(process));
+        *self.processes[node].lock() = Some(Arc::new(process));
         Ok(())
     }
 
     /// Lets a node run this binary from its next start on.
     pub fn change_binary(&self, node: usize, binary: &Path) {
-        *lock(&self.binaries[node]) = binary.to_owned();
+        *self.binaries[node].lock() = binary.to_owned();
     }
 
     /// Kills a node if it runs (SIGKILL), and starts it again.

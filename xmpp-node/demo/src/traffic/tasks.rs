@@ -7,7 +7,7 @@ use std::time::Duration;
 use callbridge::{Incoming, Receiver, TrySendError};
 use tokio::time::{Instant, sleep_until};
 
-use super::{ARREARS, Inner, lock};
+use super::{ARREARS, Inner};
 use crate::delivery_log::{DeliveryLog, Direction};
 use crate::message::{self, Arrival};
 
@@ -23,7 +23,7 @@ impl Inner {
         let now = self.now();
         loop {
             let bytes = {
-                let mut deliveries = self.deliveries();
+                let mut deliveries = self.deliveries.lock();
                 let number = deliveries.submit(direction, now);
                 let message = message::write(from, to, number, now);
                 let Err(refused) = bridge.try_send(message) else {
@@ -68,12 +68,12 @@ impl Inner {
                 return None;
             }
             Arrival::Question { answer } => {
-                *lock(&self.foreign) += 1;
+                *self.foreign.lock() += 1;
                 return Some(answer);
             }
             Arrival::Message { .. } | Arrival::Error { .. } | Arrival::Foreign => {}
         }
-        *lock(&self.foreign) += 1;
+        *self.foreign.lock() += 1;
         None
     }
 }
@@ -97,7 +97,7 @@ pub(super) async fn receive(inner: Arc<Inner>, at: usize, mut receiver: Receiver
     let mut batch = Vec::new();
     while receiver.recv_many(&mut batch, BATCH).await > 0 {
         let answers: Vec<_> = {
-            let mut deliveries = inner.deliveries();
+            let mut deliveries = inner.deliveries.lock();
             let enter = |incoming: &Incoming| inner.enter(&mut deliveries, at, incoming);
             batch.iter().filter_map(enter).collect()
         };

@@ -5,9 +5,9 @@
 //! connections.
 
 use std::error::Error as _;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 use tokio_postgres::Client;
@@ -119,7 +119,7 @@ impl Pool {
     ) -> Result<T, Error> {
         let with = |connection: Connection| {
             let done = connection.driver.run(limit, work(&connection.client));
-            let mut state = self.state();
+            let mut state = self.state.lock();
             match &done {
                 _ if state.endpoint.as_ref() != Some(&connection.endpoint) => {}
                 Ok(_) if state.idle.len() < IDLE => state.idle.push(connection),
@@ -129,7 +129,7 @@ impl Pool {
             }
             done
         };
-        let known = self.state().idle.pop();
+        let known = self.state.lock().idle.pop();
         let done = known
             .map(with)
             .filter(|done| !done.as_ref().is_err_and(Fault::is_stale));
@@ -139,33 +139,29 @@ impl Pool {
 
     /// Sets the cursor by which hosts are compared.
     pub(super) fn need(&self, cursor: u64) {
-        self.state().needed = cursor;
+        self.state.lock().needed = cursor;
     }
 
     /// Makes the next call compare all hosts.
     pub(super) fn choose_again(&self) {
-        self.state().forget();
+        self.state.lock().forget();
     }
 
     /// Why other hosts have failed at the last connection.
     pub(super) fn failures(&self) -> Vec<String> {
-        self.state().failures.clone()
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().failures.clone()
     }
 
     fn connect(&self) -> Result<Connection, Fault> {
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| Error::Failed(error.to_string()))?;
         let (last, needed) = {
-            let state = self.state();
+            let state = self.state.lock();
             (state.endpoint.clone(), state.needed)
         };
         let choice = runtime.block_on(hosts::connect(&self.server, last, needed));
         let driver = Driver(Some(runtime));
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let Some((endpoint, client)) = choice.best else {
             state.forget();
             return Err(Error::Failed(choice.failures.join("; ")).into());

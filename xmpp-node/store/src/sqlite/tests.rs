@@ -54,7 +54,9 @@ fn a_file_keeps_its_cluster_its_rows_and_its_pending_erasures() {
         (database.sync(), count(&database, 0), count(&database, 3)),
         (Ok(3), Some(1), Some(0))
     );
-    lock(&database.writer)
+    database
+        .writer
+        .lock()
         .connection
         .pragma_update(None, "user_version", 3)
         .expect("set");
@@ -236,7 +238,9 @@ fn pages_and_expiry_cost_the_same_with_many_rows() {
         let steps = Arc::new(AtomicU64::new(0));
         let counter = Arc::clone(&steps);
         let count = move || counter.fetch_add(1, Ordering::Relaxed) == u64::MAX;
-        lock(&database.writer)
+        database
+            .writer
+            .lock()
             .connection
             .progress_handler(1, Some(count))
             .expect("set");
@@ -244,7 +248,7 @@ fn pages_and_expiry_cost_the_same_with_many_rows() {
         let mut costs = vec![steps.swap(0, Ordering::Relaxed)];
         for query in queries {
             let mut selection = crate::Selection::new(&query);
-            assert!(reading::select(&lock(&database.writer).connection, &mut selection).is_ok());
+            assert!(reading::select(&database.writer.lock().connection, &mut selection).is_ok());
             assert!(!selection.rows.is_empty());
             costs.push(steps.swap(0, Ordering::Relaxed));
         }
@@ -302,7 +306,7 @@ fn updates_of_an_item_take_no_space_and_force_no_checkpoint() {
         append(&database, [erasure, put(1, 0, 7, "marker")]);
     };
     let pages = || {
-        let writer = lock(&database.writer);
+        let writer = database.writer.lock();
         (writer.connection).pragma_query_value(None, "page_count", |it| it.get::<_, u32>(0))
     };
     let wal = || fs::metadata(database.wal()).expect("a WAL").len();

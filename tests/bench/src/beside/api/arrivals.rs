@@ -2,13 +2,14 @@
 
 use std::collections::HashMap;
 use std::net::Ipv4Addr;
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use anyhow::Result;
 use axum::routing::post;
 use axum::{Json, Router};
 use bytes::Bytes;
+use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -62,16 +63,16 @@ impl Arrivals {
     }
 
     pub(super) fn count(&self) -> usize {
-        self.delays().len()
+        self.0.lock().len()
     }
 
     pub(super) fn repeated(&self) -> usize {
-        self.delays().values().filter(|it| it.len() > 1).count()
+        self.0.lock().values().filter(|it| it.len() > 1).count()
     }
 
     /// Forgets all arrivals, and returns the median and the 99th percentile of their delays.
     pub(super) fn take(&self, [p50, p99]: [Figure; 2]) -> [(Figure, f64); 2] {
-        let mut delays: Vec<Duration> = self.delays().drain().map(|(_, it)| it[0]).collect();
+        let mut delays: Vec<Duration> = self.0.lock().drain().map(|(_, it)| it[0]).collect();
         delays.sort_unstable();
 
         [(p50, 50), (p99, 99)].map(|(figure, percent)| {
@@ -85,14 +86,11 @@ impl Arrivals {
             && let Some(Ok(due)) = stamp.split('-').next().map(str::parse)
         {
             let delay = EPOCH.elapsed().saturating_sub(Duration::from_micros(due));
-            self.delays()
+            self.0
+                .lock()
                 .entry(stamp.to_owned())
                 .or_default()
                 .push(delay);
         }
-    }
-
-    fn delays(&self) -> MutexGuard<'_, HashMap<String, Vec<Duration>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -5,13 +5,14 @@
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock, Mutex, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::{Bytes, BytesMut};
+use parking_lot::Mutex;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
@@ -21,7 +22,6 @@ use xmpp_core::ns;
 use xmpp_tests::client::{Client, result_for};
 
 use crate::company::content::{BOOKMARKS, DEVICES, MARKERS, METADATA, serial_in};
-use crate::load::lock;
 
 /// A logged-in client. Dropping it closes the stream.
 pub(super) struct Desk {
@@ -85,7 +85,7 @@ impl Desk {
     /// Without a step, only the end of the phase waits for the stanza.
     pub(super) fn expect(&self, due: Due, step: Option<&Step>, count: Option<usize>) {
         let (step, count) = (step.map(|it| Arc::clone(&it.0)), count.map(|it| it as u32));
-        lock(&self.due).insert(due, Expected { step, count });
+        self.due.lock().insert(due, Expected { step, count });
     }
 
     /// Sends stanzas, and requests an acknowledgement (XEP-0198).
@@ -99,16 +99,16 @@ impl Desk {
     }
 
     pub(super) fn missing(&self) -> usize {
-        lock(&self.due).len()
+        self.due.lock().len()
     }
 
     pub(super) fn forget_missing(&self) -> usize {
-        std::mem::take(&mut *lock(&self.due)).len()
+        std::mem::take(&mut *self.due.lock()).len()
     }
 
     /// Names a missing stanza. With `blocks`, it is one that a step is waiting for.
     pub(super) fn example(&self, blocks: bool) -> Option<String> {
-        let all = lock(&self.due);
+        let all = self.due.lock();
         let (due, _) = all.iter().find(|it| !blocks || it.1.step.is_some())?;
         Some(format!("person {} has not received {due:?}", self.person))
     }
@@ -184,7 +184,7 @@ impl Reader {
             _ => None,
         };
         let Some(due) = due else { return };
-        let Some(expected) = lock(&self.due).remove(&due) else {
+        let Some(expected) = self.due.lock().remove(&due) else {
             // Servers may repeat presences and PEP notifications. ejabberd notifies a publisher
             // twice.
             let is_surplus = match due {

@@ -157,7 +157,7 @@ impl<R, W: AsyncWrite + Unpin> Stream<'_, R, W> {
     async fn take(&mut self, frame: Frame, conduct: Conduct) -> std::io::Result<bool> {
         match frame {
             Frame::Close => {
-                self.cluster.lock().closed += 1;
+                self.cluster.state.lock().closed += 1;
                 self.write("</stream:stream>").await?;
                 Ok(false)
             }
@@ -190,7 +190,7 @@ impl<R, W: AsyncWrite + Unpin> Stream<'_, R, W> {
                     return self.refuse(StreamCondition::NotAuthorized).await;
                 }
                 if conduct == Conduct::Plain {
-                    let mut state = self.cluster.lock();
+                    let mut state = self.cluster.state.lock();
                     state
                         .sessions
                         .insert("plain".to_owned(), Session::default());
@@ -200,7 +200,7 @@ impl<R, W: AsyncWrite + Unpin> Stream<'_, R, W> {
             }
             ("enable", ns::SM) => {
                 let id = {
-                    let mut state = self.cluster.lock();
+                    let mut state = self.cluster.state.lock();
                     state.sessions_made += 1;
                     let id = format!("s{}", state.sessions_made);
                     state.sessions.insert(id.clone(), Session::default());
@@ -225,7 +225,7 @@ impl<R, W: AsyncWrite + Unpin> Stream<'_, R, W> {
     async fn resume(&mut self, element: &Element) -> std::io::Result<()> {
         let previd = element.attribute("previd").expect("an id").into_owned();
         let known = {
-            let state = self.cluster.lock();
+            let state = self.cluster.state.lock();
             match state.sessions.get(&previd) {
                 Some(session) => Ok(session.accepted),
                 None => Err(state
@@ -239,7 +239,7 @@ impl<R, W: AsyncWrite + Unpin> Stream<'_, R, W> {
             Ok(h) => {
                 self.session = Some(previd.clone());
                 self.acknowledge(element);
-                self.sent = self.cluster.lock().sessions[&previd].acknowledged;
+                self.sent = self.cluster.state.lock().sessions[&previd].acknowledged;
                 self.told = h;
                 self.write(&format!(
                     "<resumed xmlns='{}' previd='{previd}' h='{h}'/>",
@@ -260,11 +260,11 @@ impl<R, W: AsyncWrite + Unpin> Stream<'_, R, W> {
 
     async fn accept(&mut self, element: &Element) -> std::io::Result<bool> {
         let id = element.attribute("id").expect("an id").into_owned();
-        if self.cluster.lock().poison.as_ref() == Some(&id) {
+        if self.cluster.state.lock().poison.as_ref() == Some(&id) {
             return self.refuse(StreamCondition::InvalidFrom).await;
         }
         {
-            let mut state = self.cluster.lock();
+            let mut state = self.cluster.state.lock();
             state.accepted.push(id);
             let echo = state.echo;
             let session = self.session.as_ref().expect("bound before stanzas");
@@ -287,6 +287,7 @@ impl<R, W: AsyncWrite + Unpin> Stream<'_, R, W> {
         };
         let accepted = self
             .cluster
+            .state
             .lock()
             .sessions
             .get(&session)
@@ -304,7 +305,7 @@ impl<R, W: AsyncWrite + Unpin> Stream<'_, R, W> {
             .attribute("h")
             .and_then(|h| h.parse().ok())
             .expect("a count");
-        let mut state = self.cluster.lock();
+        let mut state = self.cluster.state.lock();
         let Some(session) = self
             .session
             .as_ref()
@@ -324,7 +325,7 @@ impl<R, W: AsyncWrite + Unpin> Stream<'_, R, W> {
             return Ok(());
         };
         let due: Vec<Bytes> = {
-            let state = self.cluster.lock();
+            let state = self.cluster.state.lock();
             let Some(session) = state.sessions.get(&id) else {
                 return Ok(());
             };

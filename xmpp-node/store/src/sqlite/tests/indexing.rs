@@ -7,7 +7,7 @@ use crate::suite::archives;
 
 /// The steps of SQLite's virtual machine for a query that returns only the oldest row.
 fn steps_to_the_oldest_row(database: &Sqlite, query: &Query) -> u64 {
-    let (steps, mut writer) = (Arc::new(AtomicU64::new(0)), lock(&database.writer));
+    let (steps, mut writer) = (Arc::new(AtomicU64::new(0)), database.writer.lock());
     let counter = Arc::clone(&steps);
     let count = move || counter.fetch_add(1, Ordering::Relaxed) == u64::MAX;
     (writer.connection.progress_handler(1, Some(count))).expect("set");
@@ -24,7 +24,7 @@ fn an_interrupted_migration_continues_and_makes_old_rows_cheap_to_find() {
     let (directory, mut database) = new();
     archives::fill(&database);
     let queries = archives::queries_for_the_oldest_row();
-    assert_eq!(version(&lock(&database.writer).connection), Ok(1));
+    assert_eq!(version(&database.writer.lock().connection), Ok(1));
     let mut steps = 0;
     while database.index().expect("indexed") {
         drop(database);
@@ -68,7 +68,7 @@ fn purged_rows_leave_nothing_in_the_index() {
         append(&database, (0..300).map(|it| row(0, it)));
         suite::index(&database);
         let pages: Vec<Vec<u8>> = {
-            let writer = lock(&database.writer);
+            let writer = database.writer.lock();
             let sql = "SELECT block FROM terms_data WHERE length(block) > 1000";
             let mut statement = writer.connection.prepare(sql).expect("prepared");
             let pages = statement.query_map([], |it| it.get(0)).expect("read");
@@ -101,7 +101,11 @@ fn purged_rows_leave_nothing_in_the_index() {
         );
         let left =
             "SELECT count(*) FILTER (WHERE term LIKE '0z%'), count(DISTINCT doc) FROM postings";
-        let left = (lock(&database.writer).connection).query_row(left, [], |it| it.try_into());
+        let left = database
+            .writer
+            .lock()
+            .connection
+            .query_row(left, [], |it| it.try_into());
         assert_eq!(left, Ok((0, 3)));
     }
 }
@@ -115,7 +119,9 @@ fn a_full_disk_or_a_damaged_row_only_postpones_indexing() {
     );
     let sound = database.read(150, 151).expect("read");
     let run = |sql| {
-        lock(&database.writer)
+        database
+            .writer
+            .lock()
             .connection
             .execute_batch(sql)
             .expect("done")
@@ -140,7 +146,11 @@ fn a_full_disk_or_a_damaged_row_only_postpones_indexing() {
     assert_eq!(found(), Ok(Ok(1)));
     let scanned = "SELECT count(*) - count(document) FROM blocks";
     assert_eq!(
-        (lock(&database.writer).connection).query_row(scanned, [], |it| it.get(0)),
+        database
+            .writer
+            .lock()
+            .connection
+            .query_row(scanned, [], |it| it.get(0)),
         Ok(0)
     );
 
