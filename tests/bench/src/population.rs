@@ -55,10 +55,6 @@ pub(crate) fn keys() -> [Vec<u8>; 2] {
     [stored.as_ref(), sign(b"Server Key").as_ref()].map(<[u8]>::to_vec)
 }
 
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 pub(crate) const SALT: &[u8; 16] = b"one salt for all";
 pub(crate) const ITERATIONS: NonZeroU32 = NonZeroU32::new(4096).expect("not zero");
 

@@ -12,9 +12,9 @@
 //! Bounds: [`Known`] takes about 40 bytes for each chunk of a chain.
 
 use std::collections::HashMap;
-use std::fmt::Write as _;
 use std::io::{self, Read, Write};
 
+use data_encoding::HEXLOWER;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
@@ -174,10 +174,7 @@ impl<W> Hashing<W> {
     }
 
     pub(crate) fn sum(&self) -> Sum {
-        let mut sha256 = String::new();
-        for byte in self.context.clone().finish().as_ref() {
-            let _ = write!(sha256, "{byte:02x}");
-        }
+        let sha256 = HEXLOWER.encode(self.context.clone().finish().as_ref());
         Sum {
             bytes: self.bytes,
             sha256,

@@ -22,6 +22,7 @@ use super::host::records;
 use super::level::{self, LevelCommand};
 use super::target::Target;
 use super::{Answer, Failure, Output, done, enable, join, managed, recover, setup};
+use data_encoding::HEXLOWER;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::told;
 use xmpp_node_client::text::{self, peer_text};
@@ -325,7 +326,7 @@ pub(super) fn random_id() -> Result<String, Failure> {
     let mut bytes = [0; 8];
     let filled = SystemRandom::new().fill(&mut bytes);
     filled.map_err(|_| Failure::Local("the system's random number generator failed".to_owned()))?;
-    Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(HEXLOWER.encode(&bytes))
 }
 
 const PEER_PORT: u16 = 7222;

@@ -5,6 +5,7 @@
 use std::fmt;
 use std::net::IpAddr;
 
+use data_encoding::HEXLOWER;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -165,9 +166,9 @@ impl Facts {
             })
             .collect();
         names.sort_unstable();
-        let serial = parsed.raw_serial().iter();
+
         Some(Self {
-            serial: serial.map(|byte| format!("{byte:02x}")).collect(),
+            serial: HEXLOWER.encode(parsed.raw_serial()),
             not_before: Timestamp::from_second(parsed.validity().not_before.timestamp()).ok()?,
             not_after: Timestamp::from_second(parsed.validity().not_after.timestamp()).ok()?,
             names,

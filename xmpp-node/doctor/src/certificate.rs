@@ -1,5 +1,6 @@
 //! The parts of a certificate that findings need.
 
+use data_encoding::HEXLOWER;
 use rustls::client::verify_server_name;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ParsedCertificate;
@@ -47,11 +48,7 @@ impl Certificate {
         Ok(Self {
             subject: parsed.subject().to_string(),
             issuer: parsed.issuer().to_string(),
-            serial: parsed
-                .raw_serial()
-                .iter()
-                .map(|byte| format!("{byte:02x}"))
-                .collect(),
+            serial: HEXLOWER.encode(parsed.raw_serial()),
             not_before: instant(parsed.validity().not_before.timestamp()),
             not_after: instant(parsed.validity().not_after.timestamp()),
             names: names.collect(),

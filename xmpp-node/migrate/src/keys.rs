@@ -26,13 +26,6 @@ pub(crate) fn from_base64(texts: [&str; 3]) -> Option<Keys> {
     }
 }
 
-pub(crate) fn from_hex(text: &str) -> Option<Vec<u8>> {
-    (0..text.len())
-        .step_by(2)
-        .map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok())
-        .collect()
-}
-
 impl Collector {
     /// Adds a user with keys, which are `None` if they cannot be decoded. Their length tells the
     /// hash function.

@@ -11,6 +11,7 @@ mod stanza;
 
 use std::path::{Path, PathBuf};
 
+use data_encoding::HEXLOWER_PERMISSIVE;
 use percent_encoding::percent_decode;
 use xmpp_node_api::admin::transfer::{Contact, RecordData, UserData};
 
@@ -250,7 +251,10 @@ fn account(owner: &str, account: &Value, out: &mut Collector) -> Result<(), Erro
     if !account.get("stored_key").is_true() {
         return out.password(owner, account.get("password").text()?);
     }
-    let key = |name| keys::from_hex(account.get(name).text().ok()?);
+    let key = |name| {
+        let digits = account.get(name).text().ok()?;
+        HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).ok()
+    };
     let keys = || {
         Some([
             account.get("salt").bytes().to_vec(),

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use data_encoding::HEXUPPER;
 use parking_lot::Mutex;
 use rcgen::{CertificateParams, DnType, KeyPair};
 use rustls::ServerConfig;
@@ -101,7 +102,11 @@ impl Certificate {
     pub fn fingerprint(&self) -> String {
         let key = self.shown.0.value();
         let digest = ring::digest::digest(&ring::digest::SHA256, &key.cert[0]);
-        let bytes: Vec<String> = digest.as_ref().iter().map(|b| format!("{b:02X}")).collect();
+        let bytes: Vec<String> = digest
+            .as_ref()
+            .chunks(1)
+            .map(|byte| HEXUPPER.encode(byte))
+            .collect();
         bytes.join(":")
     }
 

@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use data_encoding::HEXLOWER;
 use fastrand::Rng;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use xmpp_core::ns;
@@ -13,7 +14,6 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_tests::crowd::user;
 
 use super::{Company, Topic, address, full_name, room_address, room_title, seeded};
-use crate::population::hex;
 
 /// A PEP node.
 #[derive(Debug, PartialEq, Eq)]
@@ -66,7 +66,7 @@ impl Company {
             (100, 6000)
         };
         let picture = random_bytes(rng, bytes);
-        let hash = hex(digest(&SHA1_FOR_LEGACY_USE_ONLY, &picture).as_ref());
+        let hash = HEXLOWER.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, &picture).as_ref());
         let (picture, name) = (BASE64_STANDARD.encode(picture), full_name(person));
         let info = format!(
             "<info id='{hash}' bytes='{bytes}' type='image/png' width='192' height='192'/>"

@@ -8,11 +8,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
+use data_encoding::HEXLOWER;
 use xmpp_demo::site::DOMAIN;
 use xmpp_tests::crowd::{PASSWORD, user};
 
 use super::{Link, Site};
-use crate::population::{ITERATIONS, Population, SALT, hex, keys};
+use crate::population::{ITERATIONS, Population, SALT, keys};
 
 /// Writes configuration and users, and returns the command that runs the server.
 pub(super) fn command(site: &Site<'_>) -> Result<Command> {
@@ -124,7 +125,10 @@ end"#
 
 /// Writes the files of accounts and rosters into the folder of the host.
 fn populate(host: &Path, population: Population) -> Result<()> {
-    let ([stored, server], salt) = (keys().map(|key| hex(&key)), str::from_utf8(SALT)?);
+    let ([stored, server], salt) = (
+        keys().map(|key| HEXLOWER.encode(&key)),
+        str::from_utf8(SALT)?,
+    );
     let account = format!(
         "return {{ stored_key = {stored:?}, server_key = {server:?}, salt = {salt:?}, iteration_count = {ITERATIONS} }}"
     );

@@ -8,6 +8,7 @@ use std::fs;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use bytes::Bytes;
+use data_encoding::HEXLOWER;
 use tokio::sync::mpsc;
 use xmpp_core::framer::{self, Frame, Framer};
 use xmpp_core::ns;
@@ -24,7 +25,7 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_tests::crowd::{PASSWORD, user};
 use xmpp_tests::lab::{Lab, until};
 
-use super::{ITERATIONS, Population, SALT, hex};
+use super::{ITERATIONS, Population, SALT};
 
 /// Replaces the cluster by one with this population and the same bridges.
 pub(crate) async fn restore(lab: &Lab, population: Population) -> Result<()> {
@@ -108,7 +109,7 @@ fn backup(population: Population) -> Result<Bytes> {
         users: population.users as u64,
         waiting: 0,
         store: None,
-        sealing_key: Secret::new(hex(key.expose())),
+        sealing_key: Secret::new(HEXLOWER.encode(key.expose())),
         domain_ca: None,
         increment: None,
     };

@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
+use data_encoding::HEXLOWER;
 use serde::Serialize;
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
 use xmpp_files::pem;
@@ -74,11 +75,12 @@ fn read(key: &str, file: &str, path: &Path) -> Result<Vec<CertificateFacts>, Str
             file: file.to_owned(),
             subject: parsed.subject().to_string(),
             issuer: parsed.issuer().to_string(),
-            serial: hexadecimal(parsed.raw_serial()),
+            serial: HEXLOWER.encode(parsed.raw_serial()),
             not_before: parsed.validity().not_before.to_string(),
             not_after: parsed.validity().not_after.to_string(),
             names: names.unwrap_or_default(),
-            sha256: hexadecimal(ring::digest::digest(&ring::digest::SHA256, &certificate).as_ref()),
+            sha256: HEXLOWER
+                .encode(ring::digest::digest(&ring::digest::SHA256, &certificate).as_ref()),
         });
     }
     Ok(facts)
@@ -90,10 +92,6 @@ fn name(name: &GeneralName<'_>) -> String {
         GeneralName::URI(uri) => format!("URI:{uri}"),
         other => format!("{other:?}"),
     }
-}
-
-fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Configuration keys that name files with certificates.

@@ -13,6 +13,7 @@ use x509_parser::public_key::PublicKey;
 use x509_parser::x509::SubjectPublicKeyInfo;
 use xmpp_node_api::time::Timestamp;
 
+use data_encoding::HEXLOWER;
 use xmpp_node::tls::fingerprint;
 use xmpp_node::tls::provider;
 
@@ -64,7 +65,7 @@ impl CertificateFacts {
             subject: printable(&parsed.subject().to_string()),
             issuer: printable(&parsed.issuer().to_string()),
             names: names.map_or_else(Vec::new, |names| shown(names.value)),
-            serial: hex(parsed.raw_serial()),
+            serial: HEXLOWER.encode(parsed.raw_serial()),
             not_before: instant(parsed.validity().not_before.timestamp()),
             not_after: instant(parsed.validity().not_after.timestamp()),
             key: kind_of_key(parsed.public_key()),
@@ -195,8 +196,4 @@ fn kind_of_key(public: &SubjectPublicKeyInfo<'_>) -> String {
 
 fn instant(seconds: i64) -> Timestamp {
     Timestamp::from_unix_ms(u64::try_from(seconds).unwrap_or(0).saturating_mul(1_000))
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

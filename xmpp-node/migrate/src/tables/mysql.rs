@@ -3,9 +3,11 @@
 
 use std::io::BufRead as _;
 
+use data_encoding::HEXLOWER_PERMISSIVE;
+
 use super::{Visit, unquoted, visit_row};
+use crate::Error;
 use crate::input::{Input, TRUNCATED};
-use crate::{Error, keys};
 
 const UNKNOWN: &str = "the row is not in mysqldump format";
 
@@ -96,7 +98,9 @@ fn value(input: &mut Input) -> Result<Vec<u8>, Error> {
     let word = input.word(|it| it.is_ascii_alphanumeric() || b"_+-. ".contains(&it))?;
     if !input.eat(b'\'')? {
         return match word.strip_prefix("0x") {
-            Some(digits) => keys::from_hex(digits).ok_or_else(|| UNKNOWN.into()),
+            Some(digits) => HEXLOWER_PERMISSIVE
+                .decode(digits.as_bytes())
+                .map_err(|_| UNKNOWN.into()),
             None if word == "NULL" => Ok(Vec::new()),
             None => Ok(word.into()),
         };
