@@ -6,6 +6,7 @@
 
 mod api;
 mod chat;
+mod comparison;
 mod conference;
 mod crowds;
 mod day;
@@ -15,7 +16,6 @@ mod isolation;
 mod morning;
 mod sizing;
 mod tally;
-mod turns;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -25,8 +25,8 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use xmpp_demo::files::find_binary;
 
+use self::comparison::Turns;
 pub use self::history::FEWEST;
-use self::turns::Turns;
 use crate::company::Size;
 use crate::failover;
 use crate::load::Mode;

@@ -10,7 +10,7 @@
 //! | [`session`] | unaccepted and unconfirmed stanzas, kept from one connection to the next |
 //! | `tls`, `connect` | setting up one connection: happy eyeballs, TLS, stream header, handshake, resumption |
 //! | `outbox`, `connection` | reading and writing on one connection |
-//! | `supervisor`, `backoff`, `turns`, [`bridge`] | rounds of connection attempts, the waits between them, the reading of the secret that each tries, and the handle for applications |
+//! | `supervisor`, `backoff`, `secret_candidates`, [`bridge`] | rounds of connection attempts, the waits between them, the reading of the secret that each tries, and the handle for applications |
 //! | [`sidecar`] | the server for an unmodified component on loopback |
 //! | [`responder`] | answers of a bridge without an application |
 //! | [`status`], [`error`], `events` | state and counters, failures, log lines |
@@ -54,7 +54,7 @@ mod events;
 
 mod backoff;
 
-mod turns;
+mod secret_candidates;
 
 pub use bridge::{Bridge, Incoming, Receiver};
 pub use config::{Config, Confirmation, HostPort, Secret, Security, Servers, Timing, Window};

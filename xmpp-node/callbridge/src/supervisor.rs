@@ -19,9 +19,9 @@ use crate::connection::{self, BridgeState, Ending};
 use crate::discovery::Discovery;
 use crate::error::Failure;
 use crate::events;
+use crate::secret_candidates::Turns;
 use crate::status::{Event, LastFailure, Server, State, count};
 use crate::tls;
-use crate::turns::Turns;
 
 pub(crate) struct Supervisor {
     config: Config,

@@ -3,6 +3,7 @@
 //!
 //! The file is sealed here, not by the node: see the crate `xmpp-backup` for its format.
 
+mod address;
 mod bucket;
 mod ca;
 mod chain;
@@ -10,7 +11,6 @@ mod choice;
 mod dated;
 mod location;
 mod monitoring;
-mod place;
 mod progress;
 pub(super) mod restore;
 mod secrets;
@@ -31,8 +31,8 @@ use xmpp_backup::{Fault, Head, Locked, Opened};
 use xmpp_node_api::admin::AdminError;
 use xmpp_node_client::admin::ClientError;
 
+use self::address::{Chosen, Place, Source};
 use self::bucket::StoreOptions;
-use self::place::{Chosen, Place, Source};
 use self::progress::{Meter, ProgressOption};
 use self::secrets::{OpenWith, SealWith};
 use self::shown::{Shown, Warning};

@@ -10,8 +10,8 @@ mod directories;
 mod dns;
 mod federation;
 mod files;
-mod places;
 mod ports;
+mod probe_targets;
 mod relays;
 mod trial;
 mod web_accounts;
@@ -33,7 +33,7 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::{AdminClient, Endpoint};
 
 pub use self::files::{Files, roots_of};
-pub(crate) use self::places::{Target, addresses, https_name, listening, targets};
+pub(crate) use self::probe_targets::{Target, addresses, https_name, listening, targets};
 pub use self::trial::Role;
 use crate::facts::{Facts, Found, Node, Outcome, Port, Service};
 
@@ -137,7 +137,7 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
         facts.relays = relays::ask_all(&facts).await;
         if let Some(role) = &scope.role {
             progress("testing the bridge connection");
-            let servers = places::of_bridge(&scope.servers, &facts).await;
+            let servers = probe_targets::of_bridge(&scope.servers, &facts).await;
             let trial = trial::play(role, &domain, servers, scope.servers.len(), roots).await;
             let refused = |outcome: &Outcome| matches!(outcome, Outcome::Refused(_));
             let again = trial.attempts.iter().any(|one| refused(&one.outcome));
@@ -170,7 +170,7 @@ impl Scope {
 
 /// Asks the members that the first nodes name, and the hosts that DNS names.
 async fn ask_others(scope: &Scope, facts: &mut Facts) {
-    let candidates = places::admin_ports(facts);
+    let candidates = probe_targets::admin_ports(facts);
     let unasked = candidates.iter().filter_map(|at| scope.at_port(at));
     let asked = facts.nodes.len();
     let found = join_all(
@@ -251,7 +251,7 @@ async fn ask_once(endpoint: Endpoint, named: bool) -> Node {
 }
 
 async fn try_ports(facts: &Facts, domain: &str, roots: Option<&RootCertStore>) -> Vec<Port> {
-    let wanted = places::ports(facts).await;
+    let wanted = probe_targets::ports(facts).await;
     let nodes = facts
         .statuses()
         .map(|status| &*status.peer_certificate.serial);

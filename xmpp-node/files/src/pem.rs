@@ -9,7 +9,7 @@
 //! that converts it. That is an error, unless the file can be read strictly ([`Reading`]): then it
 //! is one of its [`warnings`].
 
-mod fault;
+mod error;
 mod reading;
 
 use rustls_pki_types::pem::{PemObject as _, SectionKind};
@@ -18,7 +18,7 @@ use rustls_pki_types::{
 };
 use zeroize::Zeroizing;
 
-pub use self::fault::{Fault, Problem, Wanted};
+pub use self::error::{Fault, Problem, Wanted};
 pub use self::reading::{Reading, either, warnings};
 use crate::text;
 

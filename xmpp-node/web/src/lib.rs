@@ -3,7 +3,7 @@
 //!
 //! | Module | Contains |
 //! |---|---|
-//! | [`server`], `places` | a bounded HTTP/1.1 server, which the admin API uses too |
+//! | [`server`], `permits` | a bounded HTTP/1.1 server, which the admin API uses too |
 //! | [`certificate`] | TLS with certificate files that are reloaded, or a self-signed certificate for loopback |
 //! | [`passwords`], `throttle`, `sessions` | the users who may log in, delays after failures, the logged-in users |
 //! | [`expiring`] | the bounded table of failed log-ins, which a node also uses for streams |
@@ -25,7 +25,7 @@ pub mod log;
 pub mod logs;
 pub mod page;
 pub mod passwords;
-mod places;
+mod permits;
 pub mod server;
 mod sessions;
 pub mod site;

@@ -28,7 +28,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::places::{Place, Places};
+use crate::permits::{Place, Places};
 
 /// The largest header of a request, in bytes.
 pub const MAX_HEADER_BYTES: usize = 64 * 1024;

@@ -19,7 +19,7 @@ use xmpp_tests::measure::Threads;
 use self::arrivals::Arrivals;
 use self::back_end::{BackEnd, put_application};
 use super::chat::{LOCAL, USERS, archived, sessions, until_stored};
-use super::turns::Turns;
+use super::comparison::Turns;
 use super::{Part, Plan, case};
 use crate::load::Mode;
 use crate::peers::Peer;

@@ -11,7 +11,7 @@ use xmpp_tests::lab::PATIENCE;
 use xmpp_tests::measure::Threads;
 
 use super::Plan;
-use super::turns::deliveries;
+use super::comparison::deliveries;
 use crate::load::{self, Ends, Load, Mode};
 use crate::record::{Figure, Figures};
 use crate::server::Server;

@@ -12,8 +12,8 @@ use anyhow::{Context as _, Result, ensure};
 use xmpp_tests::client::Client;
 use xmpp_tests::crowd::crowd;
 
+use super::comparison::{Turns, exchange, usage};
 use super::conference::Conferences;
-use super::turns::{Turns, exchange, usage};
 use super::{Part, Plan, build_name, morning};
 use crate::crowd::processes::Processes;
 use crate::crowd::{back_as, handshakes};

@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 
 use super::chat::{LOCAL, Placement, USERS};
-use super::turns::Turns;
+use super::comparison::Turns;
 use super::{Part, Plan, archiving, case};
 use crate::load::Mode;
 use crate::record::Record;

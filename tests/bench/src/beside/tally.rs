@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use xmpp_core::framer::Element;
 use xmpp_tests::lab::PATIENCE;
 
-use super::turns::usage;
+use super::comparison::usage;
 use crate::measure::Meter;
 use crate::record::{Figure, Figures};
 use crate::report::{milliseconds, quantile};

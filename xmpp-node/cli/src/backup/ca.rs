@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use xmpp_node::tls::authorities::{DOMAIN_CA, backup};
 use xmpp_node_api::backup::DomainCa;
 
-use super::place::Source;
+use super::address::Source;
 use super::progress::{Meter, ProgressOption};
 use super::secrets::OpenWith;
 use super::{Warning, blocking, local, open};

@@ -5,8 +5,8 @@ use std::io::{self, BufRead, BufReader, Read, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::address::{Place, in_folder, names};
 use super::bucket::{Bucket, Download, StoreOptions};
-use super::place::{Place, in_folder, names};
 use super::progress::Meter;
 use super::{PIECE_BYTES, dated, local};
 use crate::Failure;

@@ -20,7 +20,7 @@ use xmpp_node_client::progress::{step, told};
 use self::accounts::Usable;
 use self::ca::Outcome;
 use self::sending::Ready;
-use super::place::Source;
+use super::address::Source;
 use super::progress::{Meter, ProgressOption};
 use super::secrets::OpenWith;
 use super::{Shown, Warning, blocking, chain, monitoring, set};

@@ -147,7 +147,7 @@ async fn a_folder_keeps_the_newest_backups_and_all_other_files() {
         made.contains("Removed: xmpp-20261219T100000Z-c1.backup\n"),
         "{made}"
     );
-    let mut left = super::place::names(&folder).expect("readable");
+    let mut left = super::address::names(&folder).expect("readable");
     left.sort_unstable();
     let new = "xmpp-20261221T100000Z-c1.backup";
     assert_eq!(left, [others[0], others[1], others[2], new]);

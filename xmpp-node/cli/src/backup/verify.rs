@@ -14,9 +14,9 @@ use xmpp_backup::chain::Known;
 use xmpp_backup::{Fault, Locked, Replay};
 use xmpp_node_client::progress::say;
 
+use super::address::{Chosen, Source};
 use super::chain::{self, Broken, Member};
 use super::location::Location;
-use super::place::{Chosen, Source};
 use super::progress::{Meter, ProgressOption};
 use super::secrets::OpenWith;
 use super::shown::{printable, write_report};

@@ -23,9 +23,9 @@ use xmpp_node_client::progress::say;
 
 use self::job::{Job, Stored};
 use self::space::{Folder, Unwritten, making_space};
+use super::address::{Place, scratch};
 use super::bucket::{Bucket, StoreOptions};
 use super::location::{Location, files};
-use super::place::{Place, scratch};
 use super::progress::Meter;
 use super::secrets::SealWith;
 use super::{dated, local};

@@ -7,7 +7,7 @@
 //!
 //! Bounds: [`MAX_CERTIFICATES`]. The walk visits each certificate once, so it ends even in a cycle.
 
-mod placed;
+mod entry;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +19,7 @@ use rustls::server::ParsedCertificate;
 use serde::Serialize;
 use xmpp_node_api::time::Timestamp;
 
-use self::placed::Placed;
+use self::entry::Placed;
 use super::facts::CertificateFacts;
 use xmpp_node::tls::{is_valid_for, provider};
 

@@ -19,7 +19,7 @@ use xmpp_node::s3::{self, TIMEOUT, observed};
 use super::cause::Operation;
 use super::{Bucket, path};
 use crate::Failure;
-use crate::backup::place::{in_folder, scratch};
+use crate::backup::address::{in_folder, scratch};
 use crate::backup::progress::Meter;
 
 /// A backup up to this size goes in one request, and a larger one in parts of this size.

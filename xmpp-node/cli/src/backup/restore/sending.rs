@@ -11,8 +11,8 @@ use xmpp_backup::{Opened, Replay};
 use xmpp_node_client::admin::AdminClient;
 
 use crate::Failure;
+use crate::backup::address::Chosen;
 use crate::backup::chain::{self, Broken, Member};
-use crate::backup::place::Chosen;
 use crate::backup::progress::Meter;
 use crate::backup::secrets::OpenWith;
 use crate::backup::shown::printable;
