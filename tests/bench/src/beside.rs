@@ -25,7 +25,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use xmpp_demo::files::find_binary;
 
-use self::comparison::Turns;
+use self::comparison::Comparison;
 pub use self::history::FEWEST;
 use crate::company::Size;
 use crate::failover;
@@ -268,19 +268,19 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
             }
         }
         let suited = servers.iter().filter(|server| part.suits(server)).collect();
-        let mut turns = Turns::new(part, plan, suited, say).await?;
+        let mut comparison = Comparison::new(part, plan, suited, say).await?;
         match part {
-            Part::Rest => turns.rest().await,
-            Part::Login => turns.login().await,
-            Part::Bridges => turns.bridges(&plan.transports).await,
-            Part::Builds => turns.bridges(&[Transport::Tls]).await,
-            Part::Clients => turns.clients().await,
-            Part::Killed => turns.killed().await,
-            Part::Rooms => turns.rooms().await,
+            Part::Rest => comparison.rest().await,
+            Part::Login => comparison.login().await,
+            Part::Bridges => comparison.bridges(&plan.transports).await,
+            Part::Builds => comparison.bridges(&[Transport::Tls]).await,
+            Part::Clients => comparison.clients().await,
+            Part::Killed => comparison.killed().await,
+            Part::Rooms => comparison.rooms().await,
             Part::Archive => {
                 let named = |&mode| (case(mode, Transport::Tls), (mode, 0, chat::LOCAL));
                 let cases: Vec<_> = plan.archive_modes.iter().map(named).collect();
-                turns.chat(&cases).await;
+                comparison.chat(&cases).await;
             }
             Part::Uploads => {
                 let named = |uploads| {
@@ -289,11 +289,11 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
                         (Mode::Rate(500), uploads, chat::LOCAL),
                     )
                 };
-                turns.chat(&[0, 6].map(named)).await;
+                comparison.chat(&[0, 6].map(named)).await;
             }
-            Part::History => history::run(&binary, plan, &mut turns.record, say).await?,
-            Part::Isolation => isolation::run(&binary, plan, &mut turns.record, say).await?,
-            Part::Failover => kill_leaders(plan.kills, &mut turns.record, say).await?,
+            Part::History => history::run(&binary, plan, &mut comparison.record, say).await?,
+            Part::Isolation => isolation::run(&binary, plan, &mut comparison.record, say).await?,
+            Part::Failover => kill_leaders(plan.kills, &mut comparison.record, say).await?,
             Part::Scale => {
                 for series in &plan.scale {
                     records.add(scale::run(&binary, series, plan, say).await?)?;
@@ -301,7 +301,7 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
             }
             _ => unreachable!("the parts with their own servers have ended above"),
         }
-        records.add(turns.record)?;
+        records.add(comparison.record)?;
     }
     Ok(records)
 }

@@ -12,8 +12,8 @@ use age::stream::{StreamReader, StreamWriter};
 use age::{DecryptError, Decryptor, Encryptor, scrypt};
 use secrecy::SecretString;
 
-use crate::Fault;
-pub use keys::{Identity, KeyFault, Recipient, identities};
+use crate::BackupError;
+pub use keys::{Identity, KeyError, Recipient, identities};
 
 const FIRST: &str = "age-encryption.org/v1\n";
 const MAX_HEADER_BYTES: u64 = 64 * 1024;
@@ -80,17 +80,19 @@ impl Header {
     /// Reads the header. The content follows in `input`.
     ///
     /// # Errors
-    /// [`Fault::Cut`], [`Fault::Damaged`], [`Fault::Io`].
-    pub fn read(input: &mut dyn BufRead) -> Result<Self, Fault> {
+    /// [`BackupError::Cut`], [`BackupError::Damaged`], [`BackupError::Io`].
+    pub fn read(input: &mut dyn BufRead) -> Result<Self, BackupError> {
         let mut input = input.take(MAX_HEADER_BYTES);
         let mut text = Vec::new();
         loop {
             let start = text.len();
             input.read_until(b'\n', &mut text)?;
             match &text[start..] {
-                line if !line.ends_with(b"\n") && input.limit() > 0 => return Err(Fault::Cut),
+                line if !line.ends_with(b"\n") && input.limit() > 0 => {
+                    return Err(BackupError::Cut);
+                }
                 line if !line.ends_with(b"\n") || !text.starts_with(FIRST.as_bytes()) => {
-                    return Err(Fault::Damaged);
+                    return Err(BackupError::Damaged);
                 }
                 line if line.starts_with(b"--- ") => return Ok(Self(text)),
                 _ => {}
@@ -111,9 +113,9 @@ impl Header {
     /// Opens the content, which `input` continues with.
     ///
     /// # Errors
-    /// [`Fault::Closed`] if the key does not fit, [`Fault::Cut`], [`Fault::Damaged`],
-    /// [`Fault::Io`].
-    pub fn open<R: BufRead>(&self, input: R, key: &Key) -> Result<Opener<R>, Fault> {
+    /// [`BackupError::Closed`] if the key does not fit, [`BackupError::Cut`],
+    /// [`BackupError::Damaged`], [`BackupError::Io`].
+    pub fn open<R: BufRead>(&self, input: R, key: &Key) -> Result<Opener<R>, BackupError> {
         let file = Decryptor::new_buffered(Cursor::new(self.0.clone()).chain(input));
         let (content, wrong) = match (self.kind(), key) {
             (Kind::Passphrase, Key::Passphrase(passphrase)) => {
@@ -127,23 +129,31 @@ impl Header {
                 (content, "the backup was encrypted for another key")
             }
             (Kind::Passphrase, Key::Identities(_)) => {
-                return Err(Fault::Closed("the backup needs a passphrase, not a key"));
+                return Err(BackupError::Closed(
+                    "the backup needs a passphrase, not a key",
+                ));
             }
             (Kind::Recipients, Key::Passphrase(_)) => {
-                return Err(Fault::Closed("the backup needs a key, not a passphrase"));
+                return Err(BackupError::Closed(
+                    "the backup needs a key, not a passphrase",
+                ));
             }
         };
         content.map(Opener).map_err(|error| match error {
-            DecryptError::DecryptionFailed | DecryptError::NoMatchingKeys => Fault::Closed(wrong),
-            DecryptError::Io(error) if error.kind() == io::ErrorKind::UnexpectedEof => Fault::Cut,
-            DecryptError::Io(error) => Fault::Io(error),
-            _ => Fault::Damaged,
+            DecryptError::DecryptionFailed | DecryptError::NoMatchingKeys => {
+                BackupError::Closed(wrong)
+            }
+            DecryptError::Io(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
+                BackupError::Cut
+            }
+            DecryptError::Io(error) => BackupError::Io(error),
+            _ => BackupError::Damaged,
         })
     }
 }
 
-/// The content of a sealed file. An error of reading holds a [`Fault`] if the file is not as it was
-/// written.
+/// The content of a sealed file. An error of reading holds a [`BackupError`] if the file is not as
+/// it was written.
 pub struct Opener<R>(StreamReader<Chain<Cursor<Vec<u8>>, R>>);
 
 impl<R> std::fmt::Debug for Opener<R> {
@@ -155,10 +165,12 @@ impl<R> std::fmt::Debug for Opener<R> {
 impl<R: BufRead> Read for Opener<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         self.0.read(into).map_err(|error| match error.kind() {
-            _ if error.get_ref().is_some_and(|it| it.is::<Fault>()) => error,
-            io::ErrorKind::UnexpectedEof => io::Error::new(io::ErrorKind::InvalidData, Fault::Cut),
+            _ if error.get_ref().is_some_and(|it| it.is::<BackupError>()) => error,
+            io::ErrorKind::UnexpectedEof => {
+                io::Error::new(io::ErrorKind::InvalidData, BackupError::Cut)
+            }
             io::ErrorKind::InvalidData => {
-                io::Error::new(io::ErrorKind::InvalidData, Fault::Damaged)
+                io::Error::new(io::ErrorKind::InvalidData, BackupError::Damaged)
             }
             _ => error,
         })

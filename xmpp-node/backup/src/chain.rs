@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::age::Lock;
 use crate::chunks::Id;
-use crate::{Fault, Head};
+use crate::{BackupError, Head};
 
 /// The first bytes of an index, which is therefore never empty.
 pub(crate) const INDEX: &[u8; 6] = b"index\n";
@@ -84,7 +84,7 @@ impl Chained {
     /// Checks the sealed part, which `input` continues with, without a key.
     ///
     /// # Errors
-    /// [`Fault::Cut`], [`Fault::Damaged`], or an error of `input`.
+    /// [`BackupError::Cut`], [`BackupError::Damaged`], or an error of `input`.
     pub fn check(&self, input: impl Read) -> io::Result<()> {
         io::copy(&mut self.checked(input, &self.sums.sealed), &mut io::sink()).map(drop)
     }
@@ -132,14 +132,14 @@ impl Known {
     /// [`Head::index_offset`].
     ///
     /// # Errors
-    /// [`Fault::Cut`], [`Fault::Damaged`], or an error of `input`.
+    /// [`BackupError::Cut`], [`BackupError::Damaged`], or an error of `input`.
     pub fn add(&mut self, file: &Chained, mut input: impl Read) -> io::Result<()> {
         let mut index = Vec::new();
         file.checked(&mut input, &file.sums.index)
             .read_to_end(&mut index)?;
         let ids = index.strip_prefix(INDEX).map(<[u8]>::as_chunks);
         let (Some((ids, [])), 0) = (ids, input.read(&mut [0])?) else {
-            return Err(Fault::Damaged.into());
+            return Err(BackupError::Damaged.into());
         };
         for id in ids {
             self.numbers.insert(*id, self.count);
@@ -218,10 +218,10 @@ impl<R: Read> Read for Checked<R> {
         let read = self.input.by_ref().take(left).read(into)?;
         self.hash.write_all(&into[..read])?;
         if read as u64 == left && self.hash.sum() != self.expected {
-            return Err(Fault::Damaged.into());
+            return Err(BackupError::Damaged.into());
         }
         if read == 0 && left > 0 && !into.is_empty() {
-            return Err(Fault::Cut.into());
+            return Err(BackupError::Cut.into());
         }
         Ok(read)
     }

@@ -21,7 +21,7 @@ use ring::hmac;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
 use crate::chain::{INDEX, Known};
-use crate::{Fault, array};
+use crate::{BackupError, array};
 
 /// The keyed hash of a chunk.
 pub(crate) type Id = [u8; 16];
@@ -139,7 +139,7 @@ impl Entry {
             [NEW] => {
                 let length = u32::from_le_bytes(array(input)?) as usize;
                 if length > MAX_BYTES {
-                    return Err(Fault::Damaged.into());
+                    return Err(BackupError::Damaged.into());
                 }
                 let mut chunk = vec![0; length];
                 input.read_exact(&mut chunk)?;
@@ -151,7 +151,7 @@ impl Entry {
                 Ok(Self::Known(first..first.saturating_add(count)))
             }
             [END] => array(input).map(Self::End),
-            _ => Err(Fault::Damaged.into()),
+            _ => Err(BackupError::Damaged.into()),
         }
     }
 }
@@ -194,7 +194,7 @@ impl Pool {
             .ok()
             .and_then(|it| self.offsets.get(it..));
         let Some(&[start, end, ..]) = offsets else {
-            return Err(Fault::Damaged.into());
+            return Err(BackupError::Damaged.into());
         };
         let mut chunk = vec![0; (end - start) as usize];
         self.file

@@ -53,7 +53,7 @@ const MAX_FIRST_BYTES: u64 = 64;
 
 /// Why a file cannot be used.
 #[derive(Debug, thiserror::Error)]
-pub enum Fault {
+pub enum BackupError {
     /// It begins with something else.
     #[error("the file is not a backup")]
     NotOne,
@@ -79,11 +79,11 @@ pub enum Fault {
     Io(#[from] io::Error),
 }
 
-impl From<Fault> for io::Error {
-    fn from(fault: Fault) -> Self {
-        match fault {
-            Fault::Io(error) => error,
-            fault => Self::new(io::ErrorKind::InvalidData, fault),
+impl From<BackupError> for io::Error {
+    fn from(error: BackupError) -> Self {
+        match error {
+            BackupError::Io(error) => error,
+            error => Self::new(io::ErrorKind::InvalidData, error),
         }
     }
 }
@@ -120,36 +120,36 @@ impl Head {
     /// Reads the part that is in clear. The sealed part follows in `input`.
     ///
     /// # Errors
-    /// Every variant of [`Fault`] but [`Fault::Closed`].
-    pub fn read(input: &mut dyn BufRead) -> Result<Self, Fault> {
+    /// Every variant of [`BackupError`] but [`BackupError::Closed`].
+    pub fn read(input: &mut dyn BufRead) -> Result<Self, BackupError> {
         let first = line(input, MAX_FIRST_BYTES)?;
         if first.starts_with(b"\xff\xfe") || first.starts_with(b"\xfe\xff") {
-            return Err(Fault::Text);
+            return Err(BackupError::Text);
         }
         let version = str::from_utf8(&first)
             .ok()
             .and_then(|first| first.strip_prefix(MAGIC)?.strip_prefix(' '))
-            .ok_or(Fault::NotOne)?;
+            .ok_or(BackupError::NotOne)?;
         let Some(version) = version.strip_suffix('\n') else {
-            return Err(Fault::Cut);
+            return Err(BackupError::Cut);
         };
         let is_compressed = match version.parse::<u32>() {
             Ok(1) => false,
             Ok(VERSION) => true,
-            Ok(newer) if newer > VERSION => return Err(Fault::Newer),
+            Ok(newer) if newer > VERSION => return Err(BackupError::Newer),
             // An editor that ends lines with CR LF has changed the sealed part too.
-            _ => return Err(Fault::Damaged),
+            _ => return Err(BackupError::Damaged),
         };
         let second = line(input, MAX_LINE_BYTES as u64)?;
         if !second.ends_with(b"\n") {
-            return Err(Fault::Cut);
+            return Err(BackupError::Cut);
         }
         let LabelLine {
             label,
             link,
             sums,
             checksum,
-        } = serde_json::from_slice(&second).map_err(|_| Fault::Damaged)?;
+        } = serde_json::from_slice(&second).map_err(|_| BackupError::Damaged)?;
         let covered = second.windows(SUMS.len()).rposition(|it| it == SUMS);
         let chained = match (link, sums, covered) {
             (None, None, _) => None,
@@ -158,7 +158,7 @@ impl Head {
                 sums,
                 covered: [&first, &second[..end]].concat(),
             }),
-            _ => return Err(Fault::Damaged),
+            _ => return Err(BackupError::Damaged),
         };
         let covered = second
             .windows(CHECKSUM.len())
@@ -190,20 +190,20 @@ impl Head {
     /// Checks the sealed part, which `input` continues with, without a key.
     ///
     /// # Errors
-    /// [`Fault::Cut`], [`Fault::Damaged`], an error of `input`, or [`Fault::Closed`] if the file
-    /// has no checksum.
+    /// [`BackupError::Cut`], [`BackupError::Damaged`], an error of `input`, or
+    /// [`BackupError::Closed`] if the file has no checksum.
     pub fn check(&self, mut input: impl Read) -> io::Result<()> {
         if let Some(chained) = &self.chained {
             return chained.check(input);
         }
-        let (sum, covered) = self.checksum.as_ref().ok_or(Fault::Closed(
+        let (sum, covered) = self.checksum.as_ref().ok_or(BackupError::Closed(
             "this backup has no checksums: add --identity or --passphrase-file to verify it by decrypting it",
         ))?;
 
         io::copy(&mut Checked::new(&mut input, covered, sum), &mut io::sink())?;
         match input.read(&mut [0])? {
             0 => Ok(()),
-            _ => Err(Fault::Damaged.into()),
+            _ => Err(BackupError::Damaged.into()),
         }
     }
 }

@@ -16,7 +16,7 @@ use xmpp_node_api::backup::{Contents, MAX_LINE_BYTES};
 use crate::age::{Header, Key, Kind};
 use crate::chain::Link;
 use crate::chunks::{Entry, Pool};
-use crate::{Fault, Head, PIECE_BYTES, array, line};
+use crate::{BackupError, Head, PIECE_BYTES, array, line};
 
 /// A frame with a batch that has no records. It keeps a node waiting while an earlier state is
 /// read.
@@ -46,7 +46,8 @@ impl Locked {
     /// Reads the beginning of a file.
     ///
     /// # Errors
-    /// Here and in this whole module: an error of the input, or one that contains a [`Fault`].
+    /// Here and in this whole module: an error of the input, or one that contains a
+    /// [`BackupError`].
     pub fn read(mut input: Box<dyn BufRead + Send>) -> io::Result<Self> {
         let head = Head::read(&mut input)?;
         if let Some(chained) = &head.chained {
@@ -69,7 +70,7 @@ impl Locked {
     /// Decrypts the first line.
     ///
     /// # Errors
-    /// See [`Self::read`]; [`Fault::Closed`] if the key does not fit.
+    /// See [`Self::read`]; [`BackupError::Closed`] if the key does not fit.
     pub fn open(self, key: &Key) -> io::Result<Opened> {
         let head = self.head;
         let mut content = buffered(self.header.open(self.input, key)?);
@@ -81,7 +82,7 @@ impl Locked {
         if let Some(chained) = &head.chained
             && !serde_json::from_slice::<Link>(&next()?).is_ok_and(|it| it == chained.link)
         {
-            return Err(Fault::Damaged.into());
+            return Err(BackupError::Damaged.into());
         }
         let line = next()?;
         match serde_json::from_slice::<Contents>(&line) {
@@ -91,7 +92,7 @@ impl Locked {
                 line,
                 content,
             }),
-            _ => Err(Fault::Damaged.into()),
+            _ => Err(BackupError::Damaged.into()),
         }
     }
 }
@@ -119,7 +120,7 @@ impl Opened {
             }
             out.write_all(&length)?;
             if io::copy(&mut self.content.by_ref().take(bytes), out)? < bytes {
-                return Err(Fault::Cut.into());
+                return Err(BackupError::Cut.into());
             }
         }
     }
@@ -197,7 +198,7 @@ impl Replay {
                         }
                     }
                     Entry::Known(numbers) => {
-                        let pool = self.pool.as_ref().ok_or(Fault::Damaged)?;
+                        let pool = self.pool.as_ref().ok_or(BackupError::Damaged)?;
                         for number in numbers {
                             write(&pool.get(number)?)?;
                         }
@@ -206,7 +207,7 @@ impl Replay {
                 }
             };
             if digest.finish().as_ref() != expected {
-                return Err(Fault::Damaged.into());
+                return Err(BackupError::Damaged.into());
             }
             file.check().map(|()| bytes)
         };
@@ -218,7 +219,7 @@ impl Replay {
         let chained = file.head.chained.as_ref();
         let parent = chained.and_then(|it| it.link.parent.as_ref());
         if parent.map(|it| &it.sha256) != self.last.as_ref() {
-            return Err(Fault::Damaged.into());
+            return Err(BackupError::Damaged.into());
         }
         self.last = chained.map(|it| it.checksum().to_owned());
         Ok(())
@@ -234,11 +235,11 @@ fn buffered(input: impl Read + Send + 'static) -> Box<dyn BufRead + Send> {
     Box::new(BufReader::with_capacity(PIECE_BYTES, input))
 }
 
-/// Turns the errors of gzip, and a content that ends early, into faults.
+/// Turns the errors of gzip, and a content that ends early, into a [`BackupError`].
 fn explained(error: io::Error) -> io::Error {
     match error.kind() {
-        io::ErrorKind::UnexpectedEof => Fault::Cut.into(),
-        io::ErrorKind::InvalidInput => Fault::Damaged.into(),
+        io::ErrorKind::UnexpectedEof => BackupError::Cut.into(),
+        io::ErrorKind::InvalidInput => BackupError::Damaged.into(),
         _ => error,
     }
 }

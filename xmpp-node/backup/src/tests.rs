@@ -38,7 +38,7 @@ fn the_label_has_frozen_bytes() {
 #[test]
 fn what_is_no_backup_is_told_from_one_that_suffered() {
     let whole = written();
-    let fault = |mut file: &[u8]| Head::read(&mut file).expect_err("is refused").to_string();
+    let error = |mut file: &[u8]| Head::read(&mut file).expect_err("is refused").to_string();
     let utf16: Vec<u8> = [0xfeff]
         .into_iter()
         .chain(str::from_utf8(&whole).expect("text").encode_utf16())
@@ -57,10 +57,10 @@ fn what_is_no_backup_is_told_from_one_that_suffered() {
         (crlf.as_bytes(), "damaged"),
         (&utf16, "saved as text"),
     ] {
-        let fault = fault(file);
-        assert!(fault.contains(says), "{fault}");
+        let error = error(file);
+        assert!(error.contains(says), "{error}");
     }
     for length in MAGIC.len() + 1..whole.len() {
-        assert!(fault(&whole[..length]).contains("incomplete"), "{length}");
+        assert!(error(&whole[..length]).contains("incomplete"), "{length}");
     }
 }

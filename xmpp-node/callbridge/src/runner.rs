@@ -22,14 +22,14 @@ const RETRY: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Running {
     /// The bridge and its configuration; none while the configuration is incomplete.
-    pub(crate) bridge: Option<(Bridge, Told)>,
+    pub(crate) bridge: Option<(Bridge, BridgeSummary)>,
     /// Why no bridge runs, and since when.
     pub(crate) fault: Option<(String, SystemTime)>,
 }
 
 /// The configuration of a bridge for the web page, without its secret.
 #[derive(Clone, Debug)]
-pub(crate) struct Told {
+pub(crate) struct BridgeSummary {
     pub(crate) jid: String,
     /// Number of configured servers, or the owner name of the SRV records.
     pub(crate) servers: Result<usize, String>,
@@ -137,13 +137,13 @@ impl Runner {
         started: &impl Fn(&Bridge),
     ) -> anyhow::Result<u64> {
         let config = self.arguments.config()?;
-        let told = told(&config);
-        if told.servers == Ok(1) {
+        let summary = summary(&config);
+        if summary.servers == Ok(1) {
             tracing::warn!("only one server address is set, so there is no failover");
         }
         let show = |bridge: &Bridge| {
             started(bridge);
-            let bridge = Some((bridge.clone(), told.clone()));
+            let bridge = Some((bridge.clone(), summary.clone()));
             self.running.send_replace(Running {
                 bridge,
                 fault: None,
@@ -177,8 +177,8 @@ async fn answer(bridge: &Bridge, mut receiver: Receiver, stop: CancellationToken
     }
 }
 
-fn told(config: &Config) -> Told {
-    Told {
+fn summary(config: &Config) -> BridgeSummary {
+    BridgeSummary {
         jid: config.jid(),
         servers: match &config.servers {
             Servers::List(list) => Ok(list.len()),

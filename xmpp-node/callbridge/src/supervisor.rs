@@ -19,7 +19,7 @@ use crate::connection::{self, BridgeState, Ending};
 use crate::discovery::Discovery;
 use crate::error::Failure;
 use crate::events;
-use crate::secret_candidates::Turns;
+use crate::secret_candidates::SecretCandidates;
 use crate::status::{Event, LastFailure, Server, State, count};
 use crate::tls;
 
@@ -37,7 +37,7 @@ pub(crate) struct Supervisor {
     /// Number of consecutive streams that ended with an error about a stanza of ours, and the
     /// number of accepted stanzas at that time.
     blamed: (u32, u64),
-    turns: Turns,
+    secret_candidates: SecretCandidates,
 }
 
 /// The result of a round.
@@ -69,7 +69,7 @@ impl Supervisor {
             lost: None,
             ended: None,
             blamed: (0, 0),
-            turns: Turns::default(),
+            secret_candidates: SecretCandidates::default(),
             config,
         })
     }
@@ -181,7 +181,7 @@ impl Supervisor {
             }
             servers.retain(|server| server.address.ip().is_loopback());
         }
-        self.turns.begin_round();
+        self.secret_candidates.begin_round();
         while let Some(first) = servers.first().cloned() {
             self.enter(State::Connecting, Some(&first));
             let (server, tcp) = match connect::race(&mut servers, &self.config.timing).await {
@@ -193,7 +193,9 @@ impl Supervisor {
             };
             match self.negotiate(&server, tcp).await {
                 Ok((connection, bound)) => return Some((server, connection, bound)),
-                Err(Failure::Authentication) if self.turns.refused() => servers.insert(0, server),
+                Err(Failure::Authentication) if self.secret_candidates.refused() => {
+                    servers.insert(0, server)
+                }
                 Err(failure) => {
                     self.failed(Some(server), &failure);
                     if failure.is_final_for_round() {
@@ -211,7 +213,7 @@ impl Supervisor {
         server: &Server,
         tcp: TcpStream,
     ) -> Result<(Connection, Bound), Failure> {
-        let secret = self.turns.secret(&self.config.secret).await?;
+        let secret = self.secret_candidates.secret(&self.config.secret).await?;
         let tls = self.tls().await?;
         self.enter(
             if tls.is_some() {

@@ -83,9 +83,9 @@ impl Pages {
         View {
             uptime: self.started.elapsed(),
             now: SystemTime::now(),
-            bridge: running.bridge.map(|(bridge, told)| {
+            bridge: running.bridge.map(|(bridge, summary)| {
                 let status = bridge.status().borrow().clone();
-                (status, bridge.counters(), told)
+                (status, bridge.counters(), summary)
             }),
             fault: running.fault,
         }
@@ -94,7 +94,7 @@ impl Pages {
     /// A title with the address of the bridge, for users with several open pages.
     fn title(&self, page: &str) -> String {
         match &self.runner.running.borrow().bridge {
-            Some((_, told)) => format!("{page} · {}", told.jid),
+            Some((_, summary)) => format!("{page} · {}", summary.jid),
             None => page.to_owned(),
         }
     }

@@ -27,11 +27,11 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use xmpp_backup::age::{Identity, Key};
-use xmpp_backup::{Fault, Head, Locked, Opened};
+use xmpp_backup::{BackupError, Head, Locked, Opened};
 use xmpp_node_api::admin::AdminError;
 use xmpp_node_client::admin::ClientError;
 
-use self::address::{Chosen, Place, Source};
+use self::address::{BackupAddress, Chosen, Source};
 use self::bucket::StoreOptions;
 use self::progress::{Meter, ProgressOption};
 use self::secrets::{OpenWith, SealWith};
@@ -54,7 +54,7 @@ pub(super) struct BackupCommand {
     /// directory or bucket, the backup gets a timestamped name. An existing backup file is
     /// replaced only after the new backup is complete.
     #[arg(required = true)]
-    place: Option<Place>,
+    place: Option<BackupAddress>,
     /// Number of this cluster's backups to keep in the directory or bucket. Older backups are
     /// deleted, unless a retained incremental backup depends on them. Damaged backups do not
     /// count. The new backup is always kept.
@@ -118,7 +118,7 @@ impl BackupCommand {
         let full_every = self.full_every_days();
         match (self.command, self.place) {
             // After an option, clap reads the name of a subcommand as the place.
-            (None, Some(Place::Path(path)))
+            (None, Some(BackupAddress::Path(path)))
                 if path.to_str().is_some_and(Other::has_subcommand) && !path.exists() =>
             {
                 Err(Failure::Usage(format!(
@@ -165,7 +165,7 @@ impl BackupCommand {
 
                 monitoring::report(&client, written.is_ok(), policy, max_age).await;
                 // Also after a failure, whose cause may be the volume, unless that was the node's.
-                if let (Place::Path(folder), Some(keep)) = (&place, policy.keep)
+                if let (BackupAddress::Path(folder), Some(keep)) = (&place, policy.keep)
                     && !matches!(written, Err(Failure::Client(_)))
                 {
                     volume::report(&client, folder, keep, policy.full_every_days).await;
@@ -272,10 +272,10 @@ fn new_key(path: &Path, output: Output) -> Result<Answer, Failure> {
 }
 
 /// The failure for a file that is no usable backup.
-fn unusable(path: &Path, fault: &Fault) -> Failure {
+fn unusable(path: &Path, fault: &BackupError) -> Failure {
     let fix = match fault {
-        Fault::Newer => "install that release on this host",
-        Fault::Closed(_) => "use the passphrase or key that the backup was encrypted with",
+        BackupError::Newer => "install that release on this host",
+        BackupError::Closed(_) => "use the passphrase or key that the backup was encrypted with",
         _ => "use another backup; `xmpp backup show <file>` prints the creation time of a backup",
     };
     Failure::refused(format!("{}: {fault}", path.display()), fix)
@@ -287,7 +287,7 @@ fn local(path: &Path, error: &io::Error) -> Failure {
     if let Some(refusal) = inner.and_then(|it| it.downcast_ref::<AdminError>()) {
         return ClientError::Refused(refusal.clone()).into();
     }
-    match inner.and_then(|it| it.downcast_ref::<Fault>()) {
+    match inner.and_then(|it| it.downcast_ref::<BackupError>()) {
         Some(fault) => unusable(path, fault),
         None => super::home::local(path, error),
     }

@@ -16,17 +16,17 @@ use crate::Failure;
 /// similar ones.
 pub(crate) fn corrected(root: &Command, arguments: &[OsString]) -> Result<Vec<OsString>, Failure> {
     let mut line = arguments.to_vec();
-    let mut places = leading_words(root, &line);
+    let mut positions = leading_words(root, &line);
     let text = |word: &OsString| word.to_string_lossy().into_owned();
-    if let Some(&first) = places.first()
+    if let Some(&first) = positions.first()
         && line[first] == "help"
     {
         line.remove(first);
         line.push("--help".into());
-        places = leading_words(root, &line);
+        positions = leading_words(root, &line);
     }
     let mut is_guess = false;
-    if let [verb, noun, ..] = places[..]
+    if let [verb, noun, ..] = positions[..]
         && standard_verb(&text(&line[verb])).is_some()
         && root.find_subcommand(&line[verb]).is_none()
         && meant(root, &text(&line[noun])).is_some_and(Command::has_subcommands)
@@ -38,19 +38,19 @@ pub(crate) fn corrected(root: &Command, arguments: &[OsString]) -> Result<Vec<Os
     let mut command = root;
     let mut path = root.get_name().to_owned();
     let mut end = 0;
-    for &place in &places {
-        let word = text(&line[place]);
-        let is_last = places.last() == Some(&place);
+    for &position in &positions {
+        let word = text(&line[position]);
+        let is_last = positions.last() == Some(&position);
         let mut next = command.find_subcommand(&word);
         if next.is_none() {
             // `xmpp user add list` names a user, and `xmpp backup info` may name a directory.
             let is_value = command.get_positionals().any(|it| it.get_id() != "domain")
                 && Path::new(&word).exists();
-            if is_value || (!command.has_subcommands() && places.get(1) != Some(&place)) {
+            if is_value || (!command.has_subcommands() && positions.get(1) != Some(&position)) {
                 break;
             }
             if word == "help" {
-                line[place] = "--help".into();
+                line[position] = "--help".into();
                 break;
             }
             let verb = standard_verb(&word);
@@ -86,10 +86,10 @@ pub(crate) fn corrected(root: &Command, arguments: &[OsString]) -> Result<Vec<Os
             if next.get_name() == "show" && is_last && next.get_positionals().next().is_some() {
                 next = command.find_subcommand("list").unwrap_or(next);
             }
-            line[place] = next.get_name().into();
+            line[position] = next.get_name().into();
         }
         path = format!("{path} {}", next.get_name());
-        (command, end) = (next, place);
+        (command, end) = (next, position);
     }
 
     if path == "xmpp import" && line.iter().any(|it| it == "--dry-run" || it == "--force") {
@@ -105,7 +105,7 @@ pub(crate) fn corrected(root: &Command, arguments: &[OsString]) -> Result<Vec<Os
     if !is_guess || wants_help || SAFE.contains(&command.get_name()) {
         return Ok(line);
     }
-    if let Some(list) = meant(command, "list").filter(|_| places.last() == Some(&end)) {
+    if let Some(list) = meant(command, "list").filter(|_| positions.last() == Some(&end)) {
         line.insert(end + 1, list.get_name().into());
         return Ok(line);
     }
@@ -117,15 +117,15 @@ pub(crate) fn corrected(root: &Command, arguments: &[OsString]) -> Result<Vec<Os
 
 /// The indexes of the words before the first option that is not global.
 fn leading_words(root: &Command, line: &[OsString]) -> Vec<usize> {
-    let mut places = Vec::new();
+    let mut positions = Vec::new();
     let mut words = line
         .iter()
         .map(|it| it.to_string_lossy())
         .enumerate()
         .skip(1);
-    while let Some((place, word)) = words.next() {
+    while let Some((position, word)) = words.next() {
         if !word.starts_with('-') {
-            places.push(place);
+            positions.push(position);
             continue;
         }
         // All global options have a value, either attached or in the next word.
@@ -143,7 +143,7 @@ fn leading_words(root: &Command, line: &[OsString]) -> Vec<usize> {
             None => break,
         }
     }
-    places
+    positions
 }
 
 /// The subcommand that a word most likely means.

@@ -10,7 +10,7 @@ use std::sync::mpsc;
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use tokio::signal::unix::{SignalKind, signal};
 use xmpp_files::secret::Readings;
-use xmpp_files::text::{self, TextFault};
+use xmpp_files::text::{self, TextError};
 use xmpp_node_api::admin::Secret;
 use xmpp_node_client::progress::say;
 use zeroize::Zeroizing;
@@ -51,7 +51,7 @@ pub(super) fn readings(path: &Path) -> Result<Readings, Failure> {
 }
 
 /// The [`readings`] of bytes that come from `name`.
-pub(super) fn readings_of(name: &str, bytes: &[u8]) -> Result<Readings, TextFault> {
+pub(super) fn readings_of(name: &str, bytes: &[u8]) -> Result<Readings, TextError> {
     let readings = Readings::of(bytes)?;
     if let Some(doubt) = readings.doubt {
         say(format_args!("Warning: {name} {doubt}\n"));
@@ -67,7 +67,7 @@ pub(super) fn first_reading(path: &Path) -> Result<Secret, Failure> {
 /// Reads a file, or standard input if the file is `-`, and gives its name and content to `parse`.
 fn read<T>(
     path: &Path,
-    parse: impl FnOnce(&str, &[u8]) -> Result<T, TextFault>,
+    parse: impl FnOnce(&str, &[u8]) -> Result<T, TextError>,
 ) -> Result<T, Failure> {
     let mut bytes = Zeroizing::new(Vec::new());
     let read = match path == Path::new("-") {
@@ -81,7 +81,7 @@ fn read<T>(
     read.map_err(|error| Failure::Usage(format!("{name}: cannot be read: {error}")))?;
     match parse(&name, &bytes) {
         Ok(secret) => Ok(secret),
-        Err(TextFault::Empty) => Err(Failure::Usage(format!(
+        Err(TextError::Empty) => Err(Failure::Usage(format!(
             "{name}: contains no secret; enter the secret at a terminal, or pass it in a file or pipe"
         ))),
         Err(fault) => Err(Failure::Usage(format!("{name}: {fault}"))),
@@ -100,7 +100,7 @@ pub(super) fn read_text(path: &Path) -> Result<Zeroizing<String>, Failure> {
             .and_then(|file| file.take(MAX_TEXT_BYTES + 1).read_to_end(&mut bytes)),
     };
     match read.map_err(|error| fault(format!("cannot be read: {error}")))? as u64 {
-        0 => Err(fault(TextFault::Empty.to_string())),
+        0 => Err(fault(TextError::Empty.to_string())),
         1..=MAX_TEXT_BYTES => text::decode(&bytes).map_err(|error| fault(error.to_string())),
         _ => Err(fault(format!("is larger than {MAX_TEXT_BYTES} bytes"))),
     }
@@ -136,7 +136,7 @@ pub(super) fn unseen(question: &str) -> Result<String, Failure> {
     restored.map_err(|error| local(error.into()))?;
     match text::value(&typed) {
         Ok(line) => Ok(line.to_string()),
-        Err(TextFault::Empty) => Ok(String::new()),
+        Err(TextError::Empty) => Ok(String::new()),
         Err(fault) => Err(Failure::Usage(format!("the input {fault}"))),
     }
 }

@@ -173,7 +173,7 @@ impl WebCommand {
                 Answer::of(output, &all, || match all.is_empty() {
                     true => format!(
                         "No web accounts exist. Run `xmpp web add` to add one to {}\n",
-                        accounts.place()
+                        accounts.location()
                     ),
                     false => all.iter().map(|it| accounts.line(it)).collect(),
                 })
@@ -318,7 +318,7 @@ impl Accounts {
         Ok(())
     }
 
-    fn place(&self) -> String {
+    fn location(&self) -> String {
         match self.cluster {
             Some(_) => "all members".to_owned(),
             None => self.file.display().to_string(),
@@ -337,7 +337,7 @@ impl Accounts {
         Answer::of(output, &done, || {
             format!(
                 "Success: {name} {what} ({})\n{}",
-                self.place(),
+                self.location(),
                 warning.unwrap_or_default()
             )
         })

@@ -59,8 +59,10 @@ pub fn misplaced(chain: &[CertificateDer<'static>], key: &PrivateKeyDer<'static>
 
 /// What is wrong with a file whose own certificate is at this place.
 #[must_use]
-pub fn misplaced_text(place: usize) -> String {
-    format!("the certificate that matches the key is at position {place} in the file, {MISPLACED}")
+pub fn misplaced_text(position: usize) -> String {
+    format!(
+        "the certificate that matches the key is at position {position} in the file, {MISPLACED}"
+    )
 }
 
 /// The end of that text.
@@ -113,7 +115,7 @@ impl Caller {
     /// # Errors
     /// One of them is invalid.
     pub fn new(pair: &Pair, ca: &str) -> Result<Self, Error> {
-        let unreadable = |fault: pem::Fault| Error::General(fault.to_string());
+        let unreadable = |fault: pem::PemError| Error::General(fault.to_string());
         let chain = pem::certificates(pair.certificate.as_bytes()).map_err(unreadable)?;
         let key = pem::key(pair.key.as_bytes()).map_err(unreadable)?;
         let mut roots = RootCertStore::empty();

@@ -57,7 +57,7 @@ impl DemoCommand {
     /// All of [`DemoError`]. The files of a failed demo are kept, and `view` says where.
     pub async fn run(self, view: &mut View) -> Result<Outcome, DemoError> {
         let signals = Signals::listen()?;
-        let place = Place::new(self.dir)?;
+        let directory = DemoDirectory::new(self.dir)?;
         let present = files::find_binary(self.xmpp_node)?;
         let (binary, upgrade_to) = match self.upgrade_from {
             Some(other) => (
@@ -66,7 +66,7 @@ impl DemoCommand {
             ),
             None => (present, None),
         };
-        let mut plan = Plan::new(place.path().to_owned(), binary);
+        let mut plan = Plan::new(directory.path().to_owned(), binary);
         plan.port_offset = self.port_offset;
         if upgrade_to.is_some() {
             // The first release refuses keys that it does not know.
@@ -77,7 +77,7 @@ impl DemoCommand {
                 }
             });
         }
-        view.say(&format!("writing files to {}", place.path().display()));
+        view.say(&format!("writing files to {}", directory.path().display()));
         let options = Options {
             plan,
             duration: self.duration,
@@ -96,22 +96,22 @@ impl DemoCommand {
             () = signals.abort.cancelled() => Err(DemoError::Aborted),
         };
         match &outcome {
-            Ok(outcome) if outcome.complaints.is_empty() => place.clear(),
-            Ok(_) | Err(_) => place.keep(view),
+            Ok(outcome) if outcome.complaints.is_empty() => directory.clear(),
+            Ok(_) | Err(_) => directory.keep(view),
         }
         outcome
     }
 }
 
 /// The directory of a demo.
-enum Place {
+enum DemoDirectory {
     /// A temporary one, which is removed after a success.
     Temporary(tempfile::TempDir),
     /// One that the user named.
     Given(PathBuf),
 }
 
-impl Place {
+impl DemoDirectory {
     fn new(given: Option<PathBuf>) -> Result<Self, DemoError> {
         if let Some(dir) = given {
             return Ok(Self::Given(dir));

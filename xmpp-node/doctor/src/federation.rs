@@ -35,8 +35,8 @@ pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Fi
             "federation",
             what,
         )
-        .seen(format!("{domain} federates with all servers"))
-        .mended_by(Fix::either(
+        .with_evidence_line(format!("{domain} federates with all servers"))
+        .with_fix(Fix::either(
             format!("xmpp cluster contacts --set abuse=mailto:abuse@{domain}"),
             "set spec.federation.abuseAddress of XmppCluster <cluster>",
         ));
@@ -47,8 +47,8 @@ pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Fi
     if status.spam_reports > 0 {
         let what = "users have reported spam or abuse";
         let finding = Finding::new(Code::SpamReported, Severity::Notice, "federation", what)
-            .seen(format!("reports: {}", status.spam_reports))
-            .mended_by(Fix::new("review the reports with ").and(plugin("federation reports")));
+            .with_evidence_line(format!("reports: {}", status.spam_reports))
+            .with_fix(Fix::new("review the reports with ").and(plugin("federation reports")));
         found.push(finding);
     }
     found
@@ -66,8 +66,8 @@ fn ports(node: &str, status: &FederationStatus) -> Option<Finding> {
             format!("node {node}"),
             what,
         )
-        .all_seen(closed)
-        .mended_by(Fix::either(
+        .with_evidence(closed)
+        .with_fix(Fix::either(
             "stop the program that uses the port, and the node opens it within seconds; to use \
              other ports, set federation.listen and federation.direct_listen in node.toml and \
              restart the node",
@@ -100,8 +100,8 @@ fn certificate(node: &str, of: &FederatedName, status: &FederationStatus) -> Opt
         let finding = Finding::new(Code::FederationNameMissing, Severity::Fault, object, what);
         return Some(
             finding
-                .seen(format!("checked on {node}"))
-                .mended_by(install),
+                .with_evidence_line(format!("checked on {node}"))
+                .with_fix(install),
         );
     }
     of.private_ca.then(|| {
@@ -119,8 +119,8 @@ fn certificate(node: &str, of: &FederatedName, status: &FederationStatus) -> Opt
             _ => (Severity::Warning, install),
         };
         Finding::new(Code::FederationPrivateCa, severity, object, what)
-            .seen(format!("the system CAs of {node} do not trust it"))
-            .mended_by(fix)
+            .with_evidence_line(format!("the system CAs of {node} do not trust it"))
+            .with_fix(fix)
     })
 }
 
@@ -159,11 +159,11 @@ fn refusal(refusal: &ClientRefusal) -> Option<Finding> {
         format!("cause {}", cause.as_str()),
         what,
     )
-    .seen(format!(
+    .with_evidence_line(format!(
         "rejections: {count}, most recently from {from} at {}",
         at.shown()
     ))
-    .mended_by(fix);
+    .with_fix(fix);
     Some(Finding {
         since: Some(refusal.since),
         ..finding
@@ -197,9 +197,9 @@ fn quota(quota: &SpentQuota) -> Finding {
         ));
     let object = format!("quota of {senders}");
     Finding::new(Code::FederationQuotaSpent, Severity::Warning, object, what)
-        .seen(format!("stored today: {used} of {limit} bytes"))
-        .seen(format!("largest senders: {}", quota.largest.join(", ")))
-        .mended_by(fix)
+        .with_evidence_line(format!("stored today: {used} of {limit} bytes"))
+        .with_evidence_line(format!("largest senders: {}", quota.largest.join(", ")))
+        .with_fix(fix)
 }
 
 fn link(link: &FederationLink, now: Timestamp) -> Finding {
@@ -213,12 +213,12 @@ fn link(link: &FederationLink, now: Timestamp) -> Finding {
     let what = format!("stanzas from {local} to {remote} are queued, because the link fails");
     let object = format!("link {local} to {remote}");
     let finding = Finding::new(Code::FederationLinkFailing, severity, object, what)
-        .seen(format!(
+        .with_evidence_line(format!(
             "queued stanzas: {}, failed attempts: {}",
             link.queue.stanzas, link.failures
         ))
-        .all_seen(link.last_error.clone())
-        .mended_by(
+        .with_evidence(link.last_error.clone())
+        .with_fix(
             Fix::new("to find the cause, run ")
                 .and(plugin(&format!("federation test {remote} --from {local}"))),
         );
@@ -248,7 +248,8 @@ pub fn trial(trial: &FederationTrial) -> Finding {
         let what = format!(
             "federation between {local} and {remote} works in both directions, tested from {node}"
         );
-        return Finding::new(Code::FederationTrial, Severity::Notice, object, what).all_seen(seen);
+        return Finding::new(Code::FederationTrial, Severity::Notice, object, what)
+            .with_evidence(seen);
     };
     let what = match failed.step {
         TrialStep::Incoming => {
@@ -260,8 +261,8 @@ pub fn trial(trial: &FederationTrial) -> Finding {
         ),
     };
     Finding::new(Code::FederationTrial, Severity::Fault, object, what)
-        .all_seen(seen)
-        .mended_by(fix(failed.step, trial))
+        .with_evidence(seen)
+        .with_fix(fix(failed.step, trial))
 }
 
 fn fix(step: TrialStep, trial: &FederationTrial) -> Fix {

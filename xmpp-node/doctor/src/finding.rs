@@ -48,19 +48,19 @@ impl Finding {
     }
 
     /// Adds a line of evidence.
-    pub(crate) fn seen(mut self, line: impl Into<String>) -> Self {
+    pub(crate) fn with_evidence_line(mut self, line: impl Into<String>) -> Self {
         self.evidence.push(line.into());
         self
     }
 
     /// Adds lines of evidence.
-    pub(crate) fn all_seen(mut self, lines: impl IntoIterator<Item = String>) -> Self {
+    pub(crate) fn with_evidence(mut self, lines: impl IntoIterator<Item = String>) -> Self {
         self.evidence.extend(lines);
         self
     }
 
     /// Sets the fix.
-    pub(crate) fn mended_by(mut self, fix: impl Into<Fix>) -> Self {
+    pub(crate) fn with_fix(mut self, fix: impl Into<Fix>) -> Self {
         self.fix = fix.into();
         self
     }

@@ -256,11 +256,11 @@ async fn try_ports(facts: &Facts, domain: &str, roots: Option<&RootCertStore>) -
         .statuses()
         .map(|status| &*status.peer_certificate.serial);
     let nodes: Vec<&str> = nodes.collect();
-    let tried = wanted.into_iter().take(MAX_PORTS).map(async |place| Port {
-        reach: ports::reach(place.address, place.service, domain, roots, &nodes).await,
-        address: place.address,
-        service: place.service,
-        of: place.of,
+    let tried = wanted.into_iter().take(MAX_PORTS).map(async |target| Port {
+        reach: ports::reach(target.address, target.service, domain, roots, &nodes).await,
+        address: target.address,
+        service: target.service,
+        of: target.of,
     });
     let mut tried: Vec<Port> = stream::iter(tried)
         .buffer_unordered(AT_ONCE)

@@ -180,9 +180,9 @@ mod tests {
             "record a SRV",
             "it is \u{1b}[2J missing",
         )
-        .seen("one")
-        .seen("two")
-        .mended_by("first\nsecond");
+        .with_evidence_line("one")
+        .with_evidence_line("two")
+        .with_fix("first\nsecond");
         let report = Report {
             findings: vec![finding.on(&Platform::Hosts)],
             looked_at: LookedAt::default(),

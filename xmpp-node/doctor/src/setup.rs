@@ -113,7 +113,7 @@ pub fn push(status: &NodeStatus) -> Option<Gap> {
 pub(crate) fn allow_push(status: &NodeStatus, domain: &str) -> Fix {
     let mut names = status.federation.iter().flat_map(|it| &it.names);
     let federates = names.any(|it| it.name == domain);
-    let place = match status.serves.as_ref().is_none_or(|it| it.domain == domain) {
+    let section = match status.serves.as_ref().is_none_or(|it| it.domain == domain) {
         true => "spec.federation".to_owned(),
         false => format!("the entry for {domain} in spec.federation.domains"),
     };
@@ -121,11 +121,11 @@ pub(crate) fn allow_push(status: &NodeStatus, domain: &str) -> Fix {
     match federates {
         true => Fix::either(
             format!("run `xmpp federation set {domain} --push`"),
-            format!("set `push: true` in {place} of XmppCluster <cluster>"),
+            format!("set `push: true` in {section} of XmppCluster <cluster>"),
         ),
         false => Fix::either(
             format!("run `xmpp federation enable {domain} --mode push`"),
-            format!("set `mode: Push` in {place} of XmppCluster <cluster>"),
+            format!("set `mode: Push` in {section} of XmppCluster <cluster>"),
         ),
     }
 }

@@ -2,7 +2,7 @@
 //! ([`secret`]), and certificates and keys ([`pem`]). [`watched`] loads them again when they
 //! change.
 //!
-//! Reading a file gives either its correct content or a fault that names the cause. A fault never
+//! Reading a file gives either its correct content or an error that names the cause. An error never
 //! quotes the content, since that may be secret.
 
 pub mod pem;

@@ -5,9 +5,9 @@
 //! one. Line ends may be of any kind, missing, or written as `\n`, as in environment variables and
 //! JSON. Parts of a file may be in UTF-16, which PowerShell appends to any file. Blocks that are
 //! commented out by `#` or `;` are skipped, and so is text that only mentions one. A block that a
-//! node cannot use is never skipped silently: it causes a [`Fault`] with its line and the command
-//! that converts it. That is an error, unless the file can be read strictly ([`Reading`]): then it
-//! is one of its [`warnings`].
+//! node cannot use is never skipped silently: it causes a [`PemError`] with its line and the
+//! command that converts it. That is an error, unless the file can be read strictly ([`Reading`]):
+//! then it is one of its [`warnings`].
 
 mod error;
 mod reading;
@@ -18,7 +18,7 @@ use rustls_pki_types::{
 };
 use zeroize::Zeroizing;
 
-pub use self::error::{Fault, Problem, Wanted};
+pub use self::error::{PemError, Problem, Wanted};
 pub use self::reading::{Reading, either, warnings};
 use crate::text;
 
@@ -39,14 +39,14 @@ pub struct Blocks {
     /// The public keys that stand by themselves (`SubjectPublicKeyInfo`).
     pub public_keys: Vec<Vec<u8>>,
     /// What cannot be used.
-    pub faults: Vec<Fault>,
+    pub errors: Vec<PemError>,
 }
 
 /// Reads all certificates of a file, at least one.
 ///
 /// # Errors
 /// The first block that cannot be used, or that there is none.
-pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, Fault> {
+pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemError> {
     Reading::Tolerant.certificates(bytes)
 }
 
@@ -54,7 +54,7 @@ pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, Fault>
 ///
 /// # Errors
 /// There is no usable key: the first block that cannot be used, if any.
-pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, Fault> {
+pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, PemError> {
     Reading::Tolerant.key(bytes)
 }
 
@@ -103,23 +103,23 @@ impl Blocks {
             }
             let label = single_blanks(label);
             let Some((content, after)) = end_of(after, &label) else {
-                blocks.fault(line, Problem::Unfinished);
+                blocks.add_error(line, Problem::Unfinished);
                 rest = after;
                 continue;
             };
             rest = after;
             if let Err(problem) = blocks.add(&label, content) {
-                blocks.fault(line, problem);
+                blocks.add_error(line, problem);
             }
         }
         blocks.misspelled(rest, 1 + line_ends(&text[..text.len() - rest.len()]));
-        if blocks.is_empty() && blocks.faults.is_empty() {
+        if blocks.is_empty() && blocks.errors.is_empty() {
             let problem = binary(bytes).or_else(|| unframed(&text));
-            let problem = problem.map(|problem| Fault {
+            let problem = problem.map(|problem| PemError {
                 line: None,
                 problem,
             });
-            blocks.faults.extend(problem);
+            blocks.errors.extend(problem);
         }
         blocks
     }
@@ -143,7 +143,7 @@ impl Blocks {
             let several =
                 dashes.ends_with("--") || dashes.ends_with(|c: char| c != '-' && is_dash(c));
             if several && kinds.iter().any(|kind| label.ends_with(kind)) {
-                self.fault(line + at, Problem::Spelled);
+                self.add_error(line + at, Problem::Spelled);
             }
         }
     }
@@ -157,21 +157,21 @@ impl Blocks {
     /// Whether the file has what is wanted: one usable key, or certificates that are all usable.
     ///
     /// # Errors
-    /// The first fault.
-    pub fn check(&self, wanted: Wanted) -> Result<(), Fault> {
+    /// The first error.
+    pub fn check(&self, wanted: Wanted) -> Result<(), PemError> {
         if wanted == Wanted::Key && !self.keys.is_empty() {
             return Ok(());
         }
-        let mut faults = self.faults.iter();
-        if let Some(fault) = faults.find(|fault| fault.problem.concerns(wanted)) {
-            return Err(*fault);
+        let mut errors = self.errors.iter();
+        if let Some(error) = errors.find(|error| error.problem.concerns(wanted)) {
+            return Err(*error);
         }
         let found = wanted == Wanted::Certificate && !self.certificates.is_empty();
-        found.then_some(()).ok_or_else(|| Fault::absent(wanted))
+        found.then_some(()).ok_or_else(|| PemError::absent(wanted))
     }
 
-    fn fault(&mut self, line: usize, problem: Problem) {
-        self.faults.push(Fault {
+    fn add_error(&mut self, line: usize, problem: Problem) {
+        self.errors.push(PemError {
             line: Some(line),
             problem,
         });

@@ -9,7 +9,7 @@ use std::fmt::{self, Display};
 
 use zeroize::Zeroizing;
 
-use crate::text::{self, TextFault};
+use crate::text::{self, TextError};
 
 /// What a file with a secret can mean. The type has no `Debug`, since it contains the secret.
 pub struct Readings {
@@ -40,10 +40,10 @@ impl Readings {
     ///
     /// # Errors
     /// It is no text, or holds nothing but a byte order mark and line ends.
-    pub fn of(bytes: &[u8]) -> Result<Self, TextFault> {
+    pub fn of(bytes: &[u8]) -> Result<Self, TextError> {
         let former = str::from_utf8(bytes).ok();
         let former = former.map(|text| Zeroizing::new(text.trim_end_matches(['\r', '\n']).into()));
-        let fault = match text::value(bytes) {
+        let error = match text::value(bytes) {
             Ok(first) => {
                 let former = former.filter(|former| *former != first);
                 let blank = (first.trim() != first.as_str()).then_some(Doubt::Blank);
@@ -54,16 +54,16 @@ impl Readings {
                     doubt,
                 });
             }
-            Err(fault) => fault,
+            Err(error) => error,
         };
-        let doubt = match fault {
-            TextFault::Lines(lines) => Doubt::Lines(lines),
-            TextFault::Unseen(unseen) => Doubt::Unseen(unseen),
-            TextFault::Binary => Doubt::Unseen(0),
-            TextFault::Encoding(_) | TextFault::Empty => return Err(fault),
+        let doubt = match error {
+            TextError::Lines(lines) => Doubt::Lines(lines),
+            TextError::Unseen(unseen) => Doubt::Unseen(unseen),
+            TextError::Binary => Doubt::Unseen(0),
+            TextError::Encoding(_) | TextError::Empty => return Err(error),
         };
         Ok(Self {
-            first: former.ok_or(fault)?,
+            first: former.ok_or(error)?,
             former: None,
             doubt: Some(doubt),
         })
@@ -127,14 +127,14 @@ mod tests {
 
     #[test]
     fn what_holds_no_secret_is_refused() {
-        let table: [(&[u8], TextFault); 4] = [
-            (b"\r\n", TextFault::Empty),
-            (b"\xef\xbb\xbf\r\n", TextFault::Empty),
-            (b"caf\xe9", TextFault::Encoding(1)),
-            (b"\xff\xfea\0\n\0b\0", TextFault::Lines(2)),
+        let table: [(&[u8], TextError); 4] = [
+            (b"\r\n", TextError::Empty),
+            (b"\xef\xbb\xbf\r\n", TextError::Empty),
+            (b"caf\xe9", TextError::Encoding(1)),
+            (b"\xff\xfea\0\n\0b\0", TextError::Lines(2)),
         ];
-        for (bytes, fault) in table {
-            assert_eq!(Readings::of(bytes).err(), Some(fault), "{bytes:?}");
+        for (bytes, error) in table {
+            assert_eq!(Readings::of(bytes).err(), Some(error), "{bytes:?}");
         }
     }
 

@@ -12,7 +12,7 @@ pub const MARK: char = '\u{feff}';
 
 /// Why bytes are not taken as text, or text not as one value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-pub enum TextFault {
+pub enum TextError {
     /// The encoding is unknown.
     #[error(
         "line {0} is not UTF-8: save the file as UTF-8, or convert it with `iconv -f WINDOWS-1252 -t UTF-8`"
@@ -38,13 +38,13 @@ pub enum TextFault {
 /// Decodes text, without its byte order mark.
 ///
 /// # Errors
-/// [`TextFault::Encoding`] or [`TextFault::Binary`].
-pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, TextFault> {
+/// [`TextError::Encoding`] or [`TextError::Binary`].
+pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, TextError> {
     let utf16 = |wide: fn([u8; 2]) -> u16, bytes: &[u8]| {
         let (pairs, rest) = bytes.as_chunks::<2>();
         let units = Zeroizing::new(pairs.iter().copied().map(wide).collect::<Vec<u16>>());
         let text = String::from_utf16(&units).ok().filter(|_| rest.is_empty());
-        text.map(Zeroizing::new).ok_or(TextFault::Binary)
+        text.map(Zeroizing::new).ok_or(TextError::Binary)
     };
     let mut text = match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(u16::from_le_bytes, rest)?,
@@ -55,16 +55,16 @@ pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, TextFault> {
         bytes => match str::from_utf8(bytes) {
             Ok(text) => Zeroizing::new(text.to_owned()),
             // Text in UTF-16 that was appended to another one.
-            Err(_) if bytes.contains(&0) => return Err(TextFault::Binary),
+            Err(_) if bytes.contains(&0) => return Err(TextError::Binary),
             Err(error) => {
                 let before = &bytes[..error.valid_up_to()];
                 let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
-                return Err(TextFault::Encoding(line));
+                return Err(TextError::Encoding(line));
             }
         },
     };
     if text.contains('\0') {
-        return Err(TextFault::Binary);
+        return Err(TextError::Binary);
     }
     if text.starts_with(MARK) {
         text.drain(..MARK.len_utf8());
@@ -76,18 +76,18 @@ pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, TextFault> {
 /// the value.
 ///
 /// # Errors
-/// [`TextFault`].
-pub fn value(bytes: &[u8]) -> Result<Zeroizing<String>, TextFault> {
+/// [`TextError`].
+pub fn value(bytes: &[u8]) -> Result<Zeroizing<String>, TextError> {
     let mut text = decode(bytes)?;
     let end = text.trim_end_matches(['\r', '\n']).len();
     text.truncate(end);
     match lines(&text).count() {
-        _ if text.is_empty() => Err(TextFault::Empty),
+        _ if text.is_empty() => Err(TextError::Empty),
         1 => match text.chars().find(|c| is_unseen(*c)) {
-            Some(unseen) => Err(TextFault::Unseen(unseen.into())),
+            Some(unseen) => Err(TextError::Unseen(unseen.into())),
             None => Ok(text),
         },
-        lines => Err(TextFault::Lines(lines)),
+        lines => Err(TextError::Lines(lines)),
     }
 }
 
@@ -147,24 +147,24 @@ mod tests {
 
     #[test]
     fn what_could_change_a_value_is_refused() {
-        let table: [(&[u8], TextFault); 14] = [
-            (b"one\ntwo\n", TextFault::Lines(2)),
-            (b"one\n\ntwo", TextFault::Lines(3)),
-            (b"caf\xe9", TextFault::Encoding(1)),
-            (b"one\ncaf\xe9", TextFault::Encoding(2)),
-            (b"\r\n", TextFault::Empty),
-            (b"", TextFault::Empty),
-            (b"\xff\xfea", TextFault::Binary),
-            (b"one\rtwo\r", TextFault::Lines(2)),
-            (b"one\n\xff\xfet\0w\0o\0", TextFault::Binary),
-            (b"\x1b[200~one\x1b[201~", TextFault::Unseen(0x1b)),
-            ("one\u{200b}".as_bytes(), TextFault::Unseen(0x200b)),
-            ("\u{200e}one".as_bytes(), TextFault::Unseen(0x200e)),
-            ("one\u{feff}".as_bytes(), TextFault::Unseen(0xfeff)),
-            ("one\u{2028}".as_bytes(), TextFault::Unseen(0x2028)),
+        let table: [(&[u8], TextError); 14] = [
+            (b"one\ntwo\n", TextError::Lines(2)),
+            (b"one\n\ntwo", TextError::Lines(3)),
+            (b"caf\xe9", TextError::Encoding(1)),
+            (b"one\ncaf\xe9", TextError::Encoding(2)),
+            (b"\r\n", TextError::Empty),
+            (b"", TextError::Empty),
+            (b"\xff\xfea", TextError::Binary),
+            (b"one\rtwo\r", TextError::Lines(2)),
+            (b"one\n\xff\xfet\0w\0o\0", TextError::Binary),
+            (b"\x1b[200~one\x1b[201~", TextError::Unseen(0x1b)),
+            ("one\u{200b}".as_bytes(), TextError::Unseen(0x200b)),
+            ("\u{200e}one".as_bytes(), TextError::Unseen(0x200e)),
+            ("one\u{feff}".as_bytes(), TextError::Unseen(0xfeff)),
+            ("one\u{2028}".as_bytes(), TextError::Unseen(0x2028)),
         ];
-        for (bytes, fault) in table {
-            assert_eq!(value(bytes), Err(fault), "{bytes:?}");
+        for (bytes, error) in table {
+            assert_eq!(value(bytes), Err(error), "{bytes:?}");
         }
     }
 

@@ -16,7 +16,7 @@
 
 use xmpp_files::text::lines;
 
-use crate::environment::{Origin, Place, Variable, Variables};
+use crate::environment::{Location, Origin, Variable, Variables};
 
 /// Looks a variable of the environment up.
 pub type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
@@ -55,7 +55,7 @@ pub fn parse(text: &str, environment: Environment<'_>) -> Result<Variables, Stri
         variables.insert(
             name.to_owned(),
             Variable {
-                place: Place::Line(line),
+                location: Location::Line(line),
                 value,
                 origin,
             },
@@ -321,7 +321,10 @@ mod tests {
             ("D", 8, Origin::Undefined),
         ] {
             let found = &variables[name];
-            assert_eq!((&found.place, found.origin), (&Place::Line(line), origin));
+            assert_eq!(
+                (&found.location, found.origin),
+                (&Location::Line(line), origin)
+            );
         }
     }
 

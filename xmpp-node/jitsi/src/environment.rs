@@ -1,4 +1,4 @@
-//! The variables of a container, each with the place that defines it.
+//! The variables of a container, each with the location that defines it.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,7 +10,7 @@ pub type Variables = BTreeMap<String, Variable>;
 #[derive(Clone)]
 pub struct Variable {
     /// Where it is defined.
-    pub place: Place,
+    pub location: Location,
     /// Its value.
     pub value: String,
     /// How certain the value is.
@@ -19,7 +19,7 @@ pub struct Variable {
 
 /// Where a variable is defined.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Place {
+pub enum Location {
     /// On this line of a file.
     Line(usize),
     /// In the Kubernetes object with this kind and name.
@@ -43,7 +43,7 @@ pub enum Origin {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Refusal {
     /// Where the variable is defined.
-    pub place: Place,
+    pub location: Location,
     /// Its name.
     pub variable: String,
     /// The reason and the fix.
@@ -59,16 +59,16 @@ impl Variable {
     }
 }
 
-impl Place {
-    /// The place of the variable with this name.
+impl Location {
+    /// The location of the variable with this name.
     #[must_use]
     pub fn of(variables: &Variables, name: &str) -> Self {
         variables
             .get(name)
-            .map_or(Self::Unset, |it| it.place.clone())
+            .map_or(Self::Unset, |it| it.location.clone())
     }
 
-    /// The name of a variable with this place before it.
+    /// The name of a variable with this location before it.
     #[must_use]
     pub fn before(&self, name: &str) -> String {
         match self {
@@ -82,7 +82,7 @@ impl Place {
 impl Refusal {
     pub(crate) fn new(variables: &Variables, name: &str, reason: &str) -> Self {
         Self {
-            place: Place::of(variables, name),
+            location: Location::of(variables, name),
             variable: name.to_owned(),
             reason: reason.to_owned(),
         }
@@ -91,7 +91,12 @@ impl Refusal {
 
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.place.before(&self.variable), self.reason)
+        write!(
+            f,
+            "{}: {}",
+            self.location.before(&self.variable),
+            self.reason
+        )
     }
 }
 

@@ -10,6 +10,6 @@ mod environment;
 mod origins;
 mod variables;
 
-pub use self::environment::{Origin, Place, Refusal, Variable, Variables};
+pub use self::environment::{Location, Origin, Refusal, Variable, Variables};
 pub use self::origins::{blame, feature_variable};
 pub use self::variables::{Files, Reading, Report, Unused, lockout, read, settings};

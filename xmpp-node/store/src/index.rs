@@ -32,13 +32,13 @@ pub(crate) const STEP_BLOCKS: usize = 8;
 pub(crate) const STEP_COLLECTIONS: usize = 32;
 
 /// The time of a row and the number of its record, which order a collection.
-pub(crate) type Place = (i64, i64);
+pub(crate) type RowPosition = (i64, i64);
 
-/// The places above `after`, up to and including `through`.
+/// The positions above `after`, up to and including `through`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Range {
-    pub(crate) after: Place,
-    pub(crate) through: Place,
+    pub(crate) after: RowPosition,
+    pub(crate) through: RowPosition,
 }
 
 impl Range {
@@ -53,7 +53,7 @@ impl Range {
     }
 
     /// The part that follows all of `after` and precedes all of `before`.
-    pub(crate) fn between(self, after: &[Place], before: &[Place]) -> Self {
+    pub(crate) fn between(self, after: &[RowPosition], before: &[RowPosition]) -> Self {
         let before = before.iter().map(|(time, number)| (*time, number - 1));
         Self {
             after: after.iter().copied().fold(self.after, Ord::max),
@@ -61,8 +61,8 @@ impl Range {
         }
     }
 
-    pub(crate) fn contains(self, place: Place) -> bool {
-        self.after < place && place <= self.through
+    pub(crate) fn contains(self, position: RowPosition) -> bool {
+        self.after < position && position <= self.through
     }
 
     fn intersection(self, other: Self) -> Option<Self> {

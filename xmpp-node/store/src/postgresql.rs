@@ -28,7 +28,7 @@ use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 use xmpp_core::modules::store::{Answer, Collection, Query};
 
-use self::connection::{Fault, Pool};
+use self::connection::{CallError, Pool};
 use self::head::{Head, begin_reading, lock, set_owner};
 use self::schema::{signed, unsigned};
 use self::url::Server;
@@ -90,7 +90,7 @@ impl Postgresql {
     fn reading<T>(
         &self,
         (call, statement): (Duration, Duration),
-        work: impl AsyncFn(&Client, u64, bool) -> Result<T, Fault>,
+        work: impl AsyncFn(&Client, u64, bool) -> Result<T, CallError>,
     ) -> Result<T, Error> {
         let begin = format!(
             "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL statement_timeout = {}; {SETTINGS}",
@@ -112,7 +112,7 @@ impl Postgresql {
     fn writing<T>(
         &self,
         (tables, end): (Tables, &str),
-        work: impl AsyncFn(&Client, Head) -> Result<T, Fault>,
+        work: impl AsyncFn(&Client, Head) -> Result<T, CallError>,
     ) -> Result<T, Error> {
         let begin = format!(
             "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = {}; SET LOCAL lock_timeout = '6s'; {SETTINGS}; {DURABLE}",
@@ -158,7 +158,7 @@ impl Database for Postgresql {
 
     fn write(&self, batch: &Batch) -> Result<u64, Error> {
         let epoch = self.epochs.last().map_or(0, |it| it.id);
-        let step = async |client: &Client, head: Head| -> Result<Option<u64>, Fault> {
+        let step = async |client: &Client, head: Head| -> Result<Option<u64>, CallError> {
             let Head { owner, is_upgraded } = head;
             let cursor = self.cursor_of(&owner)?;
             if cursor < batch.after {
@@ -284,8 +284,8 @@ impl Database for Postgresql {
 }
 
 impl Shared for Postgresql {
-    fn place(&self) -> String {
-        self.pool.server.place()
+    fn location(&self) -> String {
+        self.pool.server.location()
     }
 
     fn find(&self, needed: u64) -> Result<Found, Error> {

@@ -42,7 +42,7 @@ pub struct Found {
 /// the cluster; no other call does.
 pub trait Shared: Database {
     /// Where it is, without a secret.
-    fn place(&self) -> String;
+    fn location(&self) -> String;
 
     /// Reads the cursor. If it is below `needed`, all hosts are compared, and later calls go to the
     /// best one.

@@ -262,8 +262,8 @@ mod tests {
 
     #[test]
     fn a_fault_names_its_file() {
-        let place = tempfile::tempdir().expect("a directory");
-        let at = |name: &str| place.path().join(name);
+        let dir = tempfile::tempdir().expect("a directory");
+        let at = |name: &str| dir.path().join(name);
         let pair = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
         let other = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
         let signed = CertificateParams::default()

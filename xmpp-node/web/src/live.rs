@@ -66,12 +66,12 @@ impl Site {
                 }
             }
         };
-        // Streams beyond half of the places may be closed for newcomers, so that pages can still be
-        // loaded.
-        let place = Arc::clone(self.streams()).try_acquire_owned().ok();
-        let lasts = place.is_some();
+        // Streams beyond half of the permits may be closed for newcomers, so that pages can still
+        // be loaded.
+        let permit = Arc::clone(self.streams()).try_acquire_owned().ok();
+        let lasts = permit.is_some();
         let events = events.take_until(Box::pin(ended)).map(move |event| {
-            let _held = &place;
+            let _held = &permit;
             Ok::<_, Infallible>(event)
         });
         // This is an event, since scripts do not see comments.

@@ -388,8 +388,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_password_is_proved_until_it_is_replaced() {
-        let place = tempfile::tempdir().expect("a directory");
-        let path = place.path().join("passwords");
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("passwords");
         let passwords = Passwords::new(path.clone());
         assert!(passwords.is_empty());
         set(&path, "ann", "correct horse").expect("written");
@@ -435,8 +435,8 @@ mod tests {
 
     #[test]
     fn only_set_role_makes_an_administrator() {
-        let place = tempfile::tempdir().expect("a directory");
-        let path = place.path().join("passwords");
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("passwords");
         let (salt, hash) = (
             BASE64.encode([0; SALT_BYTES]),
             BASE64.encode([0; HASH_BYTES]),
@@ -466,8 +466,8 @@ mod tests {
 
     #[test]
     fn what_cannot_be_used_is_refused_or_skipped() {
-        let place = tempfile::tempdir().expect("a directory");
-        let path = place.path().join("passwords");
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("passwords");
         assert!(matches!(
             set(&path, "a:b", "long enough"),
             Err(PasswordError::Name(_))

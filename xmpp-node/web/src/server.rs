@@ -28,7 +28,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::permits::{Place, Places};
+use crate::permits::{ConnectionLimiter, ConnectionPermit};
 
 /// The largest header of a request, in bytes.
 pub const MAX_HEADER_BYTES: usize = 64 * 1024;
@@ -42,8 +42,8 @@ pub const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest wait for open requests when the server stops.
 pub const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Extension of a long-lived response, whose connection keeps its place until the end. Callers must
-/// limit the number of such responses.
+/// Extension of a long-lived response, whose connection keeps its permit until the end. Callers
+/// must limit the number of such responses.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lasting;
 
@@ -112,15 +112,15 @@ pub async fn serve<L: Listener, W: Welcome<L::Io, L::Addr>>(
     stop: CancellationToken,
 ) {
     let welcome = Arc::new(welcome);
-    let places = Places::new(connections);
+    let permits = ConnectionLimiter::new(connections);
     let connections = TaskTracker::new();
     loop {
         let accepted = async {
-            // A place is taken only after a connection was accepted.
+            // A permit is taken only after a connection was accepted.
             let accepted = listener.accept().await;
-            (places.take().await, accepted)
+            (permits.take().await, accepted)
         };
-        let (place, (io, from)) = tokio::select! {
+        let (permit, (io, from)) = tokio::select! {
             () = stop.cancelled() => break,
             accepted = accepted => accepted,
         };
@@ -128,14 +128,14 @@ pub async fn serve<L: Listener, W: Welcome<L::Io, L::Addr>>(
         let router = router.clone();
         let stop = stop.clone();
         connections.spawn(async move {
-            let place = Arc::new(place);
+            let permit = Arc::new(permit);
             tokio::select! {
-                ended = converse(io, from, &*welcome, router, stop, Arc::clone(&place)) => {
+                ended = converse(io, from, &*welcome, router, stop, Arc::clone(&permit)) => {
                     if let Err(error) = ended {
                         tracing::debug!(%error, "HTTP connection ended");
                     }
                 }
-                () = place.displaced() => {
+                () = permit.evicted() => {
                     tracing::debug!("closed an idle HTTP connection to accept a new one");
                 }
             }
@@ -153,17 +153,17 @@ async fn converse<Io, Address, W: Welcome<Io, Address>>(
     welcome: &W,
     router: Router,
     stop: CancellationToken,
-    place: Arc<Place>,
+    permit: Arc<ConnectionPermit>,
 ) -> io::Result<()> {
     let (stream, caller) = timeout(HANDSHAKE_TIMEOUT, welcome.welcome(io, from)).await??;
     let router = router.layer(Extension(caller));
     let router = router.layer(from_fn(move |request: Request, next: Next| {
-        let place = Arc::clone(&place);
+        let permit = Arc::clone(&permit);
         async move {
-            place.works();
+            permit.mark_busy();
             let answer = next.run(request).await;
             if answer.extensions().get::<Lasting>().is_none() {
-                place.rests();
+                permit.mark_idle();
             }
             answer
         }

@@ -152,8 +152,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_session_ends_in_time_by_leaving_and_for_want_of_room() {
-        let place = tempfile::tempdir().expect("a directory");
-        let path = place.path().join("passwords");
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("passwords");
         passwords::set(&path, "ann", "correct horse").expect("written");
         let passwords = Passwords::new(path.clone());
         let proof = passwords

@@ -62,7 +62,7 @@ struct Inner {
     /// Name of its cookie, different for each site, since browsers share cookies between ports.
     cookie: String,
     tally: Tally,
-    /// Guaranteed places for open pages.
+    /// Guaranteed connections for open pages.
     streams: Arc<Semaphore>,
     stop: CancellationToken,
 }

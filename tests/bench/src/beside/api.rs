@@ -19,7 +19,7 @@ use xmpp_tests::measure::Threads;
 use self::arrivals::Arrivals;
 use self::back_end::{BackEnd, put_application};
 use super::chat::{LOCAL, USERS, archived, sessions, until_stored};
-use super::comparison::Turns;
+use super::comparison::Comparison;
 use super::{Part, Plan, case};
 use crate::load::Mode;
 use crate::peers::Peer;
@@ -54,7 +54,7 @@ pub(super) async fn run(binary: &Path, plan: &Plan, say: &dyn Fn(&str)) -> Resul
 
     let named = |&mode| (case(mode, Transport::Tls), mode);
     let cases: Vec<_> = plan.archive_modes.iter().map(named).collect();
-    let mut turns = Turns::new(Part::Api, plan, servers.iter().collect(), say).await?;
+    let mut turns = Comparison::new(Part::Api, plan, servers.iter().collect(), say).await?;
     turns
         .take(&cases, async |server, mode| {
             turn(server, mode, plan.measure).await

@@ -16,14 +16,14 @@ use crate::rooms::Audience;
 use crate::server::{Server, Transport};
 
 /// One part on its servers.
-pub(super) struct Turns<'a> {
+pub(super) struct Comparison<'a> {
     pub(super) record: Record,
     plan: &'a Plan,
     servers: Vec<&'a Server>,
     say: &'a dyn Fn(&str),
 }
 
-impl<'a> Turns<'a> {
+impl<'a> Comparison<'a> {
     pub(super) async fn new(
         part: Part,
         plan: &'a Plan,

@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result, ensure};
 use xmpp_tests::client::Client;
 use xmpp_tests::crowd::crowd;
 
-use super::comparison::{Turns, exchange, usage};
+use super::comparison::{Comparison, exchange, usage};
 use super::conference::Conferences;
 use super::{Part, Plan, build_name, morning};
 use crate::crowd::processes::Processes;
@@ -68,7 +68,7 @@ pub(super) async fn run(
         say(&format!("starting {}", peer.name()));
         servers.push(Server::peer_with(peer, population).await?);
     }
-    let mut turns = Turns::new(part, plan, servers.iter().collect(), say).await?;
+    let mut turns = Comparison::new(part, plan, servers.iter().collect(), say).await?;
     let case = |name: String| [(name, ())];
     match part {
         Part::Morning => {
@@ -116,7 +116,7 @@ fn with_threads(binary: &Path, threads: u8, folder: &Path) -> Result<PathBuf> {
     Ok(script)
 }
 
-async fn messages(turns: &mut Turns<'_>, clients: usize, plan: &Plan) {
+async fn messages(turns: &mut Comparison<'_>, clients: usize, plan: &Plan) {
     let part = turns.record.part;
     let (usual, bytes) = match part {
         Part::Chatter => (Mode::Rate(clients.div_ceil(PAUSE) as u32), plan.bytes),

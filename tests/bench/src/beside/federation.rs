@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 
 use super::chat::{LOCAL, Placement, USERS};
-use super::comparison::Turns;
+use super::comparison::Comparison;
 use super::{Part, Plan, archiving, case};
 use crate::load::Mode;
 use crate::record::Record;
@@ -24,7 +24,7 @@ pub(super) async fn cost(binary: &Path, plan: &Plan, say: &dyn Fn(&str)) -> Resu
         given => given,
     };
     let named = |&mode| (case(mode, Transport::Tls), (mode, 0, ALL_FEDERATED));
-    let mut turns = Turns::new(Part::Federation, plan, servers.iter().collect(), say).await?;
+    let mut turns = Comparison::new(Part::Federation, plan, servers.iter().collect(), say).await?;
     turns
         .chat(&modes.iter().map(named).collect::<Vec<_>>())
         .await;
@@ -52,7 +52,7 @@ pub(super) async fn growth(binary: &Path, plan: &Plan, say: &dyn Fn(&str)) -> Re
         ("two clusters, all pairs federated", ALL_FEDERATED),
     ];
     let named = |(name, placement)| (format!("{mode}, {name}"), (mode, 0, placement));
-    let mut turns = Turns::new(Part::Clusters, plan, vec![&server], say).await?;
+    let mut turns = Comparison::new(Part::Clusters, plan, vec![&server], say).await?;
     turns.chat(&placements.map(named)).await;
     Ok(turns.record)
 }

@@ -14,9 +14,9 @@ use zeroize::Zeroizing;
 
 const IDENTITY: &str = "age-secret-key-";
 
-/// A text is no key.
+/// Why a text is not a usable key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum KeyFault {
+pub enum KeyError {
     /// Of a recipient.
     #[error(
         "is not a public key: expected a key that begins with age1, as created by `age-keygen`"
@@ -49,25 +49,25 @@ pub enum KeyFault {
 pub struct Recipient(pub(super) x25519::Recipient);
 
 impl FromStr for Recipient {
-    type Err = KeyFault;
+    type Err = KeyError;
 
-    fn from_str(text: &str) -> Result<Self, KeyFault> {
+    fn from_str(text: &str) -> Result<Self, KeyError> {
         if text.to_ascii_lowercase().starts_with(IDENTITY) {
-            return Err(KeyFault::Private);
+            return Err(KeyError::Private);
         }
         if is_unsupported(text.trim()) {
-            return Err(KeyFault::Unsupported);
+            return Err(KeyError::Unsupported);
         }
-        let (_, bytes) = bech32::decode(text.trim()).map_err(|_| KeyFault::Recipient)?;
+        let (_, bytes) = bech32::decode(text.trim()).map_err(|_| KeyError::Recipient)?;
         let key = text
             .trim()
             .to_ascii_lowercase()
             .parse()
-            .map_err(|_| KeyFault::Recipient)?;
+            .map_err(|_| KeyError::Recipient)?;
         // The library would panic at such a key.
-        let point = bytes.try_into().map_err(|_| KeyFault::Recipient)?;
+        let point = bytes.try_into().map_err(|_| KeyError::Recipient)?;
         match x25519_dalek::x25519([1; 32], point) == [0; 32] {
-            true => Err(KeyFault::Weak),
+            true => Err(KeyError::Weak),
             false => Ok(Self(key)),
         }
     }
@@ -111,15 +111,15 @@ impl Identity {
 }
 
 impl FromStr for Identity {
-    type Err = KeyFault;
+    type Err = KeyError;
 
-    fn from_str(text: &str) -> Result<Self, KeyFault> {
+    fn from_str(text: &str) -> Result<Self, KeyError> {
         let text = Zeroizing::new(text.trim().to_ascii_uppercase());
         text.parse()
             .map(Self)
             .map_err(|_| match is_unsupported(&text) {
-                true => KeyFault::Unsupported,
-                false => KeyFault::Identity,
+                true => KeyError::Unsupported,
+                false => KeyError::Identity,
             })
     }
 }
@@ -133,20 +133,20 @@ impl fmt::Debug for Identity {
 /// The private keys in a file of `age-keygen`: one a line, beside comments and keys of other kinds.
 ///
 /// # Errors
-/// [`KeyFault`] if there is none, or a line is something else.
-pub fn identities(text: &str) -> Result<Vec<Identity>, KeyFault> {
+/// [`KeyError`] if there is none, or a line is something else.
+pub fn identities(text: &str) -> Result<Vec<Identity>, KeyError> {
     let lines = text.lines().map(str::trim);
     let mut keys = Vec::new();
-    let mut fault = KeyFault::Identity;
+    let mut error = KeyError::Identity;
     for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
         match line.parse() {
             Ok(key) => keys.push(key),
-            Err(KeyFault::Unsupported) => fault = KeyFault::Unsupported,
+            Err(KeyError::Unsupported) => error = KeyError::Unsupported,
             Err(other) => return Err(other),
         }
     }
     if keys.is_empty() {
-        Err(fault)
+        Err(error)
     } else {
         Ok(keys)
     }

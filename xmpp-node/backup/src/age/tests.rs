@@ -19,13 +19,13 @@ fn sealed(lock: &Lock, content: &[u8]) -> Vec<u8> {
 }
 
 fn opened(mut file: &[u8], key: &Key) -> Result<Vec<u8>, String> {
-    let mut open = || -> Result<Vec<u8>, Fault> {
+    let mut open = || -> Result<Vec<u8>, BackupError> {
         let header = Header::read(&mut file)?;
         let mut content = Vec::new();
         header.open(file, key)?.read_to_end(&mut content)?;
         Ok(content)
     };
-    open().map_err(|fault| fault.to_string())
+    open().map_err(|error| error.to_string())
 }
 
 #[test]
@@ -104,18 +104,18 @@ fn a_text_that_is_no_key_is_told_so() {
     let identity = Identity::generate().expect("random numbers");
     assert_eq!(
         identity.expose().parse::<Recipient>(),
-        Err(KeyFault::Private)
+        Err(KeyError::Private)
     );
     let zeros = bech32::encode::<bech32::Bech32>(bech32::Hrp::parse_unchecked("age"), &[0; 32]);
-    for (text, fault) in [
-        ("ssh-ed25519 AAAA", KeyFault::Unsupported),
-        ("age1yubikey1qqqq", KeyFault::Unsupported),
-        (&zeros.expect("short"), KeyFault::Weak),
+    for (text, error) in [
+        ("ssh-ed25519 AAAA", KeyError::Unsupported),
+        ("age1yubikey1qqqq", KeyError::Unsupported),
+        (&zeros.expect("short"), KeyError::Weak),
     ] {
-        assert_eq!(text.parse::<Recipient>(), Err(fault), "{text}");
+        assert_eq!(text.parse::<Recipient>(), Err(error), "{text}");
     }
     let plug_in = "AGE-PLUGIN-YUBIKEY-1QQQQ\n";
-    assert_eq!(identities(plug_in).err(), Some(KeyFault::Unsupported));
+    assert_eq!(identities(plug_in).err(), Some(KeyError::Unsupported));
     assert_eq!(
         identities(&format!("{plug_in}{IDENTITY}")).map(|all| all.len()),
         Ok(1)
@@ -123,9 +123,9 @@ fn a_text_that_is_no_key_is_told_so() {
     let mut other = identity.recipient().to_string();
     let last = other.pop().expect("is long");
     other.push(if last == 'q' { 'p' } else { 'q' });
-    assert_eq!(other.parse::<Recipient>(), Err(KeyFault::Recipient));
+    assert_eq!(other.parse::<Recipient>(), Err(KeyError::Recipient));
     for text in ["", "# nothing\n", "age1\n"] {
-        assert_eq!(identities(text).err(), Some(KeyFault::Identity), "{text}");
+        assert_eq!(identities(text).err(), Some(KeyError::Identity), "{text}");
     }
 }
 

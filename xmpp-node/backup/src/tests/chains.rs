@@ -48,7 +48,9 @@ fn known(chain: &[&Vec<u8>]) -> io::Result<Known> {
     let mut known = Known::default();
     for file in chain {
         let mut input = &file[..];
-        let chained = Head::read(&mut input)?.chained.ok_or(Fault::Damaged)?;
+        let chained = Head::read(&mut input)?
+            .chained
+            .ok_or(BackupError::Damaged)?;
         chained.check(&mut input)?;
         known.add(&chained, input)?;
     }

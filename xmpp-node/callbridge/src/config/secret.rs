@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use secrecy::SecretString;
 use xmpp_files::secret::Readings;
-use xmpp_files::text::TextFault;
+use xmpp_files::text::TextError;
 use zeroize::Zeroizing;
 
 /// The source of the secret. `Debug` never prints it.
@@ -42,7 +42,7 @@ impl Secret {
         let bytes = Zeroizing::new(tokio::fs::read(path).await?);
         let readings = Readings::of(&bytes).map_err(|fault| {
             let what = match fault {
-                TextFault::Empty => "contains no secret".to_owned(),
+                TextError::Empty => "contains no secret".to_owned(),
                 fault => fault.to_string(),
             };
             std::io::Error::new(

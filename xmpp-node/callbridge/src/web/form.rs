@@ -42,8 +42,8 @@ pub(super) struct After {
     saved: bool,
 }
 
-/// A fault in a field: its name, and how to fix it.
-type Fault = (&'static str, String);
+/// An error in a field: its name, and how to fix it.
+type FieldError = (&'static str, String);
 
 /// Shows the form with the present settings.
 pub(super) async fn show(
@@ -127,7 +127,7 @@ impl Fields {
 }
 
 /// All faults in the editable fields.
-fn check(fields: &Fields, has_secret: bool, fixed: impl Fn(&str) -> bool) -> Vec<Fault> {
+fn check(fields: &Fields, has_secret: bool, fixed: impl Fn(&str) -> bool) -> Vec<FieldError> {
     let mut faults = Vec::new();
     let name = fields.name.trim();
     let domain = fields.domain.trim();
@@ -220,7 +220,7 @@ fn render(
     site: &Site,
     visitor: &Visitor,
     fields: &Fields,
-    faults: &[Fault],
+    faults: &[FieldError],
     saved: bool,
 ) -> Response {
     let arguments = &pages.runner.arguments;
@@ -285,7 +285,12 @@ struct Field<'a> {
 }
 
 /// Renders a field with its label, hint and faults. `fixed` names the flag or binding that sets it.
-fn input(field: &Field<'_>, fixed: Option<String>, readonly: bool, faults: &[Fault]) -> Markup {
+fn input(
+    field: &Field<'_>,
+    fixed: Option<String>,
+    readonly: bool,
+    faults: &[FieldError],
+) -> Markup {
     let Field {
         name,
         label,

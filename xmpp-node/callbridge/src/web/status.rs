@@ -12,13 +12,13 @@ use xmpp_web::log::{Filter, ring};
 use xmpp_web::logs::table;
 use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};
 
-use crate::runner::Told;
+use crate::runner::BridgeSummary;
 
 /// The content of the page.
 pub(super) struct View {
     pub(super) uptime: Duration,
     pub(super) now: SystemTime,
-    pub(super) bridge: Option<(Status, Counters, Told)>,
+    pub(super) bridge: Option<(Status, Counters, BridgeSummary)>,
     /// Why there is no bridge, and since when.
     pub(super) fault: Option<(String, SystemTime)>,
 }
@@ -56,22 +56,22 @@ pub(super) fn first(view: &View) -> Markup {
         Some((status, ..)) if status.last_failure.is_some() => Mood::Bad,
         _ => Mood::Watch,
     };
-    let mends = match &view.bridge {
+    let fix_link = match &view.bridge {
         None => super::form::PATH,
         Some(_) => "/status#faults",
     };
-    verdict(mood, &headline(view), &wrong, mends)
+    verdict(mood, &headline(view), &wrong, fix_link)
 }
 
 /// Whether the bridge is registered, without durations, which change every second.
 fn headline(view: &View) -> String {
     match &view.bridge {
         None => "The bridge is not configured yet.".to_owned(),
-        Some((status, _, told)) => match (status.state, &status.server) {
+        Some((status, _, summary)) => match (status.state, &status.server) {
             (State::Registered, Some(server)) => {
-                format!("{} is registered at {}.", told.jid, server.target)
+                format!("{} is registered at {}.", summary.jid, server.target)
             }
-            _ => format!("{} is not registered.", told.jid),
+            _ => format!("{} is not registered.", summary.jid),
         },
     }
 }
@@ -98,7 +98,7 @@ fn general(view: &View) -> Markup {
         ("Build version", html! { (xmpp_node_api::version::VERSION) }),
         ("XMPP connection", connection(view)),
     ];
-    let Some((status, counters, told)) = &view.bridge else {
+    let Some((status, counters, summary)) = &view.bridge else {
         known.push((
             "Authentication service",
             html! { (badge(Mood::Watch, "none")) "no authentication components found" },
@@ -107,7 +107,7 @@ fn general(view: &View) -> Markup {
     };
     let authentication = html! {
         @if status.state == State::Registered {
-            (badge(Mood::Good, "registered")) "as " (told.jid) @if status.resumed { ", session resumed" }
+            (badge(Mood::Good, "registered")) "as " (summary.jid) @if status.resumed { ", session resumed" }
         } @else { (badge(Mood::Watch, "none")) "no authentication components found" }
     };
     known.push(("Authentication service", authentication));
@@ -120,7 +120,7 @@ fn general(view: &View) -> Markup {
     known.push((
         "Server discovery",
         html! {
-            @match &told.servers {
+            @match &summary.servers {
                 Ok(1) => { (badge(Mood::Watch, "no failover")) "one server address" },
                 Ok(count) => { (count) " server addresses, tried in order" },
                 Err(owner) => { "DNS SRV records of " code { (owner) } },
@@ -138,7 +138,7 @@ fn general(view: &View) -> Markup {
     rows(known)
 }
 
-struct Fault {
+struct Problem {
     mood: Mood,
     at: Option<SystemTime>,
     what: String,
@@ -167,10 +167,10 @@ fn faults(view: &View) -> Markup {
     }
 }
 
-fn found(view: &View) -> Vec<Fault> {
+fn found(view: &View) -> Vec<Problem> {
     let mut found = Vec::new();
     if let Some((fault, at)) = &view.fault {
-        found.push(Fault {
+        found.push(Problem {
             mood: Mood::Bad,
             at: Some(*at),
             what: format!("The bridge is not configured: {fault}"),
@@ -179,7 +179,7 @@ fn found(view: &View) -> Vec<Fault> {
                 .to_owned(),
         });
     }
-    let Some((status, _, told)) = &view.bridge else {
+    let Some((status, _, summary)) = &view.bridge else {
         return found;
     };
     if let (false, Some(last)) = (
@@ -190,15 +190,15 @@ fn found(view: &View) -> Vec<Fault> {
             .server
             .as_ref()
             .map_or(&status.domain, |server| &server.target.host);
-        found.push(Fault {
+        found.push(Problem {
             mood: Mood::Bad,
             at: Some(last.at),
             what: format!("XMPP connection to {host} failed: {}", last.failure),
-            fix: fix(&last.failure, told),
+            fix: fix(&last.failure, summary),
         });
     }
-    if told.servers == Ok(1) {
-        found.push(Fault {
+    if summary.servers == Ok(1) {
+        found.push(Problem {
             mood: Mood::Watch,
             at: None,
             what: "One server address is set, so there is no failover".to_owned(),
@@ -206,7 +206,7 @@ fn found(view: &View) -> Vec<Fault> {
         });
     }
     if status.unconfirmed {
-        found.push(Fault {
+        found.push(Problem {
             mood: Mood::Watch,
             at: None,
             what: "The local component does not answer pings, so delivery to it cannot be confirmed".to_owned(),
@@ -216,15 +216,15 @@ fn found(view: &View) -> Vec<Fault> {
     found
 }
 
-fn fix(failure: &Failure, told: &Told) -> String {
+fn fix(failure: &Failure, summary: &BridgeSummary) -> String {
     match failure.reason() {
-        "DNS error" => match &told.servers {
+        "DNS error" => match &summary.servers {
             Err(owner) => format!("publish SRV records at {owner}, and an A or AAAA record for each target"),
             Ok(_) => "check that each server's host name has an A or AAAA record".to_owned(),
         },
-        "authentication failure" => format!("enter the shared secret that `xmpp callbridge list --reveal` shows for {} on any server", told.jid),
+        "authentication failure" => format!("enter the shared secret that `xmpp callbridge list --reveal` shows for {} on any server", summary.jid),
         "TLS error" => "check that the server's certificate is signed by the trusted CA and is valid for the domain".to_owned(),
-        "name in use" => format!("stop the other program that is connected as {}", told.jid),
+        "name in use" => format!("stop the other program that is connected as {}", summary.jid),
         "unusable CA file" | "unusable certificate file" | "unusable secret file" => "check that the file exists and is readable".to_owned(),
         _ => "check that the server is running and that its component port is reachable from this machine".to_owned(),
     }

@@ -17,9 +17,9 @@ use super::progress::Meter;
 use super::{Warning, dated, local};
 use crate::Failure;
 
-/// A place as the command line names it.
+/// The value of the argument PLACE.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum BackupAddress {
     /// `-`: standard input or output.
     Stream,
     /// A file, or an existing folder.
@@ -33,7 +33,7 @@ pub(super) enum Place {
     },
 }
 
-impl FromStr for Place {
+impl FromStr for BackupAddress {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -62,7 +62,7 @@ impl FromStr for Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for BackupAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Stream => f.write_str("-"),
@@ -78,7 +78,7 @@ impl fmt::Display for Place {
 pub(super) struct Source {
     /// Backup file, directory, s3://BUCKET/PREFIX, or `-` for standard input. Commands that read
     /// one backup select the newest.
-    pub(super) place: Place,
+    pub(super) place: BackupAddress,
     /// Consider only backups of the cluster with this ID, if the directory or bucket is shared by
     /// several clusters.
     #[arg(long, value_name = "ID")]
@@ -89,7 +89,7 @@ pub(super) struct Source {
 
 /// One backup, which has not been read yet.
 pub(super) struct Chosen {
-    pub(super) place: Place,
+    pub(super) place: BackupAddress,
     /// Why another backup of its folder may be the right one.
     pub(super) doubts: Vec<Warning>,
     /// Where the other files of its chain are, and its name there.
@@ -100,9 +100,11 @@ impl Source {
     /// The names of the backups in a directory or bucket, newest first.
     pub(super) async fn list(&self) -> Result<Vec<String>, Failure> {
         let names = match &self.place {
-            Place::Path(folder) => names(folder).map_err(|error| local(folder, &error))?,
-            Place::Bucket { name, key } => Bucket::open(name, &self.store)?.names(key).await?,
-            Place::Stream => {
+            BackupAddress::Path(folder) => names(folder).map_err(|error| local(folder, &error))?,
+            BackupAddress::Bucket { name, key } => {
+                Bucket::open(name, &self.store)?.names(key).await?
+            }
+            BackupAddress::Stream => {
                 return Err(Failure::Usage(
                     "PLACE must be a directory or an S3 URL".to_owned(),
                 ));
@@ -179,7 +181,7 @@ impl Chosen {
             (Some((location, name)), _) => location
                 .read(name, 0, meter)
                 .map(|(input, bytes)| (input, Some(bytes))),
-            (None, Place::Path(path)) => Ok((input(File::open(path)?, meter), None)),
+            (None, BackupAddress::Path(path)) => Ok((input(File::open(path)?, meter), None)),
             (None, _) => Ok((input(io::stdin(), meter), None)),
         }
     }
@@ -222,11 +224,11 @@ mod tests {
     fn places_are_told_apart_and_what_cannot_be_one_is_refused() {
         let bucket = |name: &str, key: &str| {
             let (name, key) = (name.to_owned(), key.to_owned());
-            Ok(Place::Bucket { name, key })
+            Ok(BackupAddress::Bucket { name, key })
         };
         for (text, place) in [
-            ("-", Ok(Place::Stream)),
-            ("a:b//c", Ok(Place::Path("a:b//c".into()))),
+            ("-", Ok(BackupAddress::Stream)),
+            ("a:b//c", Ok(BackupAddress::Path("a:b//c".into()))),
             ("s3://backups", bucket("backups", "")),
             ("s3://backups/", bucket("backups", "")),
             ("s3://backups/xmpp/a/", bucket("backups", "xmpp/a")),
@@ -240,7 +242,7 @@ mod tests {
             ("s3://b//a", "s3://BUCKET"),
             ("ftp://host/file", "use `-`"),
         ] {
-            let refused = text.parse::<Place>().expect_err(text);
+            let refused = text.parse::<BackupAddress>().expect_err(text);
             assert!(refused.contains(why), "{text}: {refused}");
         }
     }

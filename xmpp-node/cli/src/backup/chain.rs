@@ -7,7 +7,7 @@ use std::io;
 
 use xmpp_backup::age::{Key, Lock};
 use xmpp_backup::chain::{Known, Link, Parent, recipients};
-use xmpp_backup::{Fault, Head, Locked};
+use xmpp_backup::{BackupError, Head, Locked};
 use xmpp_node_api::time::Timestamp;
 
 use super::dated::{self, Dated};
@@ -91,7 +91,7 @@ impl Member {
             return Ok(());
         };
         if self.bytes <= self.head.index_offset() {
-            return Err(Fault::Cut.into());
+            return Err(BackupError::Cut.into());
         }
         known.add(
             chained,

@@ -5,7 +5,7 @@ use std::io::{self, BufRead, BufReader, Read, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::address::{Place, in_folder, names};
+use super::address::{BackupAddress, in_folder, names};
 use super::bucket::{Bucket, Download, StoreOptions};
 use super::progress::Meter;
 use super::{PIECE_BYTES, dated, local};
@@ -22,32 +22,31 @@ pub(super) enum Location {
 
 impl Location {
     /// The location that a place is, if it is not a single backup.
-    pub(super) fn of(place: &Place, store: &StoreOptions) -> Result<Option<Self>, Failure> {
+    pub(super) fn of(place: &BackupAddress, store: &StoreOptions) -> Result<Option<Self>, Failure> {
         Ok(match place {
-            Place::Path(path) if path.is_dir() => Some(Self::Directory(path.clone())),
-            Place::Bucket { name, key } if !key.ends_with(dated::AFTER) => Some(Self::Bucket(
-                Arc::new(Bucket::open(name, store)?),
-                key.clone(),
-            )),
+            BackupAddress::Path(path) if path.is_dir() => Some(Self::Directory(path.clone())),
+            BackupAddress::Bucket { name, key } if !key.ends_with(dated::AFTER) => Some(
+                Self::Bucket(Arc::new(Bucket::open(name, store)?), key.clone()),
+            ),
             _ => None,
         })
     }
 
     /// The location of a single backup, and its name there. `None` for a stream or a pipe.
     pub(super) fn around(
-        place: &Place,
+        place: &BackupAddress,
         store: &StoreOptions,
     ) -> Result<Option<(Self, String)>, Failure> {
         Ok(match place {
-            Place::Stream => None,
-            Place::Path(path) => fs::canonicalize(path)
+            BackupAddress::Stream => None,
+            BackupAddress::Path(path) => fs::canonicalize(path)
                 .ok()
                 .filter(|it| it.is_file())
                 .and_then(|it| {
                     let name = it.file_name()?.to_str()?.to_owned();
                     Some((Self::Directory(it.parent()?.to_owned()), name))
                 }),
-            Place::Bucket { name, key } => {
+            BackupAddress::Bucket { name, key } => {
                 let (folder, file) = key.rsplit_once('/').unwrap_or(("", key));
                 let bucket = Arc::new(Bucket::open(name, store)?);
                 Some((Self::Bucket(bucket, folder.to_owned()), file.to_owned()))
@@ -56,10 +55,10 @@ impl Location {
     }
 
     /// The place of one of its files.
-    pub(super) fn place(&self, file: &str) -> Place {
+    pub(super) fn place(&self, file: &str) -> BackupAddress {
         match self {
-            Self::Directory(path) => Place::Path(path.join(file)),
-            Self::Bucket(bucket, folder) => Place::Bucket {
+            Self::Directory(path) => BackupAddress::Path(path.join(file)),
+            Self::Bucket(bucket, folder) => BackupAddress::Bucket {
                 name: bucket.name().to_owned(),
                 key: in_folder(folder, file),
             },

@@ -11,7 +11,7 @@ use clap::Args;
 use serde::Serialize;
 use xmpp_backup::age::{Key, Kind};
 use xmpp_backup::chain::Known;
-use xmpp_backup::{Fault, Locked, Replay};
+use xmpp_backup::{BackupError, Locked, Replay};
 use xmpp_node_client::progress::say;
 
 use super::address::{Chosen, Source};
@@ -204,10 +204,10 @@ impl Report {
         let fault = broken
             .error
             .get_ref()
-            .and_then(|it| it.downcast_ref::<Fault>());
+            .and_then(|it| it.downcast_ref::<BackupError>());
         let status = match (broken.error.kind(), fault) {
             (io::ErrorKind::NotFound, _) => Status::Missing,
-            (_, Some(Fault::Closed(_) | Fault::Newer)) => Status::Unchecked,
+            (_, Some(BackupError::Closed(_) | BackupError::Newer)) => Status::Unchecked,
             (io::ErrorKind::InvalidData, _) => Status::Damaged,
             _ => Status::Unchecked,
         };

@@ -17,13 +17,13 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
 use tempfile::NamedTempFile;
-use xmpp_backup::{Fault, Head};
+use xmpp_backup::{BackupError, Head};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
 use self::job::{Job, Stored};
 use self::space::{Folder, Unwritten, making_space};
-use super::address::{Place, scratch};
+use super::address::{BackupAddress, scratch};
 use super::bucket::{Bucket, StoreOptions};
 use super::location::{Location, files};
 use super::progress::Meter;
@@ -48,7 +48,7 @@ pub(super) struct Policy {
 /// Makes a backup, and prunes its folder or bucket.
 pub(super) async fn write(
     client: &AdminClient,
-    place: &Place,
+    place: &BackupAddress,
     policy: Policy,
     store: &StoreOptions,
     seal: SealWith,
@@ -72,15 +72,15 @@ pub(super) async fn write(
             stored.prune(&location, policy.keep, meter).await?;
             stored
         }
-        (None, Place::Bucket { .. }) => {
+        (None, BackupAddress::Bucket { .. }) => {
             return Err(Failure::Usage(format!(
                 "{place}: specify only a prefix; the backup gets a timestamped name automatically"
             )));
         }
         _ if policy.keep.is_some() => return Err(misplaced("--keep")),
         _ if policy.full_every_days.is_some() => return Err(misplaced("--incremental")),
-        (None, Place::Path(path)) => into_file(path, job).await?,
-        (None, Place::Stream) => {
+        (None, BackupAddress::Path(path)) => into_file(path, job).await?,
+        (None, BackupAddress::Stream) => {
             if io::stdout().is_terminal() {
                 return Err(Failure::Usage(
                     "cannot write a backup to a terminal: specify a file, or redirect the output"
@@ -160,7 +160,7 @@ fn is_other_file(path: &Path) -> bool {
     File::open(path).is_ok_and(|file| {
         matches!(
             Head::read(&mut BufReader::new(file)),
-            Err(Fault::NotOne | Fault::Text)
+            Err(BackupError::NotOne | BackupError::Text)
         )
     })
 }

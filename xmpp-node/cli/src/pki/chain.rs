@@ -19,7 +19,7 @@ use rustls::server::ParsedCertificate;
 use serde::Serialize;
 use xmpp_node_api::time::Timestamp;
 
-use self::entry::Placed;
+use self::entry::ChainEntry;
 use super::facts::CertificateFacts;
 use xmpp_node::tls::{is_valid_for, provider};
 
@@ -28,14 +28,14 @@ use xmpp_node::tls::{is_valid_for, provider};
 pub(super) struct Verdict {
     /// The certificate, its issuer, and so on to the last known one.
     pub(super) chain: Vec<CertificateFacts>,
-    pub(super) faults: Vec<Fault>,
+    pub(super) faults: Vec<CertificateProblem>,
     /// Things that work but should be changed.
     pub(super) warnings: Vec<String>,
 }
 
 /// A reason why clients refuse the certificate.
 #[derive(Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct Fault {
+pub(crate) struct CertificateProblem {
     pub(crate) problem: String,
     pub(crate) fix: String,
 }
@@ -48,11 +48,11 @@ pub(crate) struct Fault {
 pub(crate) fn doubts(
     own: &[CertificateDer<'static>],
     bundle: &[CertificateDer<'static>],
-) -> Result<Vec<Fault>, String> {
+) -> Result<Vec<CertificateProblem>, String> {
     let ([leaf, ..], []) = (own, bundle) else {
         return Ok(judge(own, bundle, None, Timestamp::now())?.faults);
     };
-    let leaf = Placed::read(leaf, "the certificate".to_owned())?;
+    let leaf = ChainEntry::read(leaf, "the certificate".to_owned())?;
     let mut found = Findings::default();
     found.leaf(&leaf, None);
     found.signature(&leaf);
@@ -77,31 +77,29 @@ pub(super) fn judge(
             "the chain is too long: it has more than {MAX_CERTIFICATES} certificates, including the bundle"
         ));
     }
-    let leaf = Placed::read(leaf, "the certificate".to_owned())?;
+    let leaf = ChainEntry::read(leaf, "the certificate".to_owned())?;
     let more = (2..).zip(more);
-    let more = more.map(|(n, der)| Placed::read(der, format!("certificate {n} of its file")));
+    let more = more.map(|(n, der)| ChainEntry::read(der, format!("certificate {n} of its file")));
     let bundle = (1..).zip(bundle);
-    let bundle = bundle.map(|(n, der)| Placed::read(der, format!("certificate {n} of the bundle")));
+    let bundle =
+        bundle.map(|(n, der)| ChainEntry::read(der, format!("certificate {n} of the bundle")));
     let issuers = more.chain(bundle).collect::<Result<Vec<_>, _>>()?;
     let mut found = Findings::default();
     found.leaf(&leaf, name);
     let path = found.walk(&leaf, &issuers);
     found.order(&leaf, &issuers, &path);
-    let chain: Vec<&Placed<'_>> = std::iter::once(&leaf)
+    let chain: Vec<&ChainEntry<'_>> = std::iter::once(&leaf)
         .chain(path.iter().map(|at| &issuers[*at]))
         .collect();
-    for placed in &chain {
-        found.dates(placed, now);
-        found.signature(placed);
+    for entry in &chain {
+        found.dates(entry, now);
+        found.signature(entry);
     }
     if found.faults.is_empty() {
         found.last_word(&chain, now);
     }
     Ok(Verdict {
-        chain: chain
-            .into_iter()
-            .map(|placed| placed.facts.clone())
-            .collect(),
+        chain: chain.into_iter().map(|entry| entry.facts.clone()).collect(),
         faults: found.faults,
         warnings: found.warnings,
     })
@@ -109,18 +107,18 @@ pub(super) fn judge(
 
 #[derive(Default)]
 struct Findings {
-    faults: Vec<Fault>,
+    faults: Vec<CertificateProblem>,
     warnings: Vec<String>,
 }
 
 impl Findings {
     fn fault(&mut self, problem: String, fix: impl Into<String>) {
         let fix = fix.into();
-        self.faults.push(Fault { problem, fix });
+        self.faults.push(CertificateProblem { problem, fix });
     }
 
     /// Checks that the certificate is for a server and for the right names.
-    fn leaf(&mut self, leaf: &Placed<'_>, name: Option<&str>) {
+    fn leaf(&mut self, leaf: &ChainEntry<'_>, name: Option<&str>) {
         if leaf.facts.ca {
             self.fault(
                 format!("{} is a CA certificate", leaf.title()),
@@ -158,7 +156,7 @@ impl Findings {
     }
 
     /// Follows the issuers and returns the visited ones, in the order of the chain.
-    fn walk(&mut self, leaf: &Placed<'_>, issuers: &[Placed<'_>]) -> Vec<usize> {
+    fn walk(&mut self, leaf: &ChainEntry<'_>, issuers: &[ChainEntry<'_>]) -> Vec<usize> {
         let mut path: Vec<usize> = Vec::new();
         let mut last = leaf;
         if leaf.is_last() {
@@ -166,7 +164,7 @@ impl Findings {
                 "{} is self-signed and not for production use",
                 leaf.title()
             ));
-            if issuers.iter().all(|placed| placed.der != leaf.der) {
+            if issuers.iter().all(|entry| entry.der != leaf.der) {
                 self.fault(
                     format!("{} is self-signed and not in the bundle", leaf.title()),
                     "request a certificate from a CA; for testing, pass the certificate file as the bundle too",
@@ -198,25 +196,25 @@ impl Findings {
         path
     }
 
-    fn no_issuer(&mut self, placed: &Placed<'_>, namesake: Option<&Placed<'_>>) {
+    fn no_issuer(&mut self, entry: &ChainEntry<'_>, namesake: Option<&ChainEntry<'_>>) {
         match namesake {
             Some(namesake) => self.fault(
                 format!(
                     "{} has the same name as the issuer of {}, but did not sign that certificate",
                     namesake.title(),
-                    placed.title()
+                    entry.title()
                 ),
                 "ask the CA for the issuer certificate that matches the signing key",
             ),
             None => self.fault(
                 format!(
                     "{} was issued by {}, which is missing from the bundle",
-                    placed.title(),
-                    placed.facts.issuer
+                    entry.title(),
+                    entry.facts.issuer
                 ),
                 format!(
                     "ask the CA for the certificate of {} and put it after the certificate of {}",
-                    placed.facts.issuer, placed.facts.subject
+                    entry.facts.issuer, entry.facts.subject
                 ),
             ),
         }
@@ -224,7 +222,7 @@ impl Findings {
 
     /// Checks that the file has only the chain, in its order. After a gap, missing and superfluous
     /// certificates look alike.
-    fn order(&mut self, leaf: &Placed<'_>, issuers: &[Placed<'_>], path: &[usize]) {
+    fn order(&mut self, leaf: &ChainEntry<'_>, issuers: &[ChainEntry<'_>], path: &[usize]) {
         if !path.is_sorted() {
             let subjects = path.iter().map(|at| issuers[*at].facts.subject.as_str());
             let subjects = subjects.collect::<Vec<_>>().join("; ");
@@ -234,48 +232,48 @@ impl Findings {
             );
         }
         let whole = path.last().map_or(leaf, |at| &issuers[*at]).is_last();
-        for (at, placed) in issuers.iter().enumerate() {
-            if placed.der == leaf.der {
+        for (at, entry) in issuers.iter().enumerate() {
+            if entry.der == leaf.der {
                 if !leaf.is_last() {
                     self.warnings.push(format!(
                         "{} is the server certificate, not a CA certificate",
-                        placed.place
+                        entry.position
                     ));
                 }
             } else if whole && !path.contains(&at) {
                 self.fault(
-                    format!("{} is not part of the chain", placed.title()),
+                    format!("{} is not part of the chain", entry.title()),
                     "remove the certificate from the bundle",
                 );
             }
         }
     }
 
-    fn dates(&mut self, placed: &Placed<'_>, now: Timestamp) {
+    fn dates(&mut self, entry: &ChainEntry<'_>, now: Timestamp) {
         let CertificateFacts {
             not_before,
             not_after,
             ..
-        } = placed.facts;
-        match placed.facts.state(now) {
+        } = entry.facts;
+        match entry.facts.state(now) {
             "expired" => self.fault(
-                format!("{} expired at {not_after}", placed.title()),
+                format!("{} expired at {not_after}", entry.title()),
                 "renew the certificate, and replace it in its file",
             ),
             "not valid yet" => self.fault(
-                format!("{} is not valid before {not_before}", placed.title()),
+                format!("{} is not valid before {not_before}", entry.title()),
                 "check the clock, or wait until the certificate is valid",
             ),
             _ => {}
         }
     }
 
-    fn signature(&mut self, placed: &Placed<'_>) {
-        if placed.is_weakly_signed() {
+    fn signature(&mut self, entry: &ChainEntry<'_>) {
+        if entry.is_weakly_signed() {
             self.fault(
                 format!(
                     "{} is signed with SHA-1 or MD5, which clients refuse",
-                    placed.title()
+                    entry.title()
                 ),
                 "request a certificate signed with SHA-256",
             );
@@ -283,7 +281,7 @@ impl Findings {
     }
 
     /// Runs the check of webpki, as TLS clients do.
-    fn last_word(&mut self, chain: &[&Placed<'_>], now: Timestamp) {
+    fn last_word(&mut self, chain: &[&ChainEntry<'_>], now: Timestamp) {
         let (Some(leaf), Some(root)) = (chain.first(), chain.last()) else {
             return;
         };
@@ -293,7 +291,7 @@ impl Findings {
             let intermediates: Vec<_> = chain
                 .iter()
                 .skip(1)
-                .map(|placed| placed.der.clone())
+                .map(|entry| entry.der.clone())
                 .collect();
             verify_server_cert_signed_by_trust_anchor(
                 &ParsedCertificate::try_from(leaf.der)?,

@@ -94,7 +94,7 @@ impl Dir {
         Ok(contents)
     }
 
-    fn read_quietly(&self, name: &str) -> Result<(Contents, Vec<pem::Fault>), Failure> {
+    fn read_quietly(&self, name: &str) -> Result<(Contents, Vec<pem::PemError>), Failure> {
         if !name.contains('/') {
             self.exists()?;
         }
@@ -126,9 +126,9 @@ impl Dir {
         match pem::certificates(&bytes) {
             Ok(certificates) => blocks.certificates = certificates,
             Err(fault) if !blocks.certificates.is_empty() => return Err(usage(fault.to_string())),
-            Err(_) => match blocks.faults.first() {
+            Err(_) => match blocks.errors.first() {
                 Some(fault) if blocks.is_empty() => return Err(usage(fault.to_string())),
-                _ => warnings.extend(&blocks.faults),
+                _ => warnings.extend(&blocks.errors),
             },
         }
         if blocks.is_empty() {

@@ -6,7 +6,7 @@ use clap::Args;
 use serde::Serialize;
 use xmpp_node_api::time::Timestamp;
 
-use super::chain::{Fault, Verdict, judge};
+use super::chain::{CertificateProblem, Verdict, judge};
 use super::facts::CertificateFacts;
 use super::files::{Contents, Dir};
 use crate::{Answer, Failure, Output};
@@ -70,7 +70,7 @@ impl VerifyCommand {
         let faults = verdict
             .faults
             .iter()
-            .map(|Fault { problem, fix }| format!("Fault: {problem}\nFix: {fix}\n"));
+            .map(|CertificateProblem { problem, fix }| format!("Fault: {problem}\nFix: {fix}\n"));
         let lines = chain.chain(names).chain(warnings).chain(faults);
         head + &lines.collect::<String>()
     }

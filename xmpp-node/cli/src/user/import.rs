@@ -11,7 +11,7 @@ use std::io::Read as _;
 use std::path::Path;
 
 use serde::Serialize;
-use xmpp_files::text::{TextFault, decode, is_unseen, lines};
+use xmpp_files::text::{TextError, decode, is_unseen, lines};
 use xmpp_node_api::admin::{DisabledReason, DomainStatus, ErrorCode, Request, Secret};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::{say, step};
@@ -251,7 +251,7 @@ fn user(line: &str) -> Result<(String, Zeroizing<String>), Cow<'static, str>> {
     // The invisible characters that RFC 4013 allows do no harm, since it removes them.
     if prepared(password).is_none() {
         return Err(match password.chars().find(|c| is_unseen(*c)) {
-            Some(unseen) => format!("the password {}", TextFault::Unseen(unseen.into())).into(),
+            Some(unseen) => format!("the password {}", TextError::Unseen(unseen.into())).into(),
             None => "the password has characters that RFC 4013 prohibits".into(),
         });
     }

@@ -41,7 +41,7 @@ fn among(facts: &Facts, services: &[Service]) -> Option<Finding> {
             last.issuer
         )
     };
-    Some(finding.all_seen(leaves.iter().map(line)).mended_by(
+    Some(finding.with_evidence(leaves.iter().map(line)).with_fix(
         "issue all node certificates from one CA, or give every peer a bundle with all of these CAs",
     ))
 }

@@ -25,8 +25,8 @@ const INTO_SECRET: &str = "into the Secret that spec.tls.secretRef of XmppCluste
     names; if the operator or cert-manager issues the certificate, check that it is running \
     instead";
 
-/// The place of a certificate.
-struct Place<'a> {
+/// The file or port where a certificate was found.
+struct CertificateSource<'a> {
     object: String,
     seen: String,
     /// Where the new certificate belongs.
@@ -53,7 +53,7 @@ fn configuration(facts: &Facts) -> Vec<Finding> {
         format!("correct these keys, then run `xmpp-node --config {path} --check`"),
         "correct these keys in spec.config of XmppCluster <cluster>",
     );
-    vec![finding.all_seen(lines).mended_by(check)]
+    vec![finding.with_evidence(lines).with_fix(check)]
 }
 
 fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
@@ -62,7 +62,7 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
         let object = format!("file {path}");
         let what = format!("the {} certificate cannot be used", files.section);
         let finding = Finding::new(Code::CertificateUnreadable, Severity::Fault, object, what);
-        finding.seen(reason).mended_by(Fix::either(
+        finding.with_evidence_line(reason).with_fix(Fix::either(
             format!(
                 "put a PEM certificate into {certificate} and its key into {}",
                 files.key_file
@@ -78,8 +78,8 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
             format!("file {path}"),
             what,
         )
-        .seen(reason)
-        .mended_by("if you need the block, convert it to a supported format; otherwise, delete it")
+        .with_evidence_line(reason)
+        .with_fix("if you need the block, convert it to a supported format; otherwise, delete it")
     };
     let mut found: Vec<_> = files.warnings.iter().map(skipped).collect();
     match &files.key {
@@ -91,11 +91,11 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
                 format!("file {}", files.key_file),
                 format!("the private key does not match the certificate in {certificate}"),
             )
-            .seen(format!(
+            .with_evidence_line(format!(
                 "{}.certificate is {certificate}, {}.key is {}",
                 files.section, files.section, files.key_file
             ))
-            .mended_by(Fix::either(
+            .with_fix(Fix::either(
                 format!(
                     "put the matching private key into {}, or request a certificate for this key: \
                      openssl req -new -key {} -subj /CN={} -addext 'subjectAltName={}'",
@@ -114,8 +114,8 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
                 format!("file {certificate}"),
                 "the node's certificate is not the first one in the file",
             )
-            .seen(reason)
-            .mended_by(
+            .with_evidence_line(reason)
+            .with_fix(
                 Fix::either(
                     format!("reorder {certificate}"),
                     "reorder tls.crt in the Secret that spec.tls.secretRef names",
@@ -135,7 +135,7 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
             return found;
         }
     };
-    let place = Place {
+    let source = CertificateSource {
         object: format!("file {certificate}"),
         seen: format!("{certificate}, set in {}.certificate", files.section),
         renewed: Fix::either(
@@ -150,7 +150,7 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
     };
     // A pinned certificate needs neither a name nor an issuer.
     let chain = if files.pinned { &chain[..1] } else { chain };
-    found.extend(of_chain(&place, chain, files.trust.as_ref(), now));
+    found.extend(of_chain(&source, chain, files.trust.as_ref(), now));
     found.retain(|finding| !files.pinned || finding.code != Code::SelfSigned.text());
     found
 }
@@ -202,7 +202,7 @@ fn of_port(
         true => String::new(),
         false => format!(" of {}", port.of.join(", ")),
     };
-    let place = Place {
+    let source = CertificateSource {
         object: format!("certificate {}", leaf.shown()),
         seen: format!("seen at {}{of}, for {}", port.address, port.service.shown()),
         renewed: Fix::either(
@@ -212,7 +212,7 @@ fn of_port(
         chain_file: None,
         name,
     };
-    let mut found = of_chain(&place, chain, trust, clocks::now(facts));
+    let mut found = of_chain(&source, chain, trust, clocks::now(facts));
     // The node itself reports this, with the name of the file.
     let said = |serial: &str| {
         facts.statuses().any(|status| {
@@ -226,7 +226,7 @@ fn of_port(
 }
 
 fn of_chain(
-    place: &Place<'_>,
+    source: &CertificateSource<'_>,
     chain: &[Certificate],
     trust: Option<&Result<(), Distrust>>,
     now: Timestamp,
@@ -236,19 +236,23 @@ fn of_chain(
     };
     let mut found: Vec<Finding> = chain
         .iter()
-        .flat_map(|certificate| dates(place, certificate, now))
+        .flat_map(|certificate| dates(source, certificate, now))
         .collect();
-    found.extend(name(place, leaf));
+    found.extend(name(source, leaf));
     if leaf.is_self_issued() {
-        found.extend(self_signed(place, leaf, trust));
+        found.extend(self_signed(source, leaf, trust));
         return found;
     }
-    found.extend(order(place, chain));
-    found.extend(distrust(place, chain, trust));
+    found.extend(order(source, chain));
+    found.extend(distrust(source, chain, trust));
     found
 }
 
-fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option<Finding> {
+fn dates(
+    source: &CertificateSource<'_>,
+    certificate: &Certificate,
+    now: Timestamp,
+) -> Option<Finding> {
     let dates = format!(
         "{} is valid from {} to {}; the time on this machine is {}",
         certificate.shown(),
@@ -260,19 +264,22 @@ fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option
         let finding = Finding::new(
             Code::CertificateNotYetValid,
             Severity::Fault,
-            &*place.object,
+            &*source.object,
             format!(
                 "{} is not valid yet, or the clock is wrong",
                 certificate.subject
             ),
         );
         return Some(
-            finding.seen(dates).seen(&*place.seen).mended_by(
-                Fix::new("if a clock is wrong, synchronize it")
-                    .and(Fix::either(" (`timedatectl set-ntp true`)", " with NTP"))
-                    .then("otherwise put a currently valid certificate ")
-                    .and(place.renewed.clone()),
-            ),
+            finding
+                .with_evidence_line(dates)
+                .with_evidence_line(&*source.seen)
+                .with_fix(
+                    Fix::new("if a clock is wrong, synchronize it")
+                        .and(Fix::either(" (`timedatectl set-ntp true`)", " with NTP"))
+                        .then("otherwise put a currently valid certificate ")
+                        .and(source.renewed.clone()),
+                ),
         );
     }
     let begin = certificate.not_before;
@@ -293,17 +300,17 @@ fn dates(place: &Place<'_>, certificate: &Certificate, now: Timestamp) -> Option
             format!("{} expires in {}", certificate.subject, lifetime.left()),
         ),
     };
-    let finding = Finding::new(Code::CertificateExpiry, severity, &*place.object, what);
+    let finding = Finding::new(Code::CertificateExpiry, severity, &*source.object, what);
     let mut finding = finding
-        .seen(dates)
-        .seen(&*place.seen)
-        .mended_by(Fix::new("put a renewed certificate ").and(place.renewed.clone()));
+        .with_evidence_line(dates)
+        .with_evidence_line(&*source.seen)
+        .with_fix(Fix::new("put a renewed certificate ").and(source.renewed.clone()));
     finding.since = (left == 0).then_some(certificate.not_after);
     Some(finding)
 }
 
-fn name(place: &Place<'_>, leaf: &Certificate) -> Option<Finding> {
-    let name = place.name;
+fn name(source: &CertificateSource<'_>, leaf: &Certificate) -> Option<Finding> {
+    let name = source.name;
     if name.is_empty() || leaf.covers(name) {
         return None;
     }
@@ -312,17 +319,17 @@ fn name(place: &Place<'_>, leaf: &Certificate) -> Option<Finding> {
         false => leaf.names.join(", "),
     };
     let what = format!("the certificate is not valid for {name}");
-    let finding = Finding::new(Code::WrongName, Severity::Fault, &*place.object, what);
+    let finding = Finding::new(Code::WrongName, Severity::Fault, &*source.object, what);
     Some(
         finding
-            .seen(format!("{} is valid for {names}", leaf.shown()))
-            .seen(&*place.seen)
-            .mended_by(
+            .with_evidence_line(format!("{} is valid for {names}", leaf.shown()))
+            .with_evidence_line(&*source.seen)
+            .with_fix(
                 Fix::new(format!(
                     "put a certificate with the name {} ",
                     alternative(name)
                 ))
-                .and(place.renewed.clone()),
+                .and(source.renewed.clone()),
             ),
     )
 }
@@ -336,7 +343,7 @@ fn alternative(name: &str) -> String {
 }
 
 fn self_signed(
-    place: &Place<'_>,
+    source: &CertificateSource<'_>,
     leaf: &Certificate,
     trust: Option<&Result<(), Distrust>>,
 ) -> Option<Finding> {
@@ -351,16 +358,19 @@ fn self_signed(
              after each renewal",
         ),
     };
-    let finding = Finding::new(Code::SelfSigned, severity, &*place.object, what);
+    let finding = Finding::new(Code::SelfSigned, severity, &*source.object, what);
     Some(
-        finding.seen(leaf.shown()).seen(&*place.seen).mended_by(
-            Fix::new("get a certificate from a CA that your peers trust, and put it ")
-                .and(place.renewed.clone()),
-        ),
+        finding
+            .with_evidence_line(leaf.shown())
+            .with_evidence_line(&*source.seen)
+            .with_fix(
+                Fix::new("get a certificate from a CA that your peers trust, and put it ")
+                    .and(source.renewed.clone()),
+            ),
     )
 }
 
-fn order(place: &Place<'_>, chain: &[Certificate]) -> Option<Finding> {
+fn order(source: &CertificateSource<'_>, chain: &[Certificate]) -> Option<Finding> {
     let follows = |pair: &[Certificate]| pair[0].issuer == pair[1].subject;
     if chain.windows(2).all(follows) {
         return None;
@@ -372,19 +382,19 @@ fn order(place: &Place<'_>, chain: &[Certificate]) -> Option<Finding> {
     let finding = Finding::new(
         Code::ChainOrder,
         Severity::Warning,
-        &*place.object,
+        &*source.object,
         "the certificate chain is out of order, so some programs reject it",
     );
     Some(
         finding
-            .all_seen(chain.iter().enumerate().map(line))
-            .seen(&*place.seen)
-            .mended_by(
+            .with_evidence(chain.iter().enumerate().map(line))
+            .with_evidence_line(&*source.seen)
+            .with_fix(
                 Fix::new(format!(
                     "include only these certificates, in this order: {}",
                     right.join(" | ")
                 ))
-                .then(place.renewed.clone()),
+                .then(source.renewed.clone()),
             ),
     )
 }
@@ -400,14 +410,16 @@ pub(super) fn walk(chain: &[Certificate]) -> impl Iterator<Item = &Certificate> 
 }
 
 fn distrust(
-    place: &Place<'_>,
+    source: &CertificateSource<'_>,
     chain: &[Certificate],
     trust: Option<&Result<(), Distrust>>,
 ) -> Option<Finding> {
     let last = walk(chain).last()?;
     let evidence = |finding: Finding| {
         let lines = walk(chain).map(|it| format!("{}, issued by {}", it.subject, it.issuer));
-        finding.all_seen(lines).seen(&*place.seen)
+        finding
+            .with_evidence(lines)
+            .with_evidence_line(&*source.seen)
     };
     match trust {
         None | Some(Ok(())) => None,
@@ -416,17 +428,17 @@ fn distrust(
             let finding = Finding::new(
                 Code::ChainIncomplete,
                 Severity::Fault,
-                &*place.object,
+                &*source.object,
                 format!(
                     "the certificate chain is incomplete: the certificate of {issuer} is neither \
                      in the chain nor among the trusted CAs"
                 ),
             );
-            let file = place
+            let file = source
                 .chain_file
                 .unwrap_or("the file set in `component.chain`");
             Some(
-                evidence(finding).mended_by(
+                evidence(finding).with_fix(
                     Fix::new(format!("append the certificate of {issuer} to "))
                         .and(Fix::either(
                             format!(
@@ -446,10 +458,10 @@ fn distrust(
             let finding = Finding::new(
                 Code::Untrusted,
                 Severity::Fault,
-                &*place.object,
+                &*source.object,
                 format!("the chain ends at {}, which is not trusted", last.subject),
             );
-            Some(evidence(finding).mended_by(format!(
+            Some(evidence(finding).with_fix(format!(
                 "add the certificate of {} to your peers' trusted CAs (`callbridge --ca`), or use \
                  a certificate from a CA that they already trust",
                 last.subject
@@ -459,12 +471,12 @@ fn distrust(
             let finding = Finding::new(
                 Code::Untrusted,
                 Severity::Fault,
-                &*place.object,
+                &*source.object,
                 "the certificate cannot be verified with the trusted CAs",
             );
             Some(
-                evidence(finding.seen(reason))
-                    .mended_by(Fix::new("put a reissued certificate ").and(place.renewed.clone())),
+                evidence(finding.with_evidence_line(reason))
+                    .with_fix(Fix::new("put a reissued certificate ").and(source.renewed.clone())),
             )
         }
     }

@@ -1,4 +1,5 @@
-//! Finds wrong clocks. The time of most machines counts as right, and this machine is one of them.
+//! Finds wrong clocks. The time of most machines counts as correct, and this machine is one of
+//! them.
 
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
@@ -17,29 +18,29 @@ struct Clock<'a> {
     name: &'a str,
     said: Timestamp,
     /// Milliseconds by which it is ahead of this machine's clock.
-    ahead: i64,
+    offset: i64,
 }
 
 impl Clock<'_> {
-    /// Its difference in milliseconds from the right time, which is `right` ahead of this machine.
-    /// None if the delay of the response explains the difference.
-    fn off(&self, right: i64) -> Option<i64> {
-        let off = self.ahead - right;
+    /// Its difference in milliseconds from the correct time, which is `median_offset` ahead of this
+    /// machine. None if the delay of the response explains the difference.
+    fn skew(&self, median_offset: i64) -> Option<i64> {
+        let skew = self.offset - median_offset;
         // The node read its clock at some time between request and response.
-        let sure = off.unsigned_abs().saturating_sub(self.node.took_ms / 2);
-        (sure >= SKEW_MS).then_some(off)
+        let minimum_skew = skew.unsigned_abs().saturating_sub(self.node.took_ms / 2);
+        (minimum_skew >= SKEW_MS).then_some(skew)
     }
 }
 
 /// The present time by most clocks.
 pub(super) fn now(facts: &Facts) -> Timestamp {
     let now = facts.now.unix_ms();
-    Timestamp::from_unix_ms(now.saturating_add_signed(right(&clocks(facts))))
+    Timestamp::from_unix_ms(now.saturating_add_signed(median_offset(&clocks(facts))))
 }
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let clocks = clocks(facts);
-    let right = right(&clocks);
+    let median_offset = median_offset(&clocks);
     // With only two clocks, nothing tells which one is wrong.
     let by = match clocks.len() {
         0 | 1 => "this machine's",
@@ -48,43 +49,51 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let mut found: Vec<Finding> = clocks
         .iter()
         .filter_map(|clock| {
-            let off = clock.off(right)?;
+            let skew = clock.skew(median_offset)?;
             let object = format!("node {}", clock.name);
-            Some(finding(&object, clock.name, off, by, &clocks))
+            Some(finding(&object, clock.name, skew, by, &clocks))
         })
         .collect();
-    let shared = clocks.iter().any(|clock| clock.off(0).is_none());
-    if right.unsigned_abs() >= SKEW_MS && !shared {
-        found.push(finding("this machine", "this machine", -right, by, &clocks));
+    let shared = clocks.iter().any(|clock| clock.skew(0).is_none());
+    if median_offset.unsigned_abs() >= SKEW_MS && !shared {
+        found.push(finding(
+            "this machine",
+            "this machine",
+            -median_offset,
+            by,
+            &clocks,
+        ));
     }
-    found.extend(strangers(facts));
+    found.extend(rejected_nodes(facts));
     found
 }
 
 /// Nodes that could not be asked, since one side considers the other's certificate expired or not
 /// yet valid.
-fn strangers(facts: &Facts) -> Vec<Finding> {
+fn rejected_nodes(facts: &Facts) -> Vec<Finding> {
     let refused = |node: &&Node| {
         let reason = node.said.as_ref().err();
-        reason.is_some_and(|reason| is_of_another_time(reason))
+        reason.is_some_and(|reason| is_validity_error(reason))
     };
-    let strangers: Vec<&Node> = facts.nodes.iter().filter(refused).collect();
-    let seen = strangers.iter().filter_map(|node| node.said.as_ref().err());
+    let rejected_nodes: Vec<&Node> = facts.nodes.iter().filter(refused).collect();
+    let evidence = rejected_nodes
+        .iter()
+        .filter_map(|node| node.said.as_ref().err());
     let finding = |object: &str, whose: &str| {
         let what = format!(
             "the nodes reject each other's certificates as expired or not yet valid: either the \
              clock of {whose} is wrong, or a peer certificate has expired"
         );
-        Finding::new(Code::ClockSkew, Severity::Warning, object, what).mended_by(
+        Finding::new(Code::ClockSkew, Severity::Warning, object, what).with_fix(
             Fix::new("compare `date -u` on the nodes")
                 .then("to synchronize the clock, ")
                 .and(synchronize(whose)),
         )
     };
     // Several clocks rarely fail at once, so this machine's is wrong.
-    if strangers.len() > 1 {
-        let seen: Vec<String> = seen.cloned().collect();
-        return vec![finding("this machine", "this machine").all_seen(seen)];
+    if rejected_nodes.len() > 1 {
+        let evidence: Vec<String> = evidence.cloned().collect();
+        return vec![finding("this machine", "this machine").with_evidence(evidence)];
     }
     let of_node = |node: &&Node| {
         let host = node.at.rsplit_once(':').map_or(&*node.at, |(host, _)| host);
@@ -92,9 +101,9 @@ fn strangers(facts: &Facts) -> Vec<Finding> {
         let member = members.find(|peer| peer.address.host() == host);
         let name = member.map_or(host, |peer| &peer.name);
         let reason = node.said.as_ref().err().cloned();
-        finding(&format!("node {name}"), name).all_seen(reason)
+        finding(&format!("node {name}"), name).with_evidence(reason)
     };
-    strangers.iter().map(of_node).collect()
+    rejected_nodes.iter().map(of_node).collect()
 }
 
 /// Without other clocks, the certificates show a wrong clock: several of them are hardly all issued
@@ -104,22 +113,22 @@ pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
         return;
     }
     let early = |finding: &Finding| finding.code == Code::CertificateNotYetValid.text();
-    let over = |finding: &Finding| {
+    let expired = |finding: &Finding| {
         finding.code == Code::CertificateExpiry.text() && finding.severity == Severity::Fault
     };
-    let seen = |is: &dyn Fn(&Finding) -> bool| -> Vec<String> {
+    let evidence = |is: &dyn Fn(&Finding) -> bool| -> Vec<String> {
         let those = found.iter().filter(|finding| is(finding));
         those
             .filter_map(|finding| finding.evidence.first().cloned())
             .collect()
     };
-    let early_seen = seen(&early);
-    let over_seen = seen(&over);
+    let early_evidence = evidence(&early);
+    let expired_evidence = evidence(&expired);
     let now = facts.now.shown();
-    let (severity, seen, what) = match (early_seen.len(), over_seen.len()) {
+    let (severity, evidence, what) = match (early_evidence.len(), expired_evidence.len()) {
         (2.., _) => (
             Severity::Fault,
-            early_seen,
+            early_evidence,
             format!(
                 "the clock of this machine is behind: it shows {now}, which is before several \
                  certificates were issued"
@@ -127,7 +136,7 @@ pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
         ),
         (_, 2..) => (
             Severity::Notice,
-            over_seen,
+            expired_evidence,
             format!(
                 "several certificates appear to have expired: the clock of this machine, which \
                  shows {now}, may be wrong"
@@ -140,7 +149,7 @@ pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
     }
     let finding = Finding::new(Code::ClockSkew, severity, "this machine", what);
     found.push(
-        finding.all_seen(seen).mended_by(
+        finding.with_evidence(evidence).with_fix(
             Fix::new("compare `date -u` with another machine")
                 .then("if this machine's clock is wrong, ")
                 .and(Fix::either(
@@ -152,7 +161,7 @@ pub(super) fn blame(found: &mut Vec<Finding>, facts: &Facts) {
 }
 
 /// Whether a TLS error of either side complains about dates.
-pub(super) fn is_of_another_time(reason: &str) -> bool {
+pub(super) fn is_validity_error(reason: &str) -> bool {
     [
         "CertificateExpired",
         "certificate expired",
@@ -162,18 +171,18 @@ pub(super) fn is_of_another_time(reason: &str) -> bool {
     .any(|words| reason.contains(words))
 }
 
-fn finding(object: &str, whose: &str, off: i64, by: &str, clocks: &[Clock<'_>]) -> Finding {
-    let way = if off > 0 { "ahead of" } else { "behind" };
-    let seconds = off.unsigned_abs().div_ceil(1_000);
-    let what = format!("the clock of {whose} is {seconds} s {way} {by}");
-    let seen = clocks.iter().map(|clock| {
+fn finding(object: &str, whose: &str, skew: i64, by: &str, clocks: &[Clock<'_>]) -> Finding {
+    let direction = if skew > 0 { "ahead of" } else { "behind" };
+    let seconds = skew.unsigned_abs().div_ceil(1_000);
+    let what = format!("the clock of {whose} is {seconds} s {direction} {by}");
+    let evidence = clocks.iter().map(|clock| {
         let there = clock.said.shown();
         let here = clock.node.asked.shown();
         format!("{}: {there}; this machine: {here}", clock.name)
     });
     Finding::new(Code::ClockSkew, Severity::Warning, object, what)
-        .all_seen(seen)
-        .mended_by(synchronize(whose).then("certificate checks and timestamps depend on the clock"))
+        .with_evidence(evidence)
+        .with_fix(synchronize(whose).then("certificate checks and timestamps depend on the clock"))
 }
 
 fn synchronize(whose: &str) -> Fix {
@@ -190,28 +199,28 @@ fn clocks(facts: &Facts) -> Vec<Clock<'_>> {
     });
     let clock = |(node, name, said): (_, _, Timestamp)| {
         let asked: &Node = node;
-        let ahead = i128::from(said.unix_ms()) - i128::from(asked.asked.unix_ms());
+        let offset = i128::from(said.unix_ms()) - i128::from(asked.asked.unix_ms());
         Clock {
             node,
             name,
             said,
-            ahead: i64::try_from(ahead).unwrap_or(i64::MAX),
+            offset: i64::try_from(offset).unwrap_or(i64::MAX),
         }
     };
     answered.map(clock).collect()
 }
 
-/// How far the right time is ahead of this machine's clock. It is the median of the nodes' clocks.
-/// With fewer than three nodes this machine's clock counts too.
-fn right(clocks: &[Clock<'_>]) -> i64 {
-    let mut ahead: Vec<i64> = clocks.iter().map(|clock| clock.ahead).collect();
-    match ahead.len() {
+/// How far the correct time is ahead of this machine's clock. It is the median of the nodes'
+/// clocks. With fewer than three nodes this machine's clock counts too.
+fn median_offset(clocks: &[Clock<'_>]) -> i64 {
+    let mut offset: Vec<i64> = clocks.iter().map(|clock| clock.offset).collect();
+    match offset.len() {
         0 | 1 => return 0,
-        2 => ahead.push(0),
+        2 => offset.push(0),
         _ => {}
     }
-    ahead.sort_unstable();
-    let middle = ahead[ahead.len() / 2];
+    offset.sort_unstable();
+    let middle = offset[offset.len() / 2];
     // The delay of a response explains such a difference.
     if middle.unsigned_abs() < SKEW_MS {
         0

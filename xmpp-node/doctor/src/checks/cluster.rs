@@ -26,7 +26,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     found.extend(clusters(facts, &all));
     found.extend(size(&all));
     if is_quorum_lost(&all) {
-        // Each of these is mended by a change of the members, which a cluster without a quorum
+        // Each of these is fixed by a change of the members, which a cluster without a quorum
         // refuses.
         let changes = [
             Code::DuplicateMember,
@@ -109,7 +109,7 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
                     let failure = peer.failure.as_ref();
                     failure.is_some_and(|failure| failure.cause != LinkCause::NoAnswer)
                 });
-                finding.mended_by(match known {
+                finding.with_fix(match known {
                     Some((status, peer)) => reached_again(peer, status),
                     None => Fix::either(
                         format!(
@@ -129,10 +129,10 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
                 let object = format!("node {to}");
                 let finding =
                     Finding::new(Code::MemberUnreachable, Severity::Warning, object, what);
-                finding.mended_by(reached_again(peer, status))
+                finding.with_fix(reached_again(peer, status))
             }
         };
-        finding = finding.seen(line);
+        finding = finding.with_evidence_line(line);
         finding.since = Some(peer.since);
         finding
     })
@@ -159,7 +159,7 @@ fn duplicates(status: &NodeStatus) -> Vec<Finding> {
             let what = format!("two members have the {key}");
             let object = key.replace("name ", "node ");
             let finding = Finding::new(Code::DuplicateMember, Severity::Fault, object, what);
-            finding.all_seen(members).mended_by(Fix::either(
+            finding.with_evidence(members).with_fix(Fix::either(
                 "give each node a unique name and peer.advertise; to remove an obsolete member, \
                  run `xmpp rescue <file>` on that member, then `xmpp cluster remove <name>`",
                 format!("the operator removes an obsolete member: {PLAN}"),
@@ -189,11 +189,11 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
                     what,
                 );
                 return finding
-                    .seen(format!(
+                    .with_evidence_line(format!(
                         "{}: {name} is a learner at {}",
                         status.name, peer.address
                     ))
-                    .mended_by(Fix::either(
+                    .with_fix(Fix::either(
                         format!("on {name}: xmpp cluster join {}", status.address),
                         PLAN,
                     ));
@@ -205,11 +205,11 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
             let object = format!("node {name}");
             let finding = Finding::new(Code::LearnerBehind, Severity::Warning, object, what);
             finding
-                .seen(format!(
+                .with_evidence_line(format!(
                     "{}: {name} is a learner at {}",
                     status.name, peer.address
                 ))
-                .mended_by(
+                .with_fix(
                     Fix::new(format!(
                         "check the log, disk and network of {name}, which must replicate entries \
                          faster than the cluster writes them"
@@ -280,7 +280,7 @@ fn outsiders(all: &[&NodeStatus]) -> Vec<Finding> {
                 let names: Vec<String> = member.peers.iter().map(shown).collect();
                 format!("{} lists {}", member.name, names.join(", "))
             }));
-            finding.all_seen(lines).mended_by(Fix::either(
+            finding.with_evidence(lines).with_fix(Fix::either(
                 format!(
                     "on {name}: xmpp cluster join {at}; if the node is no longer needed, stop it"
                 ),
@@ -343,7 +343,7 @@ fn clusters(facts: &Facts, all: &[&NodeStatus]) -> Option<Finding> {
         ),
     );
     Some(
-        finding.all_seen(clusters.iter().map(line)).mended_by(
+        finding.with_evidence(clusters.iter().map(line)).with_fix(
             Fix::new("choose one cluster and remove the DNS records of the others")
                 .then("to move a node to the chosen cluster, ")
                 .and(Fix::either(
@@ -387,11 +387,11 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
     let finding = Finding::new(Code::FewMembers, severity, cluster(status), what);
     Some(
         finding
-            .seen(format!(
+            .with_evidence_line(format!(
                 "{}: a quorum requires {} votes",
                 status.name, status.votes_needed
             ))
-            .mended_by(
+            .with_fix(
                 Fix::either("add nodes until there are 3, 5 or 7: ", "").and(add_host(status)),
             ),
     )

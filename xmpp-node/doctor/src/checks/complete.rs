@@ -60,7 +60,7 @@ fn foreign(facts: &Facts) -> Vec<Finding> {
             .collect();
         lines.dedup();
         let line = format!("{} presents a certificate that does not belong to any member", port.address);
-        finding.seen(line).mended_by(format!(
+        finding.with_evidence_line(line).with_fix(format!(
             "use a different domain for one of the two systems; if the other server is obsolete, remove its \
              DNS record:\n{}",
             lines.join("\n")
@@ -119,7 +119,7 @@ fn incomplete(facts: &Facts, service: Service) -> Option<Finding> {
     hosts.dedup();
     Some(
         finding
-            .seen(format!("the records point to {}", hosts.join(", ")))
-            .mended_by(zone::leading_to(facts, service, &missing)),
+            .with_evidence_line(format!("the records point to {}", hosts.join(", ")))
+            .with_fix(zone::leading_to(facts, service, &missing)),
     )
 }

@@ -19,23 +19,23 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
             found.extend(faults.iter().map(|it| {
                 match it.field.as_str() {
                     "ldap.users" => skipped_users(&tried.domain)
-                        .seen(&it.what)
-                        .mended_by(&it.fix),
+                        .with_evidence_line(&it.what)
+                        .with_fix(&it.fix),
                     "ldap.ids" => {
                         let domain = &tried.domain;
                         let code = Code::DirectoryIdsShared;
                         let what = format!("some directory users of {domain} have the same ID");
                         Finding::new(code, severity, format!("domain {domain}"), what)
-                            .seen(&it.what)
-                            .mended_by(&it.fix)
+                            .with_evidence_line(&it.what)
+                            .with_fix(&it.fix)
                     }
                     "oidc.id_claim" | "oidc.required_claims" => {
                         let domain = &tried.domain;
                         let code = Code::OidcClaimSettings;
                         let what = format!("at {domain}, {}", it.what);
                         Finding::new(code, severity, format!("domain {domain}"), what)
-                            .seen(format!("node {}: {}", tried.node, it.field))
-                            .mended_by(&it.fix)
+                            .with_evidence_line(format!("node {}: {}", tried.node, it.field))
+                            .with_fix(&it.fix)
                     }
                     _ => fails(&tried.node, &tried.domain, it, severity),
                 }
@@ -58,7 +58,7 @@ fn open_accounts(tried: &TriedDirectory) -> Option<Finding> {
     let finding = Finding::new(Code::AccountsOpen, Severity::Notice, object, what);
     Some(
         finding
-            .seen(format!("reported by node {}", tried.node))
-            .mended_by(fix),
+            .with_evidence_line(format!("reported by node {}", tried.node))
+            .with_fix(fix),
     )
 }

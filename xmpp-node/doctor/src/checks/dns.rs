@@ -44,7 +44,7 @@ fn https_name_missing(facts: &Facts) -> Option<Finding> {
         what,
     );
     let evidence = format!("{} returned no A or AAAA record", server(resolver));
-    Some(finding.seen(evidence).mended_by(Fix::either(
+    Some(finding.with_evidence_line(evidence).with_fix(Fix::either(
         format!("publish the records for {name} that `xmpp cluster dns` prints, or point that name to your proxy"),
         format!("point {name} to the address of the Ingress or Gateway of XmppCluster <cluster>"),
     )))
@@ -106,7 +106,7 @@ fn unanswered(resolver: &Resolver) -> Option<Finding> {
         format!("resolver {name}"),
         what,
     );
-    Some(finding.all_seen(failed).mended_by(
+    Some(finding.with_evidence(failed).with_fix(
         "start the DNS server, or allow UDP and TCP traffic to it; to query another server, use \
          --dns IP:PORT",
     ))
@@ -161,11 +161,11 @@ fn missing(facts: &Facts, resolver: &Resolver, service: Service) -> Vec<Finding>
             (severity(facts, service), what)
         };
         let finding = Finding::new(Code::SrvMissing, severity, object(&right), what)
-            .seen(format!(
+            .with_evidence_line(format!(
                 "{} returned no record for that name",
                 server(resolver)
             ))
-            .mended_by(zone::wanted(facts, service));
+            .with_fix(zone::wanted(facts, service));
         return vec![finding];
     };
     let severity = severity(facts, service);
@@ -179,15 +179,15 @@ fn missing(facts: &Facts, resolver: &Resolver, service: Service) -> Vec<Finding>
     let fix = match foreign {
         true => zone::wanted(facts, service),
         false => {
-            let mended = misspelt
+            let corrected = misspelt
                 .iter()
-                .map(|(_, record)| zone::mended(&right, record));
-            zone::publish(mended.collect::<Vec<_>>().join("\n"))
+                .map(|(_, record)| zone::corrected(&right, record));
+            zone::publish(corrected.collect::<Vec<_>>().join("\n"))
         }
     };
     let finding = Finding::new(Code::SrvWrongLabel, severity, object(&right), what)
-        .all_seen(misspelt.iter().map(|(at, record)| zone::seen(at, record)))
-        .mended_by(fix);
+        .with_evidence(misspelt.iter().map(|(at, record)| zone::seen(at, record)))
+        .with_fix(fix);
     vec![finding]
 }
 
@@ -247,7 +247,7 @@ fn no_service(facts: &Facts, service: Service, all: &[Srv]) -> Vec<Finding> {
         Severity::Warning
     };
     let finding = Finding::new(Code::SrvNoService, severity, object(&right), what);
-    vec![finding.all_seen(seen).mended_by(fix)]
+    vec![finding.with_evidence(seen).with_fix(fix)]
 }
 
 fn differing(facts: &Facts, service: Service) -> Option<Finding> {
@@ -287,7 +287,7 @@ fn differing(facts: &Facts, service: Service) -> Option<Finding> {
         format!("DNS servers return different records for {right}"),
     );
     Some(
-        finding.all_seen(answers.iter().map(line)).mended_by(
+        finding.with_evidence(answers.iter().map(line)).with_fix(
             Fix::new(
                 "publish the same records on all servers (increase the zone's serial number, or \
                  wait for caches to expire):",

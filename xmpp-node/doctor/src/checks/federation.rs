@@ -44,8 +44,8 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         Err(error) => {
             let what = "the federation test could not be run";
             Finding::new(Code::FederationTrial, Severity::Fault, "federation", what)
-                .seen(error)
-                .mended_by(
+                .with_evidence_line(error)
+                .with_fix(
                     "run the command on a member with release 0.4.0 or later, or use an \
                      administrator's certificate",
                 )
@@ -101,14 +101,14 @@ fn missing(facts: &Facts, of: &FederatedName) -> Finding {
     };
     let object = format!("record _xmpp-server._tcp.{name} SRV");
     Finding::new(Code::SrvMissing, severity, object, what)
-        .seen("neither _xmpp-server nor _xmpps-server exists")
-        .mended_by(publish())
+        .with_evidence_line("neither _xmpp-server nor _xmpps-server exists")
+        .with_fix(publish())
 }
 
 fn record(facts: &Facts, label: &str, owner: &str, record: &Srv) -> Option<Finding> {
     let fault = |code, what: String| {
         Finding::new(code, Severity::Fault, format!("record {owner} SRV"), what)
-            .seen(zone::seen(owner, record))
+            .with_evidence_line(zone::seen(owner, record))
     };
     let Srv { target, port, .. } = record;
     if target.is_empty() {
@@ -116,18 +116,18 @@ fn record(facts: &Facts, label: &str, owner: &str, record: &Srv) -> Option<Findi
         let what =
             format!("the SRV record at {owner} tells remote servers that there is no service");
         return (label == "_xmpp-server")
-            .then(|| fault(Code::SrvNoService, what).mended_by(publish()));
+            .then(|| fault(Code::SrvNoService, what).with_fix(publish()));
     }
     if serves_something_else(facts, label, *port) {
         let what =
             format!("the SRV record at {owner} points to port {port}, which has another protocol");
-        return Some(fault(Code::SrvWrongPort, what).mended_by(publish()));
+        return Some(fault(Code::SrvWrongPort, what).with_fix(publish()));
     }
     match addresses(facts, target)? {
         Found::Failed(_) => None,
         Found::None => {
             let what = format!("the target {target} of {owner} has no A or AAAA record");
-            Some(fault(Code::SrvTargetNoAddress, what).mended_by(zone::address(target, &[])))
+            Some(fault(Code::SrvTargetNoAddress, what).with_fix(zone::address(target, &[])))
         }
         Found::Some(ips) => {
             let mut closed = facts.federation.closed.iter();
@@ -142,9 +142,9 @@ fn record(facts: &Facts, label: &str, owner: &str, record: &Srv) -> Option<Findi
                 format!("port {address}"),
                 what,
             )
-            .seen(zone::seen(owner, record))
-            .seen(error)
-            .mended_by(
+            .with_evidence_line(zone::seen(owner, record))
+            .with_evidence_line(error)
+            .with_fix(
                 Fix::new(format!(
                     "allow TCP port {port} to {target} in the firewall, or correct the record"
                 ))

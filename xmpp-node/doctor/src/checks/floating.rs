@@ -67,7 +67,7 @@ fn missing(facts: &Facts, status: &NodeStatus) -> Option<Finding> {
     let finding = Finding::new(Code::FloatingMissing, Severity::Notice, "cluster", what);
     let evidence =
         "no member has xmpp.floating_addresses, and none that was asked lists trusted proxies";
-    Some(finding.seen(evidence).mended_by(fix))
+    Some(finding.with_evidence_line(evidence).with_fix(fix))
 }
 
 fn object(address: IpAddr) -> String {
@@ -100,7 +100,7 @@ fn incomplete(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
         USE_SERVICES,
     );
     let evidence = format!("it is in xmpp.floating_addresses only on {listening}");
-    Some(finding.seen(evidence).mended_by(fix))
+    Some(finding.with_evidence_line(evidence).with_fix(fix))
 }
 
 fn unchecked(status: &NodeStatus) -> impl Iterator<Item = Finding> {
@@ -116,8 +116,8 @@ fn unchecked(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             USE_SERVICES,
         );
         Finding::new(Code::FloatingUnchecked, Severity::Warning, format!("node {name}"), what)
-            .seen("the node has had no health check for 5 s")
-            .mended_by(fix)
+            .with_evidence_line("the node has had no health check for 5 s")
+            .with_fix(fix)
     })
 }
 
@@ -154,7 +154,7 @@ fn holders(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
         "according to {}; the other members report every few seconds",
         status.name
     );
-    Some(finding.seen(evidence).mended_by(fix))
+    Some(finding.with_evidence_line(evidence).with_fix(fix))
 }
 
 /// Finds SRV records that lead first to the members themselves. Behind NAT, the records have
@@ -181,7 +181,7 @@ fn unpublished(facts: &Facts, floating: &[IpAddr]) -> Option<Finding> {
     );
     let evidence = owners.iter().map(|it| format!("{it} prefers a member"));
     let fix = publish();
-    Some(finding.all_seen(evidence).mended_by(fix))
+    Some(finding.with_evidence(evidence).with_fix(fix))
 }
 
 /// Whether a record with the best priority leads to one of these addresses.

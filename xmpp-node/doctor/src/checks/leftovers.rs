@@ -41,7 +41,7 @@ fn detach_timeout(status: &NodeStatus) -> Option<Finding> {
     let code = Code::LeftoverDetachTimeout;
     let object = "key clients.detach_timeout";
     let finding = Finding::new(code, Severity::Notice, object, what);
-    Some(finding.seen(evidence).mended_by(fix))
+    Some(finding.with_evidence_line(evidence).with_fix(fix))
 }
 
 /// Before release 0.4.0, `xmpp init` and `xmpp web` wrote accounts only into the file of one node.
@@ -63,7 +63,7 @@ fn web_account(node: &str, account: &WebAccount) -> Option<Finding> {
     let object = format!("web account {name}");
     let finding = Finding::new(code, Severity::Notice, object, what);
     let evidence = format!("node {node}: the account is only in this node's password file");
-    Some(finding.seen(evidence).mended_by(fix))
+    Some(finding.with_evidence_line(evidence).with_fix(fix))
 }
 
 /// The timeout that release 0.3.0 wrote.

@@ -43,7 +43,7 @@ fn finding(name: &UnusableName) -> Option<Finding> {
         false => Fix::new("give the user another name with ").and(plugin("user rename OLD NEW")),
     };
     let evidence = format!("apps that use nodeprep (RFC 6122) change the name to {prepared}");
-    Some(finding.seen(evidence).mended_by(fix))
+    Some(finding.with_evidence_line(evidence).with_fix(fix))
 }
 
 #[cfg(test)]

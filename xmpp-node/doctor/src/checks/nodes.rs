@@ -59,7 +59,7 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
         .iter()
         .filter_map(|node| Some((node, node.said.as_ref().err()?)));
     silent
-        .filter(|(_, reason)| !clocks::is_of_another_time(reason))
+        .filter(|(_, reason)| !clocks::is_validity_error(reason))
         .filter_map(|(node, reason)| {
             let at = &node.at;
             if node.named {
@@ -86,7 +86,7 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
                         ),
                     ),
                 };
-                return Some(finding.seen(reason).mended_by(fix));
+                return Some(finding.with_evidence_line(reason).with_fix(fix));
             }
             let host = at.rsplit_once(':').map_or(at.as_str(), |(host, _)| host);
             let mut members = facts.statuses().flat_map(|status| &status.peers);
@@ -108,7 +108,7 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
                      doctor` on that node"
                 ),
             };
-            Some(finding.seen(reason).mended_by(Fix::either(
+            Some(finding.with_evidence_line(reason).with_fix(Fix::either(
                 on_hosts,
                 "run `kubectl xmpp doctor <cluster>`, which queries every member",
             )))

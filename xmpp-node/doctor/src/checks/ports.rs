@@ -150,23 +150,31 @@ fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
             let finding = Finding::new(Code::PortUnreachable, Severity::Notice, object, what);
             let domain = facts.domain.as_deref().unwrap_or_default();
             let fix = format!("run `xmpp doctor --domain {domain}` outside Kubernetes");
-            Some(finding.seen(format!("{at}: {reason}")).mended_by(fix))
+            Some(
+                finding
+                    .with_evidence_line(format!("{at}: {reason}"))
+                    .with_fix(fix),
+            )
         }
         Reach::Closed(reason) => {
             let what = format!("the port for {shown} on {of} is unreachable from this machine");
             let finding = Finding::new(Code::PortUnreachable, severity, object, what);
-            let finding = finding.seen(format!("{at}: {reason}"));
-            Some(finding.mended_by(opened(facts, port)))
+            let finding = finding.with_evidence_line(format!("{at}: {reason}"));
+            Some(finding.with_fix(opened(facts, port)))
         }
         Reach::Odd(reason) => {
             let what =
                 format!("the port for {shown} on {of} is open, but does not respond as expected");
             let finding = Finding::new(Code::WrongService, severity, object, what);
-            Some(finding.seen(format!("{at}: {reason}")).mended_by(format!(
-                "check which program listens on the port (`ss -ltnp 'sport = :{}'` on that \
+            Some(
+                finding
+                    .with_evidence_line(format!("{at}: {reason}"))
+                    .with_fix(format!(
+                        "check which program listens on the port (`ss -ltnp 'sport = :{}'` on that \
                  machine); if the program is xmpp-node, check the node's domain and log",
-                at.port()
-            )))
+                        at.port()
+                    )),
+            )
         }
     }
 }

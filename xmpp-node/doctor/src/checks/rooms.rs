@@ -27,5 +27,5 @@ fn removed_user(user: &str) -> Finding {
         format!("user {user}"),
         what,
     )
-    .mended_by(fix)
+    .with_fix(fix)
 }

@@ -20,12 +20,16 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         let what = format!("{bridge} cannot find a server: No DNS A or AAAA records for {owner}");
         let finding = Finding::new(Code::SrvMissing, Severity::Fault, object, what);
         let fix = zone::wanted(facts, Service::Component);
-        return vec![finding.seen("step: resolving").mended_by(fix)];
+        return vec![finding.with_evidence_line("step: resolving").with_fix(fix)];
     }
     let judged = trial.attempts.iter().filter_map(|attempt| {
         let (code, step, what, fix) = judge(&attempt.outcome, bridge, domain)?;
         let finding = Finding::new(code, Severity::Fault, &*object, what);
-        Some(finding.seen(line(attempt, step)).mended_by(fix))
+        Some(
+            finding
+                .with_evidence_line(line(attempt, step))
+                .with_fix(fix),
+        )
     });
     judged.chain(no_failover(trial, &object)).collect()
 }
@@ -37,7 +41,7 @@ fn no_failover(trial: &Trial, object: &str) -> Option<Finding> {
     let server = &attempt.server;
     let what = format!("{bridge} is configured with only one server, so it cannot fail over");
     let finding = Finding::new(Code::NoFailover, Severity::Notice, object, what);
-    Some(finding.seen(format!("--server {server}")).mended_by(
+    Some(finding.with_evidence_line(format!("--server {server}")).with_fix(
         "leave the bridge's server address blank so that it uses DNS, or configure several server \
          addresses",
     ))

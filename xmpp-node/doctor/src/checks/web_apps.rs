@@ -60,7 +60,7 @@ fn differences(nodes: &[(&NodeStatus, &WebAppStatus)]) -> impl Iterator<Item = F
         let lines = nodes
             .iter()
             .map(|(status, offer)| format!("{}: {}", status.name, shown(offer)));
-        Some(finding.all_seen(lines).mended_by(Fix::either(
+        Some(finding.with_evidence(lines).with_fix(Fix::either(
             format!("set `{key}` to the same value on all nodes, and restart them one at a time"),
             format!("the operator applies a changed setting to one pod at a time: {PLAN}"),
         )))
@@ -77,8 +77,8 @@ fn missing_client((status, offer): &(&NodeStatus, &WebAppStatus)) -> Option<Find
         format!("node {}", status.name),
         "the web client is enabled, but not installed",
     );
-    let finding = finding.seen("browsers get status 503 for /chat/ from this node");
-    Some(finding.mended_by(crate::setup::install_web_client()))
+    let finding = finding.with_evidence_line("browsers get status 503 for /chat/ from this node");
+    Some(finding.with_fix(crate::setup::install_web_client()))
 }
 
 /// Finds log-in without a password that the level of the cluster does not allow yet.
@@ -95,8 +95,8 @@ fn too_early(nodes: &[(&NodeStatus, &WebAppStatus)]) -> Option<Finding> {
     );
     Some(
         finding
-            .seen(format!("{}: the level is {level}", status.name))
-            .mended_by(
+            .with_evidence_line(format!("{}: the level is {level}", status.name))
+            .with_fix(
                 Fix::new("upgrade all nodes to this release, then run ")
                     .and(command(ANY_POD, "cluster level raise")),
             ),
@@ -154,8 +154,8 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
     );
     Some(
         finding
-            .seen(format!("{what}: {used} of {most}"))
-            .mended_by(fix),
+            .with_evidence_line(format!("{what}: {used} of {most}"))
+            .with_fix(fix),
     )
 }
 
@@ -173,17 +173,19 @@ fn relay(asked: &Relay) -> Vec<Finding> {
             object.clone(),
             "a STUN or TURN server that is advertised to clients is unreachable",
         );
-        finding.seen(format!("{relay}: {reason}")).mended_by(
-            Fix::new(format!(
-                "start the server, or open port {} for {} in firewalls",
-                relay.port, relay.transport
-            ))
-            .then("if the server no longer exists, remove ")
-            .and(Fix::either(
-                "its [[relay]] section from the configuration",
-                "it from spec.clients.relays or spec.jitsi.relays",
-            )),
-        )
+        finding
+            .with_evidence_line(format!("{relay}: {reason}"))
+            .with_fix(
+                Fix::new(format!(
+                    "start the server, or open port {} for {} in firewalls",
+                    relay.port, relay.transport
+                ))
+                .then("if the server no longer exists, remove ")
+                .and(Fix::either(
+                    "its [[relay]] section from the configuration",
+                    "it from spec.clients.relays or spec.jitsi.relays",
+                )),
+            )
     });
     let open = (relay.kind != "stun" && !relay.password).then(|| {
         let finding = Finding::new(
@@ -192,7 +194,7 @@ fn relay(asked: &Relay) -> Vec<Finding> {
             object,
             "clients receive no password for this TURN server",
         );
-        finding.seen(relay.to_string()).mended_by(Fix::either(
+        finding.with_evidence_line(relay.to_string()).with_fix(Fix::either(
             "in the server's [[relay]] section, set `secret` to a file that contains the TURN \
              server's `static-auth-secret`",
             "in the server's entry of spec.clients.relays or spec.jitsi.relays, set secretName to \

@@ -23,7 +23,7 @@ pub(super) fn seen(owner: &str, record: &Srv) -> String {
 }
 
 /// The corrected record, with the right owner.
-pub(super) fn mended(owner: &str, record: &Srv) -> String {
+pub(super) fn corrected(owner: &str, record: &Srv) -> String {
     let ttl = match record.ttl {
         0 => TTL,
         ttl => ttl.min(LONGEST_TTL),
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mended_record_has_the_right_owner_and_a_usual_time_to_live() {
+    fn a_corrected_record_has_the_right_owner_and_a_usual_time_to_live() {
         let record = Srv {
             priority: 1,
             weight: 2,
@@ -155,7 +155,7 @@ mod tests {
             ttl: 0,
         };
         assert_eq!(
-            mended("_xmpp-component._tcp.example.test", &record),
+            corrected("_xmpp-component._tcp.example.test", &record),
             "_xmpp-component._tcp.example.test. 3600 IN SRV 1 2 5223 xmpp1.example.test."
         );
         assert_eq!(

@@ -193,7 +193,7 @@ async fn host(resolver: &dns::Resolver, name: &str) -> Host {
     }
     addresses.sort_unstable();
     addresses.dedup();
-    with_a_way(&mut addresses);
+    retain_routable(&mut addresses);
     addresses.truncate(MAX_RECORDS);
     Host {
         name: name.to_owned(),
@@ -208,8 +208,8 @@ async fn host(resolver: &dns::Resolver, name: &str) -> Host {
 
 /// Removes addresses without a route from this machine, such as IPv6 addresses in an IPv4 network,
 /// unless there are no others. Clients do the same.
-pub(super) fn with_a_way(addresses: &mut Vec<IpAddr>) {
-    let has_a_way = |ip: &IpAddr| {
+pub(super) fn retain_routable(addresses: &mut Vec<IpAddr>) {
+    let is_routable = |ip: &IpAddr| {
         let any: IpAddr = match ip {
             IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
             IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
@@ -218,8 +218,8 @@ pub(super) fn with_a_way(addresses: &mut Vec<IpAddr>) {
         let socket = UdpSocket::bind((any, 0));
         socket.is_ok_and(|socket| socket.connect((*ip, 9)).is_ok())
     };
-    if addresses.iter().any(has_a_way) {
-        addresses.retain(has_a_way);
+    if addresses.iter().any(is_routable) {
+        addresses.retain(is_routable);
     }
 }
 

@@ -135,8 +135,8 @@ fn key(reading: Reading, path: &Path, chain: &[Certificate]) -> Result<bool, Str
         .iter()
         .map(|it| CertificateDer::from(it.der.clone()))
         .collect();
-    if let Some(place) = misplaced(&all, &key) {
-        return Err(misplaced_text(place));
+    if let Some(position) = misplaced(&all, &key) {
+        return Err(misplaced_text(position));
     }
     let leaf = CertificateDer::from(leaf.der.clone());
     match CertifiedKey::from_der(vec![leaf], key, &provider()) {

@@ -11,13 +11,13 @@ use tokio::time::timeout;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::status::NodeStatus;
 
-use super::dns::with_a_way;
+use super::dns::retain_routable;
 use super::records;
 use crate::facts::{Facts, Found, Service, Srv};
 use crate::records::https_host;
 
 /// A port to test.
-pub(super) struct Place {
+pub(super) struct ProbeTarget {
     pub(super) address: SocketAddr,
     pub(super) service: Service,
     /// Names of the nodes and SRV targets with this port; empty for a guess.
@@ -99,8 +99,8 @@ pub(crate) fn addresses(facts: &Facts, name: &str) -> Vec<IpAddr> {
 
 /// All ports in the nodes' status and in SRV records. For each address in a record, also the other
 /// ports where the service might be.
-pub(super) async fn ports(facts: &Facts) -> Vec<Place> {
-    let mut places: BTreeMap<(SocketAddr, Service), Vec<String>> = BTreeMap::new();
+pub(super) async fn ports(facts: &Facts) -> Vec<ProbeTarget> {
+    let mut probes: BTreeMap<(SocketAddr, Service), Vec<String>> = BTreeMap::new();
     let mut guesses: Vec<(Service, u16)> = Service::PUBLIC
         .map(|service| (service, service.usual_port()))
         .into();
@@ -117,7 +117,7 @@ pub(super) async fn ports(facts: &Facts) -> Vec<Place> {
             };
             for ip in at {
                 let address = SocketAddr::new(*ip, listen.port());
-                let of = places.entry((address, service)).or_default();
+                let of = probes.entry((address, service)).or_default();
                 of.push(status.name.clone());
             }
         }
@@ -127,9 +127,9 @@ pub(super) async fn ports(facts: &Facts) -> Vec<Place> {
             for record in records(resolver, &facts.owner(service)) {
                 for ip in addresses(facts, &record.target) {
                     let at = (SocketAddr::new(ip, record.port), service);
-                    places.entry(at).or_default().push(record.target.clone());
+                    probes.entry(at).or_default().push(record.target.clone());
                     for (_, port) in guesses.iter().filter(|(of, _)| *of == service) {
-                        places
+                        probes
                             .entry((SocketAddr::new(ip, *port), service))
                             .or_default();
                     }
@@ -141,21 +141,21 @@ pub(super) async fn ports(facts: &Facts) -> Vec<Place> {
     let members = targets(facts);
     for ip in members.iter().filter_map(|node| node.ip) {
         for (service, port) in &guesses {
-            places
+            probes
                 .entry((SocketAddr::new(ip, *port), *service))
                 .or_default();
         }
     }
-    let places = places.into_iter().map(|((address, service), mut of)| {
+    let probes = probes.into_iter().map(|((address, service), mut of)| {
         of.sort();
         of.dedup();
-        Place {
+        ProbeTarget {
             address,
             service,
             of,
         }
     });
-    places.collect()
+    probes.collect()
 }
 
 /// A member with the values that DNS should have.
@@ -238,7 +238,7 @@ async fn look_up(host: &str) -> Vec<IpAddr> {
     let found = timeout(LOOKUP_TIMEOUT, lookup_host((host, 0))).await;
     let found = found.ok().and_then(Result::ok).into_iter().flatten();
     let mut found: Vec<IpAddr> = found.map(|at| at.ip()).take(4).collect();
-    with_a_way(&mut found);
+    retain_routable(&mut found);
     found
 }
 

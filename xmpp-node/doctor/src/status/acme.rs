@@ -24,8 +24,8 @@ pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
         let finding = Finding::new(Code::AcmePortClosed, Severity::Warning, object, what);
         found.push(
             finding
-                .all_seen(acme.port_errors.iter().cloned())
-                .mended_by(Fix::either(
+                .with_evidence(acme.port_errors.iter().cloned())
+                .with_fix(Fix::either(
                     "if another web server uses the port, choose a free one with `xmpp acme enable \
                      --port PORT`, and let that server forward /.well-known/acme-challenge/ to \
                      it\nif permission is denied, give the node the capability \
@@ -72,9 +72,9 @@ fn failing(name: &AcmeName, now: Timestamp) -> Option<Finding> {
     Some(Finding {
         since: Some(failure.since),
         ..finding
-            .seen(&failure.cause)
-            .all_seen(next)
-            .mended_by(Fix::either(
+            .with_evidence_line(&failure.cause)
+            .with_evidence(next)
+            .with_fix(Fix::either(
                 &failure.fix,
                 "get the certificates from cert-manager with spec.tls.issuerRef of XmppCluster \
                  <cluster>",

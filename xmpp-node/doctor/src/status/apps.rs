@@ -25,8 +25,8 @@ pub(super) fn unshared_certificate(status: &NodeStatus) -> Option<Finding> {
     );
     Some(
         finding
-            .seen("no shared certificate is in use")
-            .mended_by(fix),
+            .with_evidence_line("no shared certificate is in use")
+            .with_fix(fix),
     )
 }
 
@@ -57,11 +57,11 @@ fn refused(status: &NodeStatus, refusal: &PushRefusal) -> Finding {
         "users of {domain} get no push notifications through {app_server}, because {cause}"
     );
     Finding::new(Code::PushRefused, severity, object, what)
-        .seen(format!(
+        .with_evidence_line(format!(
             "refused {count} time(s), last at {} UTC",
             at.shown()
         ))
-        .mended_by(fix.then("apps register again at their next login"))
+        .with_fix(fix.then("apps register again at their next login"))
 }
 
 fn cause_and_fix(status: &NodeStatus, refusal: &PushRefusal) -> (&'static str, Fix) {

@@ -42,8 +42,8 @@ pub(super) fn finding(status: &NodeStatus, now: Timestamp) -> Option<Finding> {
     let object = format!("cluster {}", status.cluster_id.as_deref()?);
     Some(
         Finding::new(code, severity, object, what)
-            .seen(last)
-            .mended_by(fix),
+            .with_evidence_line(last)
+            .with_fix(fix),
     )
 }
 

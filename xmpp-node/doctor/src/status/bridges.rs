@@ -98,14 +98,14 @@ fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
     let what = format!("{name} is rejected: {what}");
     let finding = Finding::new(code, Severity::Fault, format!("bridge {name}"), what);
     let mut finding = finding
-        .seen(format!(
+        .with_evidence_line(format!(
             "{} attempts from {} since {}, the last at {}",
             refusal.count,
             refusal.from,
             refusal.since.shown(),
             refusal.at.shown()
         ))
-        .mended_by(fix);
+        .with_fix(fix);
     finding.since = Some(refusal.since);
     finding
 }
@@ -122,12 +122,12 @@ fn detached(bridge: &BridgeStatus, now: Timestamp) -> Option<Finding> {
     let object = format!("bridge {name}");
     let finding = Finding::new(Code::BridgeDetached, Severity::Warning, object, what);
     let mut finding = finding
-        .seen(format!(
+        .with_evidence_line(format!(
             "{} stanzas are queued for the bridge; after timing.detach_timeout they are returned \
              to their senders as errors",
             bridge.queue.stanzas
         ))
-        .mended_by(format!(
+        .with_fix(format!(
             "start {name} and check its log; to find the step that fails, run `xmpp doctor \
              --domain {} --bridge {name} --secret-file FILE --trust FILE` on the bridge's machine",
             bridge
@@ -156,11 +156,11 @@ fn unconfirmed(bridge: &BridgeStatus) -> Option<Finding> {
         .map_or("no node", |at| at.node.as_str());
     Some(
         finding
-            .seen(format!(
+            .with_evidence_line(format!(
                 "connected to {at}, {} stanzas queued",
                 bridge.queue.stanzas
             ))
-            .mended_by(format!(
+            .with_fix(format!(
                 "configure {name} to answer pings (XEP-0199), or connect it through `callbridge \
                  --sidecar`"
             )),
@@ -184,11 +184,11 @@ fn behind(bridge: &BridgeStatus) -> Option<Finding> {
     let finding = Finding::new(Code::QueueNearlyFull, Severity::Warning, object, what);
     Some(
         finding
-            .seen(format!(
+            .with_evidence_line(format!(
                 "{} of {} stanzas, {} of {} bytes",
                 queue.stanzas, room.stanzas, queue.bytes, room.bytes
             ))
-            .mended_by(
+            .with_fix(
                 Fix::new(format!("check whether {name} is slow or disconnected"))
                     .then("to enlarge its queue, raise ")
                     .and(Fix::either(

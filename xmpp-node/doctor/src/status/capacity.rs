@@ -122,7 +122,11 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
     };
     let what = format!("{subject} {state}; {effect}");
     let finding = Finding::new(code, Severity::Warning, object, what);
-    Some(finding.seen(capacity_text(capacity)).mended_by(fix))
+    Some(
+        finding
+            .with_evidence_line(capacity_text(capacity))
+            .with_fix(fix),
+    )
 }
 
 fn top_users() -> Fix {

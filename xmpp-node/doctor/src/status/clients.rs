@@ -4,7 +4,7 @@
 //! warning only if nobody has logged in at the node since it began, or if its cause is a limit or
 //! the password of one of Jitsi's programs. TLS at the wrong port is never one: the doctor itself
 //! causes it when an SRV record names the wrong port, and would go on warning after the record is
-//! mended.
+//! fixed.
 
 use xmpp_node_api::status::{ClientRefusal, ClientRefusalCause, NodeStatus};
 
@@ -140,6 +140,6 @@ fn finding(refusal: &ClientRefusal) -> Finding {
     );
     Finding {
         since: Some(*since),
-        ..finding.seen(seen).mended_by(fix)
+        ..finding.with_evidence_line(seen).with_fix(fix)
     }
 }

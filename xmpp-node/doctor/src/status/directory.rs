@@ -35,8 +35,8 @@ fn conflict(node: &str, conflict: &DirectoryConflict) -> Finding {
     };
     let object = format!("user {}", conflict.user);
     Finding::new(code, Severity::Warning, object, conflict.to_string())
-        .seen(format!("reported by node {node}"))
-        .mended_by(Fix::either(
+        .with_evidence_line(format!("reported by node {node}"))
+        .with_fix(Fix::either(
             conflict.fix(),
             conflict.fix() + " (run these commands with `kubectl xmpp`)",
         ))
@@ -66,16 +66,16 @@ pub(crate) fn fails(
         }
     };
     Finding::new(code, severity, format!("domain {domain}"), what)
-        .seen(format!("node {node}: {fault}"))
-        .mended_by(&fault.fix)
+        .with_evidence_line(format!("node {node}: {fault}"))
+        .with_fix(&fault.fix)
 }
 
 fn skipped(domain: &DomainStatus) -> Option<Finding> {
     let skipped = &domain.directory.as_ref()?.skipped;
     (!skipped.is_empty()).then(|| {
         skipped_users(&domain.name)
-            .all_seen(skipped.clone())
-            .mended_by("fix the listed errors; the next synchronization then updates these users")
+            .with_evidence(skipped.clone())
+            .with_fix("fix the listed errors; the next synchronization then updates these users")
     })
 }
 
@@ -110,8 +110,8 @@ fn without_offer(domain: &DomainStatus) -> Option<Finding> {
             format!("domain {name}"),
             what,
         )
-        .all_seen(without_offer.clone())
-        .mended_by(
+        .with_evidence(without_offer.clone())
+        .with_fix(
             Fix::new("set the password of each affected user again with ")
                 .and(plugin("user password <name>"))
                 .and(" (the same password can be reused)"),

@@ -27,7 +27,7 @@ fn hanging(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             format!("node {name}"),
             what,
         );
-        finding.seen(pending.to_string()).mended_by(
+        finding.with_evidence_line(pending.to_string()).with_fix(
             Fix::new("keep all other members running")
                 .then(Fix::either(
                     format!("repair the disk or volume of node.dir on {name} (check `dmesg`)"),
@@ -67,7 +67,7 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
     );
     Some(
         finding
-            .seen(format!(
+            .with_evidence_line(format!(
                 "the last {} syncs took {} ms (median) and {} ms (99th percentile); the current \
                  heartbeat interval is {} ms",
                 disk.syncs,
@@ -75,7 +75,7 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
                 ms(disk.sync_p99_us),
                 ms(heartbeat_us)
             ))
-            .mended_by(
+            .with_fix(
                 Fix::either(
                     "put node.dir on a faster or dedicated disk",
                     "use a storage class with faster disks (spec.storage.storageClassName), or \

@@ -28,11 +28,11 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         );
         Some(
             finding
-                .seen(format!(
+                .with_evidence_line(format!(
                     "{ms} ms to {} at {}; timing.quorum_grace is {} ms",
                     peer.name, peer.address, timing.configured_quorum_grace_ms
                 ))
-                .mended_by(advice(&timing, round_trip_us)),
+                .with_fix(advice(&timing, round_trip_us)),
         )
     })
 }

@@ -26,8 +26,8 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
         let differing = status.peers.iter().filter(|peer| peer.differs);
         let found = differing.map(|peer| {
             finding(&peer.name)
-                .seen(format!("{} is treated as unavailable", peer.name))
-                .mended_by(match status.ready.ok {
+                .with_evidence_line(format!("{} is treated as unavailable", peer.name))
+                .with_fix(match status.ready.ok {
                     true => removal(&peer.name),
                     false => Fix::either(
                         format!("run `xmpp doctor` on {} for instructions", peer.name),
@@ -57,10 +57,10 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
             .below("if that fails, ")
             .and(recover),
     };
-    let found = finding(name).seen(divergence.to_string());
+    let found = finding(name).with_evidence_line(divergence.to_string());
     vec![Finding {
         since: Some(divergence.since),
-        ..found.mended_by(fix)
+        ..found.with_fix(fix)
     }]
 }
 

@@ -25,7 +25,7 @@ pub(super) fn keys(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             what,
         );
         Some(
-            finding.seen(fault).mended_by(
+            finding.with_evidence_line(fault).with_fix(
                 Fix::new(
                     "check that every node can reach the key URL and trusts its certificate, or \
                      correct the URL",
@@ -58,7 +58,7 @@ pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding>
             format!("domain {name}"),
             what,
         )
-        .mended_by(Fix::either(
+        .with_fix(Fix::either(
             format!(
                 "install a certificate for the domain with `xmpp domain set {name} \
                  --certificate-file <file> --key-file <file>`"
@@ -94,8 +94,8 @@ pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
             format!("domain {name}"),
             what,
         )
-        .seen(format!("valid until {}", end.shown()))
-        .mended_by(Fix::either(
+        .with_evidence_line(format!("valid until {}", end.shown()))
+        .with_fix(Fix::either(
             format!(
                 "install a renewed certificate with `xmpp domain set {name} --certificate-file \
                  <file> --key-file <file>`"

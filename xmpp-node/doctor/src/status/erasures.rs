@@ -46,6 +46,6 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
     );
     Some(Finding {
         since: Some(first.since),
-        ..finding.all_seen(each).mended_by(fix)
+        ..finding.with_evidence(each).with_fix(fix)
     })
 }

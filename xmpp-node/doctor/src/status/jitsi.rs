@@ -56,8 +56,8 @@ fn ports(status: &NodeStatus, jitsi: &JitsiStatus) -> Option<Finding> {
             format!("node {name}"),
             format!("Jitsi cannot use {name}"),
         )
-        .all_seen(missing)
-        .mended_by(Fix::either(
+        .with_evidence(missing)
+        .with_fix(Fix::either(
             format!(
                 "on {name}, run `xmpp jitsi listen <address of Jitsi's host>`, then `xmpp disable` \
                  and `xmpp enable`"
@@ -75,8 +75,8 @@ fn focus(jitsi: &JitsiStatus) -> Option<Finding> {
             format!("user {}", jitsi.focus),
             "jicofo is not connected, so no conference can start",
         )
-        .seen(format!("{} is not connected to any node", jitsi.focus))
-        .mended_by(format!("start jicofo; {CONNECT}"))
+        .with_evidence_line(format!("{} is not connected to any node", jitsi.focus))
+        .with_fix(format!("start jicofo; {CONNECT}"))
     })
 }
 
@@ -94,10 +94,10 @@ fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
         );
         return vec![
             finding
-                .seen(format!(
+                .with_evidence_line(format!(
                     "no videobridge has announced itself through the account {user}"
                 ))
-                .mended_by(format!("start a videobridge; {CONNECT}")),
+                .with_fix(format!("start a videobridge; {CONNECT}")),
         ];
     }
     let severity = match connected().any(|it| it.seen_by_focus) {
@@ -113,8 +113,8 @@ fn videobridges(jitsi: &JitsiStatus) -> Vec<Finding> {
             format!("videobridge {}", bridge.name),
             what,
         )
-        .seen(format!("the videobridge is in {}", bridge.brewery))
-        .mended_by(
+        .with_evidence_line(format!("the videobridge is in {}", bridge.brewery))
+        .with_fix(
             "set the same JVB_BREWERY_MUC and XMPP_INTERNAL_MUC_DOMAIN for jicofo and the \
              videobridge; if the values already match, restart jicofo",
         )

@@ -15,7 +15,7 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             _ => Severity::Notice,
         };
         let subject = format!("node {}", status.name);
-        Finding::new(Code::KeyOverridden, severity, subject, it.to_string()).mended_by(fix(it))
+        Finding::new(Code::KeyOverridden, severity, subject, it.to_string()).with_fix(fix(it))
     })
 }
 

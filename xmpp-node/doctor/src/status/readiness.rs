@@ -24,7 +24,7 @@ fn own(status: &NodeStatus) -> Option<Finding> {
     let mut finding = Finding::new(Code::NotReady, Severity::Fault, object, what);
     finding.since = Some(status.last_state_change);
     let state = format!("state {}, term {}", status.role.shown(), status.term);
-    Some(finding.seen(state).mended_by(advice(status)))
+    Some(finding.with_evidence_line(state).with_fix(advice(status)))
 }
 
 fn advice(status: &NodeStatus) -> Fix {
@@ -122,11 +122,11 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         let finding = Finding::new(Code::MemberNotReady, Severity::Warning, object, what);
         Some(
             finding
-                .seen(format!(
+                .with_evidence_line(format!(
                     "{name} reports: {}",
                     reason::explained(&health.ready.reason)
                 ))
-                .mended_by(
+                .with_fix(
                     Fix::new("keep all other members running")
                         .then("run ")
                         .and(Fix::either(

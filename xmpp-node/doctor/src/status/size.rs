@@ -32,7 +32,7 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
         "run `xmpp cluster limits --expected-users COUNT`",
         "lower spec.expectedUsers",
     ));
-    Some(finding.seen(evidence).mended_by(fix))
+    Some(finding.with_evidence_line(evidence).with_fix(fix))
 }
 
 #[cfg(test)]

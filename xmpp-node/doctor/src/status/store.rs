@@ -92,14 +92,14 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
             format!("the store in PostgreSQL {words}"),
         ),
     };
-    let finding = Finding::new(code, severity, object, what).all_seen(store.cause.clone());
+    let finding = Finding::new(code, severity, object, what).with_evidence(store.cause.clone());
     Some(
         finding
-            .seen(format!(
+            .with_evidence_line(format!(
                 "{name} has written {} of {} records",
                 store.cursor, store.last
             ))
-            .mended_by(fix),
+            .with_fix(fix),
     )
 }
 
@@ -119,8 +119,8 @@ fn journal(status: &NodeStatus) -> Option<Finding> {
     let finding = Finding::new(Code::JournalFills, severity, "module store", what);
     Some(
         finding
-            .seen(format!("{} of {} bytes", journal.used, journal.most))
-            .mended_by(
+            .with_evidence_line(format!("{} of {} bytes", journal.used, journal.most))
+            .with_fix(
                 Fix::new("repair the stores (run ")
                     .and(command("<pod>", "store show"))
                     .and(" on each member)")
@@ -182,8 +182,8 @@ mod tests {
             (fix.on_kubernetes, "spec.chat.postgresql"),
         ] {
             let steps = ["wait", "newest copy", switch, "Only if", "accept-gap"];
-            let places = steps.map(|it| text.find(it).expect(it));
-            assert!(places.is_sorted(), "{text}");
+            let positions = steps.map(|it| text.find(it).expect(it));
+            assert!(positions.is_sorted(), "{text}");
         }
     }
 }

@@ -41,7 +41,7 @@ fn recent_gap(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
 
     let subject = format!("application {name}");
     let finding = Finding::new(Code::WebhookGap, Severity::Warning, subject, what);
-    Some(finding.all_seen([seen]).mended_by(fix))
+    Some(finding.with_evidence([seen]).with_fix(fix))
 }
 
 fn finding(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
@@ -93,8 +93,8 @@ fn finding(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
     Some(Finding {
         since: Some(oldest),
         ..finding
-            .all_seen([backlog].into_iter().chain(failure))
-            .mended_by(fix)
+            .with_evidence([backlog].into_iter().chain(failure))
+            .with_fix(fix)
     })
 }
 

@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 
 /// A block, or a whole file, that cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Fault {
+pub struct PemError {
     /// The line in which the block begins, from 1. `None` if the file has no blocks at all.
     pub line: Option<usize>,
     /// What is wrong with it.
@@ -57,7 +57,7 @@ pub enum Wanted {
     Key,
 }
 
-impl Fault {
+impl PemError {
     pub(super) const fn absent(wanted: Wanted) -> Self {
         Self {
             line: None,
@@ -66,9 +66,9 @@ impl Fault {
     }
 }
 
-impl std::error::Error for Fault {}
+impl std::error::Error for PemError {}
 
-impl Display for Fault {
+impl Display for PemError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(line) = self.line {
             write!(f, "line {line}: ")?;

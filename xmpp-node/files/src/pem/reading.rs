@@ -7,7 +7,7 @@
 use rustls_pki_types::pem::PemObject as _;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 
-use super::{Blocks, Fault, Problem, Wanted};
+use super::{Blocks, PemError, Problem, Wanted};
 
 /// Which blocks of a file count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,7 +24,7 @@ impl Reading {
     ///
     /// # Errors
     /// The first block that cannot be used, or that there is none.
-    pub fn certificates(self, bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, Fault> {
+    pub fn certificates(self, bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemError> {
         let blocks = Blocks::read(bytes);
         let checked = blocks.check(Wanted::Certificate);
         if self == Self::Tolerant && checked.is_ok() {
@@ -37,7 +37,7 @@ impl Reading {
         found.ok_or_else(|| {
             checked
                 .err()
-                .unwrap_or_else(|| Fault::absent(Wanted::Certificate))
+                .unwrap_or_else(|| PemError::absent(Wanted::Certificate))
         })
     }
 
@@ -45,14 +45,14 @@ impl Reading {
     ///
     /// # Errors
     /// There is no usable key: the first block that cannot be used, if any.
-    pub fn key(self, bytes: &[u8]) -> Result<PrivateKeyDer<'static>, Fault> {
+    pub fn key(self, bytes: &[u8]) -> Result<PrivateKeyDer<'static>, PemError> {
         let mut blocks = Blocks::read(bytes);
         let checked = blocks.check(Wanted::Key);
         if self == Self::Tolerant && checked.is_ok() {
             return Ok(blocks.keys.swap_remove(0));
         }
         let found = PrivateKeyDer::from_pem_slice(bytes);
-        found.map_err(|_| checked.err().unwrap_or(Fault::absent(Wanted::Key)))
+        found.map_err(|_| checked.err().unwrap_or(PemError::absent(Wanted::Key)))
     }
 }
 
@@ -67,15 +67,15 @@ pub fn either<T, E>(attempt: impl Fn(Reading) -> Result<T, E>) -> Result<T, E> {
 /// What deserves a warning in a file that is taken: blocks that are skipped, and blocks that only
 /// one reading finds.
 #[must_use]
-pub fn warnings(bytes: &[u8], wanted: Wanted) -> Vec<Fault> {
+pub fn warnings(bytes: &[u8], wanted: Wanted) -> Vec<PemError> {
     let blocks = Blocks::read(bytes);
     let (mut found, ambiguous) = match wanted {
         Wanted::Certificate => {
             let Ok(strict) = Reading::Strict.certificates(bytes) else {
                 return Vec::new();
             };
-            let skipped = blocks.faults.iter().copied();
-            let skipped = skipped.filter(|fault| fault.problem.concerns(wanted));
+            let skipped = blocks.errors.iter().copied();
+            let skipped = skipped.filter(|error| error.problem.concerns(wanted));
             (skipped.collect(), strict != blocks.certificates)
         }
         Wanted::Key => {
@@ -84,7 +84,7 @@ pub fn warnings(bytes: &[u8], wanted: Wanted) -> Vec<Fault> {
             (Vec::new(), differs)
         }
     };
-    found.extend(ambiguous.then_some(Fault {
+    found.extend(ambiguous.then_some(PemError {
         line: None,
         problem: Problem::Ambiguous,
     }));

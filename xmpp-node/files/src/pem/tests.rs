@@ -143,8 +143,8 @@ fn a_key_is_read_in_the_same_ways_and_never_told() {
     assert_eq!(key(both.as_bytes()), Ok(plain));
     assert_eq!(certificates(both.as_bytes()).expect("one").len(), 1);
     let damaged = pair.key.replacen('M', "*", 1);
-    let fault = key(damaged.as_bytes()).expect_err("damaged");
-    assert_eq!((fault.line, fault.problem), (Some(1), Problem::Damaged));
+    let error = key(damaged.as_bytes()).expect_err("damaged");
+    assert_eq!((error.line, error.problem), (Some(1), Problem::Damaged));
 }
 
 #[test]
@@ -196,7 +196,7 @@ fn what_a_node_cannot_use_is_named_by_line() {
     for (text, wanted, problem) in table.into_iter().chain(misspelled) {
         let line = Some(after);
         let found = Blocks::read(text.as_bytes()).check(wanted);
-        assert_eq!(found, Err(Fault { line, problem }), "{text}");
+        assert_eq!(found, Err(PemError { line, problem }), "{text}");
     }
     // A key that nobody asked for does not keep the certificates out.
     assert!(certificates(block("ENCRYPTED PRIVATE KEY").as_bytes()).is_ok());
@@ -227,7 +227,7 @@ fn binary_files_are_named_by_their_format() {
         let found = certificates(bytes).map(|found| found.len());
         assert_eq!(
             found,
-            Err(Fault {
+            Err(PemError {
                 line: None,
                 problem
             })
@@ -256,7 +256,7 @@ fn a_block_that_release_0_1_0_skipped_is_skipped_with_a_warning() {
             assert_eq!(certificates(text.as_bytes()).as_ref(), Ok(&plain), "{text}");
             let line = Some(line);
             let warned = warnings(text.as_bytes(), Wanted::Certificate);
-            assert_eq!(warned, [Fault { line, problem }], "{text}");
+            assert_eq!(warned, [PemError { line, problem }], "{text}");
         }
         let alone = certificates(other.as_bytes()).expect_err("nothing else");
         assert_eq!(alone.problem, problem);
@@ -277,7 +277,7 @@ fn an_indented_key_counts_unless_only_the_next_one_fits() {
     }
     assert_eq!(key(both.as_bytes()), key(one.as_bytes()));
     let warned = warnings(both.as_bytes(), Wanted::Key);
-    assert!(matches!(warned[..], [fault] if fault.problem == Problem::Ambiguous));
+    assert!(matches!(warned[..], [error] if error.problem == Problem::Ambiguous));
 }
 
 proptest! {

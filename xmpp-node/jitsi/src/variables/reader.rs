@@ -7,11 +7,11 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use serde::Serialize;
-use xmpp_files::text::{TextFault, is_unseen};
+use xmpp_files::text::{TextError, is_unseen};
 use xmpp_node_api::admin::Secret;
 
 use super::{lua, unused};
-use crate::environment::{self, Origin, Place, Refusal, Variables};
+use crate::environment::{self, Location, Origin, Refusal, Variables};
 
 /// What became of the variables. It has no values.
 #[derive(Debug, Default, Serialize)]
@@ -80,10 +80,10 @@ impl<'a> Reader<'a> {
     pub(super) fn text(&mut self, name: &str) -> Option<&'a str> {
         let (name, variable) = self.variables.get_key_value(name)?;
         if self.is_set(name) && self.read.insert(name) {
-            match (variable.origin, &variable.place) {
+            match (variable.origin, &variable.location) {
                 (Origin::Literal, _) => {}
                 (Origin::Environment, _) => self.doubt(name, "uses a variable from this command's environment; Compose must have the same value"),
-                (Origin::Undefined, Place::Object(_)) => self.refuse(name, UNREADABLE),
+                (Origin::Undefined, Location::Object(_)) => self.refuse(name, UNREADABLE),
                 (Origin::Undefined, _) => self.refuse(name, UNDEFINED),
             }
             if let Some(unseen) = variable
@@ -91,7 +91,7 @@ impl<'a> Reader<'a> {
                 .chars()
                 .find(|it| is_unseen(*it) && *it != '\n')
             {
-                self.refuse(name, &TextFault::Unseen(unseen.into()).to_string());
+                self.refuse(name, &TextError::Unseen(unseen.into()).to_string());
             }
         }
         Some(variable.value.as_str()).filter(|it| !it.is_empty())
@@ -184,8 +184,8 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) fn doubt(&mut self, name: &str, doubt: &str) {
-        let place = Place::of(self.variables, name).before(name);
-        self.report.doubts.push(format!("{place} {doubt}"));
+        let location = Location::of(self.variables, name).before(name);
+        self.report.doubts.push(format!("{location} {doubt}"));
     }
 
     pub(super) fn skip(&mut self, name: String, reason: &'static str) {

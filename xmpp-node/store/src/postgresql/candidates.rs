@@ -8,9 +8,9 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use tokio_postgres::types::Type;
 use tokio_postgres::{Client, SimpleQueryMessage};
 
-use super::connection::Fault;
+use super::connection::CallError;
 use super::indexing;
-use crate::index::{Layout, Place, Prefix, Range, Span, Term};
+use crate::index::{Layout, Prefix, Range, RowPosition, Span, Term};
 
 /// The maximum blocks whose positions one statement reads.
 const BLOCKS: usize = 8;
@@ -40,7 +40,7 @@ impl Candidates {
         client: &Client,
         (collection, range, backwards): (i64, Range, bool),
         terms: Vec<Term>,
-    ) -> Result<Self, Fault> {
+    ) -> Result<Self, CallError> {
         let layout = match terms.is_empty() {
             true => Layout::default(),
             false => indexing::layout(client, collection).await?,
@@ -55,14 +55,14 @@ impl Candidates {
     }
 
     /// Exactly these rows.
-    pub(super) fn named(mut places: Vec<Place>, backwards: bool) -> Self {
-        places.sort_unstable();
-        places.dedup();
+    pub(super) fn named(mut positions: Vec<RowPosition>, backwards: bool) -> Self {
+        positions.sort_unstable();
+        positions.dedup();
         if backwards {
-            places.reverse();
+            positions.reverse();
         }
         Self {
-            numbers: places.iter().map(|it| it.1).collect(),
+            numbers: positions.iter().map(|it| it.1).collect(),
             ..Self::default()
         }
     }
@@ -73,7 +73,7 @@ impl Candidates {
         &mut self,
         client: &Client,
         most: usize,
-    ) -> Result<Option<Part>, Fault> {
+    ) -> Result<Option<Part>, CallError> {
         if self.numbers.is_empty() {
             match self.spans.front().copied() {
                 None => return Ok(None),
@@ -89,7 +89,7 @@ impl Candidates {
     }
 
     /// Replaces the next blocks, as long as they belong to this shard, by their candidates.
-    async fn read_blocks(&mut self, client: &Client, shard: i64) -> Result<(), Fault> {
+    async fn read_blocks(&mut self, client: &Client, shard: i64) -> Result<(), CallError> {
         let prefix = Prefix::new(self.collection, shard);
         let tokens: Vec<String> = self.terms.iter().map(|it| prefix.token(*it)).collect();
         let documents = match self.documents.get(&shard) {
@@ -144,7 +144,7 @@ impl Candidates {
 
 /// The blocks with all tokens, which consist of letters and digits. GIN has only bitmap scans,
 /// which all other statements must avoid.
-async fn search(client: &Client, tokens: &[String]) -> Result<HashSet<i64>, Fault> {
+async fn search(client: &Client, tokens: &[String]) -> Result<HashSet<i64>, CallError> {
     let statements = format!(
         "SET LOCAL enable_bitmapscan = on; SELECT number FROM xmpp_blocks WHERE terms @@ '{}'::tsquery; SET LOCAL enable_bitmapscan = off",
         tokens.join(" & ")

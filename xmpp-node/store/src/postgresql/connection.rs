@@ -21,24 +21,24 @@ use crate::Error;
 const IDLE: usize = 4;
 
 /// Why a call has failed.
-pub(super) enum Fault {
+pub(super) enum CallError {
     Driver(tokio_postgres::Error),
     Store(Error),
 }
 
-impl From<tokio_postgres::Error> for Fault {
+impl From<tokio_postgres::Error> for CallError {
     fn from(error: tokio_postgres::Error) -> Self {
         Self::Driver(error)
     }
 }
 
-impl From<Error> for Fault {
+impl From<Error> for CallError {
     fn from(error: Error) -> Self {
         Self::Store(error)
     }
 }
 
-impl Fault {
+impl CallError {
     /// Whether a new connection may do better: the old one has ended, or leads to a server that
     /// became a standby.
     fn is_stale(&self) -> bool {
@@ -67,8 +67,8 @@ impl Driver {
     fn run<T>(
         &self,
         limit: Duration,
-        work: impl Future<Output = Result<T, Fault>>,
-    ) -> Result<T, Fault> {
+        work: impl Future<Output = Result<T, CallError>>,
+    ) -> Result<T, CallError> {
         let done = self
             .0
             .as_ref()
@@ -115,7 +115,7 @@ impl Pool {
     pub(super) fn call<T>(
         &self,
         limit: Duration,
-        work: impl AsyncFn(&Client) -> Result<T, Fault>,
+        work: impl AsyncFn(&Client) -> Result<T, CallError>,
     ) -> Result<T, Error> {
         let with = |connection: Connection| {
             let done = connection.driver.run(limit, work(&connection.client));
@@ -132,9 +132,9 @@ impl Pool {
         let known = self.state.lock().idle.pop();
         let done = known
             .map(with)
-            .filter(|done| !done.as_ref().is_err_and(Fault::is_stale));
+            .filter(|done| !done.as_ref().is_err_and(CallError::is_stale));
         done.unwrap_or_else(|| with(self.connect()?))
-            .map_err(|fault| self.error(fault))
+            .map_err(|error| self.error(error))
     }
 
     /// Sets the cursor by which hosts are compared.
@@ -152,7 +152,7 @@ impl Pool {
         self.state.lock().failures.clone()
     }
 
-    fn connect(&self) -> Result<Connection, Fault> {
+    fn connect(&self) -> Result<Connection, CallError> {
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| Error::Failed(error.to_string()))?;
         let (last, needed) = {
@@ -177,12 +177,12 @@ impl Pool {
         })
     }
 
-    fn error(&self, fault: Fault) -> Error {
-        let at = |text: String| format!("PostgreSQL at {}: {text}", self.server.place());
-        match fault {
-            Fault::Store(Error::Failed(text)) => Error::Failed(at(text)),
-            Fault::Store(error) => error,
-            Fault::Driver(error) => match error.code() {
+    fn error(&self, error: CallError) -> Error {
+        let at = |text: String| format!("PostgreSQL at {}: {text}", self.server.location());
+        match error {
+            CallError::Store(Error::Failed(text)) => Error::Failed(at(text)),
+            CallError::Store(error) => error,
+            CallError::Driver(error) => match error.code() {
                 Some(&SqlState::DISK_FULL) => Error::Full(at(described(&error))),
                 Some(&SqlState::DATA_CORRUPTED | &SqlState::INDEX_CORRUPTED) => {
                     Error::Damaged(at(described(&error)))

@@ -4,7 +4,7 @@ use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 
-use super::connection::Fault;
+use super::connection::CallError;
 use super::schema::{self, signed, unsigned};
 use crate::Error;
 use crate::shared::Owner;
@@ -39,7 +39,7 @@ impl Head {
     };
 }
 
-pub(super) async fn begin_reading(client: &Client, statements: &str) -> Result<Head, Fault> {
+pub(super) async fn begin_reading(client: &Client, statements: &str) -> Result<Head, CallError> {
     match schema::begin(client, statements).await? {
         true => head(client, "").await,
         false => Ok(Head::ABSENT),
@@ -47,9 +47,10 @@ pub(super) async fn begin_reading(client: &Client, statements: &str) -> Result<H
 }
 
 /// Locks the row of `xmpp_store`.
-pub(super) async fn lock(client: &Client) -> Result<Head, Fault> {
+pub(super) async fn lock(client: &Client) -> Result<Head, CallError> {
     let head = head(client, "FOR UPDATE").await;
-    if matches!(&head, Err(Fault::Driver(it)) if it.code() == Some(&SqlState::LOCK_NOT_AVAILABLE)) {
+    if matches!(&head, Err(CallError::Driver(it)) if it.code() == Some(&SqlState::LOCK_NOT_AVAILABLE))
+    {
         client.batch_execute(END_ABANDONED).await?;
         if client.query_typed_opt(AWAITS_STANDBY, &[]).await?.is_some() {
             let why = "a commit is waiting for a synchronous standby; start the standby, or correct synchronous_standby_names";
@@ -59,7 +60,7 @@ pub(super) async fn lock(client: &Client) -> Result<Head, Fault> {
     head
 }
 
-async fn head(client: &Client, lock: &str) -> Result<Head, Fault> {
+async fn head(client: &Client, lock: &str) -> Result<Head, CallError> {
     let select = format!(
         "SELECT *, {} AS has_upgrade FROM xmpp_store {lock}",
         schema::HAS_UPGRADE
@@ -99,7 +100,7 @@ pub(super) async fn set_owner(
     cluster: &str,
     epoch: u64,
     cursor: u64,
-) -> Result<(), Fault> {
+) -> Result<(), CallError> {
     let epoch = epoch.cast_signed();
     let cursor = signed(cursor);
     client

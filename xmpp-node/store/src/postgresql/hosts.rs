@@ -167,7 +167,7 @@ fn log_in(
     }
 }
 
-/// Names the host and the address only where the place of the server does not.
+/// Names the host and the address only where the location of the server does not.
 fn failure(server: &Server, endpoint: &Endpoint, why: &str) -> String {
     match (&endpoint.host, endpoint.address) {
         (Host::Tcp(name), Some(address)) if name.parse() != Ok(address) => {

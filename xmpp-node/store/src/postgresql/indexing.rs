@@ -12,11 +12,12 @@ use tokio_postgres::Client;
 use tokio_postgres::types::Type;
 use xmpp_core::modules::store::Content;
 
-use super::connection::Fault;
+use super::connection::CallError;
 use super::reading::bounded;
 use super::schema::{self, within};
 use crate::index::{
-    BLOCK_ROWS, Block, Document, Gap, Layout, Place, Prefix, Range, STEP_BLOCKS, STEP_COLLECTIONS,
+    BLOCK_ROWS, Block, Document, Gap, Layout, Prefix, Range, RowPosition, STEP_BLOCKS,
+    STEP_COLLECTIONS,
 };
 
 const MESSAGES: i16 = Content::Messages as i16;
@@ -49,14 +50,14 @@ pub(super) fn tracked(statement: &str, adds: bool, is_upgraded: bool) -> String 
     )
 }
 
-pub(super) async fn layout(client: &Client, collection: i64) -> Result<Layout, Fault> {
+pub(super) async fn layout(client: &Client, collection: i64) -> Result<Layout, CallError> {
     let statement = "SELECT time, number, after_time, after_number, shard FROM xmpp_blocks WHERE collection = $1 ORDER BY time, number";
     let found = client
         .query_typed(statement, &[(&collection, Type::INT8)])
         .await?;
-    let block = |row: &tokio_postgres::Row| -> Result<Block, Fault> {
+    let block = |row: &tokio_postgres::Row| -> Result<Block, CallError> {
         let after = (row.try_get("after_time")?, row.try_get("after_number")?);
-        let through = schema::place(row)?;
+        let through = schema::position(row)?;
         Ok(Block {
             range: Range { after, through },
             shard: row.try_get("shard")?,
@@ -71,7 +72,7 @@ pub(super) async fn layout(client: &Client, collection: i64) -> Result<Layout, F
 }
 
 /// Adds a few blocks. Returns whether it should be called again.
-pub(super) async fn step(client: &Client) -> Result<bool, Fault> {
+pub(super) async fn step(client: &Client) -> Result<bool, CallError> {
     let mut left = STEP_BLOCKS;
     for _ in 0..STEP_COLLECTIONS {
         let Some(collection) = next_collection(client).await? else {
@@ -99,7 +100,7 @@ pub(super) async fn step(client: &Client) -> Result<bool, Fault> {
 
 /// Collections that have changed come before those of the migration. One that is no archive gets no
 /// blocks, since only messages count.
-async fn next_collection(client: &Client) -> Result<Option<i64>, Fault> {
+async fn next_collection(client: &Client) -> Result<Option<i64>, CallError> {
     let due = "SELECT collection FROM xmpp_unindexed WHERE due ORDER BY collection LIMIT 1";
     let migrated = "
         WITH done AS (DELETE FROM xmpp_migration WHERE next_collection >= 0 RETURNING next_collection)
@@ -123,7 +124,7 @@ async fn fill(
     layout: &mut Layout,
     gap: Gap,
     left: &mut usize,
-) -> Result<usize, Fault> {
+) -> Result<usize, CallError> {
     let mut rest = gap.range;
     while *left > 0 {
         let selected = format!("collection = {collection} AND {}", within(rest));
@@ -163,11 +164,11 @@ async fn add_block(
     layout: &mut Layout,
     mut range: Range,
     rows: &[tokio_postgres::Row],
-) -> Result<Place, Fault> {
+) -> Result<RowPosition, CallError> {
     let mut document = Document::new();
     let mut numbers = Vec::new();
     for row in rows {
-        range.through = schema::place(row)?;
+        range.through = schema::position(row)?;
         numbers.push(range.through.1);
         if !document.push(&schema::row(row)?) {
             break;

@@ -10,9 +10,9 @@ use tokio_postgres::types::Type;
 use xmpp_core::modules::store::{Answer, Collection, Failure, PAGE_ROWS, Query, Record, RowId};
 
 use super::candidates::{Candidates, Part};
-use super::connection::Fault;
+use super::connection::CallError;
 use super::schema::{self, REPLACE, VISIBLE, signed, tag, unsigned, within};
-use crate::index::{Place, Range, Term};
+use crate::index::{Range, RowPosition, Term};
 use crate::{BATCH_BYTES, Batch, QUERY_TIME, Selection};
 
 const ROWS: usize = 2000;
@@ -32,13 +32,17 @@ fn bounded_from(table: &str, condition: &str, order: &str, rows: usize) -> Strin
 }
 
 /// Whether a statement by [`bounded`] may have left rows out.
-fn has_more(found: &[tokio_postgres::Row], rows: usize) -> Result<bool, Fault> {
+fn has_more(found: &[tokio_postgres::Row], rows: usize) -> Result<bool, CallError> {
     let bytes = found.last().map_or(Ok(0), |last| unsigned(last, "bytes"))?;
     Ok(found.len() == rows || bytes >= BATCH_BYTES)
 }
 
 /// The records after one number, up to another one or to the bounds.
-pub(super) async fn read(client: &Client, after: u64, mut through: u64) -> Result<Batch, Fault> {
+pub(super) async fn read(
+    client: &Client,
+    after: u64,
+    mut through: u64,
+) -> Result<Batch, CallError> {
     // This also bounds the hidden rows that the statement passes.
     let last = format!(
         "SELECT number FROM xmpp_rows WHERE number > $1 ORDER BY number OFFSET {ROWS} LIMIT 1"
@@ -112,7 +116,7 @@ pub(super) async fn read(client: &Client, after: u64, mut through: u64) -> Resul
 pub(super) async fn collections(
     client: &Client,
     after: i64,
-) -> Result<Vec<(Collection, bool)>, Fault> {
+) -> Result<Vec<(Collection, bool)>, CallError> {
     let next = |after: &str| {
         format!(
             "SELECT collection, content FROM xmpp_rows WHERE collection > {after} ORDER BY collection LIMIT 1"
@@ -140,7 +144,7 @@ pub(super) async fn query(
     query: &Query,
     cursor: u64,
     is_upgraded: bool,
-) -> Result<Answer, Fault> {
+) -> Result<Answer, CallError> {
     let mut selection = Selection::new(query);
     let reader = Reader {
         client,
@@ -153,7 +157,7 @@ pub(super) async fn query(
         Ok(()) => Ok(Ok(selection.page())),
         Err(Stop::NotFound) => Ok(Err(Failure::NotFound)),
         Err(Stop::Late) => Ok(selection.cut_short()),
-        Err(Stop::Failed(fault)) => Err(fault),
+        Err(Stop::Failed(error)) => Err(error),
     }
 }
 
@@ -161,21 +165,23 @@ pub(super) async fn query(
 enum Stop {
     NotFound,
     Late,
-    Failed(Fault),
+    Failed(CallError),
 }
 
-impl From<Fault> for Stop {
-    fn from(fault: Fault) -> Self {
-        match fault {
-            Fault::Driver(error) if error.code() == Some(&SqlState::QUERY_CANCELED) => Self::Late,
-            fault => Self::Failed(fault),
+impl From<CallError> for Stop {
+    fn from(error: CallError) -> Self {
+        match error {
+            CallError::Driver(error) if error.code() == Some(&SqlState::QUERY_CANCELED) => {
+                Self::Late
+            }
+            error => Self::Failed(error),
         }
     }
 }
 
 impl From<tokio_postgres::Error> for Stop {
     fn from(error: tokio_postgres::Error) -> Self {
-        Fault::from(error).into()
+        CallError::from(error).into()
     }
 }
 
@@ -191,11 +197,11 @@ struct Reader<'a> {
 impl Reader<'_> {
     async fn select(&self, selection: &mut Selection<'_>) -> Result<(), Stop> {
         let query = selection.query;
-        let named = self.places(&query.ids).await?;
+        let named = self.positions(&query.ids).await?;
         let range = Range::of_times(signed(*query.times.start()), signed(*query.times.end()))
             .between(
-                &self.places(&query.after).await?,
-                &self.places(&query.before).await?,
+                &self.positions(&query.after).await?,
+                &self.positions(&query.before).await?,
             );
         let mut candidates = match named.is_empty() {
             true => {
@@ -238,8 +244,8 @@ impl Reader<'_> {
                         return Ok(());
                     }
                     rest = match query.backwards {
-                        true => rest.between(&[], &[schema::place(found)?]),
-                        false => rest.between(&[schema::place(found)?], &[]),
+                        true => rest.between(&[], &[schema::position(found)?]),
+                        false => rest.between(&[schema::position(found)?], &[]),
                     };
                 }
                 if !has_more(&found, most)? {
@@ -255,7 +261,7 @@ impl Reader<'_> {
         range: Range,
         backwards: bool,
         terms: Vec<Term>,
-    ) -> Result<Candidates, Fault> {
+    ) -> Result<Candidates, CallError> {
         let terms = if self.is_upgraded { terms } else { Vec::new() };
         Candidates::new(
             self.client,
@@ -306,11 +312,11 @@ impl Reader<'_> {
         Ok(Some((format!("{selected} AND {}", self.visible()), order)))
     }
 
-    /// The places of the last visible rows that these ids name.
-    async fn places(&self, ids: &[RowId]) -> Result<Vec<Place>, Stop> {
+    /// The positions of the last visible rows that these ids name.
+    async fn positions(&self, ids: &[RowId]) -> Result<Vec<RowPosition>, Stop> {
         let (foreign, own): (Vec<RowId>, Vec<RowId>) =
             ids.iter().partition(|id| id.time == RowId::ANY_TIME);
-        let mut places = Vec::new();
+        let mut positions = Vec::new();
         if !own.is_empty() {
             let (times, tags): (Vec<_>, Vec<_>) =
                 own.iter().map(|id| (signed(id.time), tag(id.tag))).unzip();
@@ -326,19 +332,19 @@ impl Reader<'_> {
                 (&tags as _, Type::INT8_ARRAY),
             ];
             for row in self.client.query_typed(&statement, &given).await? {
-                places.push(schema::place(&row)?);
+                positions.push(schema::position(&row)?);
             }
         }
         for id in foreign {
-            places.push(self.last_with(id.tag).await?);
+            positions.push(self.last_with(id.tag).await?);
         }
-        match places.len() == ids.len() {
-            true => Ok(places),
+        match positions.len() == ids.len() {
+            true => Ok(positions),
             false => Err(Stop::NotFound),
         }
     }
 
-    async fn last_with(&self, wanted: u64) -> Result<Place, Stop> {
+    async fn last_with(&self, wanted: u64) -> Result<RowPosition, Stop> {
         let mut candidates = self
             .candidates(Range::ALL, true, vec![Term::of_tag(wanted)])
             .await?;
@@ -358,7 +364,7 @@ impl Reader<'_> {
                 .query_typed_opt(&statement, &[(&tag(wanted), Type::INT8)])
                 .await?
             {
-                return Ok(schema::place(&row)?);
+                return Ok(schema::position(&row)?);
             }
         }
         Err(Stop::NotFound)

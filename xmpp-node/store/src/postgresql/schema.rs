@@ -3,9 +3,9 @@
 use tokio_postgres::{Client, SimpleQueryMessage};
 use xmpp_core::modules::store::{Change, Collection, Content, Data, Record, Row, RowId};
 
-use super::connection::Fault;
+use super::connection::CallError;
 use crate::Error;
-use crate::index::{Place, Range};
+use crate::index::{Range, RowPosition};
 
 /// The latest version of the tables. New ones have version 1, which the previous release can use,
 /// until they are upgraded.
@@ -78,7 +78,7 @@ pub(super) const VISIBLE: &str = "
 
 /// Begins a transaction with these statements, and returns whether the tables exist. It fails if a
 /// restore has made only a part of them.
-pub(super) async fn begin(client: &Client, statements: &str) -> Result<bool, Fault> {
+pub(super) async fn begin(client: &Client, statements: &str) -> Result<bool, CallError> {
     let answers = client
         .simple_query(&format!("{statements}; {PRESENT}"))
         .await?;
@@ -102,7 +102,7 @@ pub(super) fn incomplete() -> Error {
 }
 
 /// Makes the tables in the running transaction, unless another one has made them meanwhile.
-pub(super) async fn create(client: &Client) -> Result<(), Fault> {
+pub(super) async fn create(client: &Client) -> Result<(), CallError> {
     client
         .batch_execute("SELECT pg_advisory_xact_lock(2020438128)")
         .await?;
@@ -126,18 +126,18 @@ pub(super) const fn tag(tag: u64) -> i64 {
     (tag ^ 1 << 63).cast_signed()
 }
 
-pub(super) fn unsigned(row: &tokio_postgres::Row, column: &str) -> Result<u64, Fault> {
+pub(super) fn unsigned(row: &tokio_postgres::Row, column: &str) -> Result<u64, CallError> {
     Ok(row.try_get::<_, i64>(column)?.cast_unsigned())
 }
 
-pub(super) fn row_id(row: &tokio_postgres::Row) -> Result<RowId, Fault> {
+pub(super) fn row_id(row: &tokio_postgres::Row) -> Result<RowId, CallError> {
     Ok(RowId {
         time: unsigned(row, "time")?,
         tag: unsigned(row, "tag")? ^ 1 << 63,
     })
 }
 
-pub(super) fn place(row: &tokio_postgres::Row) -> Result<Place, Fault> {
+pub(super) fn position(row: &tokio_postgres::Row) -> Result<RowPosition, CallError> {
     Ok((row.try_get("time")?, row.try_get("number")?))
 }
 
@@ -149,7 +149,7 @@ pub(super) fn within(Range { after, through }: Range) -> String {
     )
 }
 
-pub(super) fn collection(row: &tokio_postgres::Row) -> Result<Collection, Fault> {
+pub(super) fn collection(row: &tokio_postgres::Row) -> Result<Collection, CallError> {
     let content: i16 = row.try_get("content")?;
     let all = [
         Content::Messages,
@@ -165,7 +165,7 @@ pub(super) fn collection(row: &tokio_postgres::Row) -> Result<Collection, Fault>
 }
 
 /// A row of `xmpp_rows`.
-pub(super) fn row(row: &tokio_postgres::Row) -> Result<Row, Fault> {
+pub(super) fn row(row: &tokio_postgres::Row) -> Result<Row, CallError> {
     Ok(Row {
         id: row_id(row)?,
         peer: String::from_utf8(row.try_get("peer")?).map_err(|_| damaged("peer"))?,
@@ -174,7 +174,7 @@ pub(super) fn row(row: &tokio_postgres::Row) -> Result<Row, Fault> {
 }
 
 /// The record that has made a row of `xmpp_rows`.
-pub(super) fn put(found: &tokio_postgres::Row) -> Result<Record, Fault> {
+pub(super) fn put(found: &tokio_postgres::Row) -> Result<Record, CallError> {
     Ok(Record {
         number: unsigned(found, "number")?,
         change: Change::Put(collection(found)?, row(found)?),
@@ -182,7 +182,7 @@ pub(super) fn put(found: &tokio_postgres::Row) -> Result<Record, Fault> {
 }
 
 /// The record that has replaced a row, from that row with the number of the replacement.
-pub(super) fn replacement(found: &tokio_postgres::Row) -> Result<Record, Fault> {
+pub(super) fn replacement(found: &tokio_postgres::Row) -> Result<Record, CallError> {
     Ok(Record {
         number: unsigned(found, "number")?,
         change: Change::Replace(collection(found)?, row(found)?),
@@ -190,7 +190,7 @@ pub(super) fn replacement(found: &tokio_postgres::Row) -> Result<Record, Fault> 
 }
 
 /// The record that has made a row of `xmpp_erasures`.
-pub(super) fn erasure(row: &tokio_postgres::Row) -> Result<Record, Fault> {
+pub(super) fn erasure(row: &tokio_postgres::Row) -> Result<Record, CallError> {
     let of = collection(row)?;
     let id = row_id(row)?;
     Ok(Record {

@@ -17,7 +17,7 @@ pub(super) fn connector(wanted: &Wanted, ca: Option<&str>) -> Result<MakeRustlsC
     let given = ca.map(|pem| xmpp_files::pem::certificates(pem.as_bytes()));
     let given = given
         .transpose()
-        .map_err(|fault| format!("the CA: {fault}"))?
+        .map_err(|error| format!("the CA: {error}"))?
         .unwrap_or_default();
     let mut roots = RootCertStore::empty();
     for certificate in &given {

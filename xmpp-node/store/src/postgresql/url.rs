@@ -186,7 +186,7 @@ impl Server {
     }
 
     /// Hosts, ports and the database, for messages.
-    pub(super) fn place(&self) -> String {
+    pub(super) fn location(&self) -> String {
         let name = self.config.get_dbname().or_else(|| self.config.get_user());
         let hosts: Vec<_> = self.hosts.iter().map(Endpoint::to_string).collect();
         format!("{}/{}", hosts.join(","), name.unwrap_or_default())
@@ -255,7 +255,7 @@ mod tests {
         let url =
             "postgres://ann:a?b%40c@one.test,two.test:6432/chat?sslmode=require&application_name=x";
         let server = Server::new(url, None).expect("a URL");
-        assert_eq!(server.place(), "one.test:5432,two.test:6432/chat");
+        assert_eq!(server.location(), "one.test:5432,two.test:6432/chat");
         assert_eq!(server.config.get_password(), Some(&b"a?b@c"[..]));
         assert_eq!(server.config.get_ssl_mode(), SslMode::Require);
         assert_eq!(server.config.get_application_name(), Some("x"));
@@ -266,12 +266,12 @@ mod tests {
         let url = "postgres://ann@/chat?host=one.test,two.test&port=1,2&target_session_attrs=primary&gssencmode=disable&client_encoding=UTF8\
             &keepalives_count=3&sslsni=0&application_name=x&fallback_application_name=y&connect_timeout=2&ssl_min_protocol_version=TLSv1.3";
         let server = Server::new(url, None).expect("a URL");
-        assert_eq!(server.place(), "one.test:1,two.test:2/chat");
+        assert_eq!(server.location(), "one.test:1,two.test:2/chat");
         assert_eq!(server.config.get_keepalives_retries(), Some(3));
         assert_eq!(server.config.get_application_name(), Some("x"));
         assert_eq!(server.timeout, Duration::from_secs(2));
         let server = Server::new("postgres://ann@db.test/chat?port=6432", None).expect("a URL");
-        assert_eq!(server.place(), "db.test:6432/chat");
+        assert_eq!(server.location(), "db.test:6432/chat");
     }
 
     #[test]

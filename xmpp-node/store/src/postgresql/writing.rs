@@ -4,7 +4,7 @@ use tokio_postgres::Client;
 use tokio_postgres::types::{ToSql, Type};
 use xmpp_core::modules::store::{Change, Collection, Record, Row, RowId};
 
-use super::connection::Fault;
+use super::connection::CallError;
 use super::indexing::tracked;
 use super::schema::{self, ERASE, ERASE_ALL, EXPIRE, REPLACE, signed, tag};
 
@@ -38,7 +38,7 @@ pub(super) async fn insert(
     client: &Client,
     records: impl Iterator<Item = &Record>,
     is_upgraded: bool,
-) -> Result<(), Fault> {
+) -> Result<(), CallError> {
     let mut rows = Columns::default();
     let mut peers = Vec::new();
     let mut data = Vec::new();
@@ -137,7 +137,7 @@ async fn overwrite(
     collection: Collection,
     new: &Row,
     is_upgraded: bool,
-) -> Result<(), Fault> {
+) -> Result<(), CallError> {
     let update = "UPDATE xmpp_rows r SET peer = $1, data = $2
         WHERE collection = $3 AND time = $4 AND tag = $5 AND number + 0 < $6";
     client
@@ -162,7 +162,7 @@ async fn delete_rows(
     numbers: &str,
     values: &[(&(dyn ToSql + Sync), Type)],
     is_upgraded: bool,
-) -> Result<u64, Fault> {
+) -> Result<u64, CallError> {
     let delete = format!("DELETE FROM xmpp_rows r WHERE number = ANY (ARRAY ({numbers}))");
     let delete = tracked(&delete, false, is_upgraded);
     schema::unsigned(&client.query_typed_one(&delete, values).await?, "count")
@@ -170,7 +170,7 @@ async fn delete_rows(
 
 /// Of these erasures of single rows and the previous ones of the same ids, keeps only the last,
 /// which erases all that the others did.
-async fn supersede(client: &Client, numbers: &[i64]) -> Result<(), Fault> {
+async fn supersede(client: &Client, numbers: &[i64]) -> Result<(), CallError> {
     let statement = "
         WITH latest AS (
             SELECT collection, time, tag, last_tag, max(number) AS number, array_agg(number) AS numbers FROM xmpp_erasures
@@ -194,7 +194,7 @@ pub(super) async fn drop_after(
     client: &Client,
     number: u64,
     is_upgraded: bool,
-) -> Result<bool, Fault> {
+) -> Result<bool, CallError> {
     if is_upgraded {
         // Other records will get these numbers.
         let forget = format!(
@@ -219,7 +219,7 @@ pub(super) async fn drop_after(
 }
 
 /// Deletes some of the rows that pending erasures hide. Returns whether there may be more.
-pub(super) async fn purge(client: &Client, is_upgraded: bool) -> Result<bool, Fault> {
+pub(super) async fn purge(client: &Client, is_upgraded: bool) -> Result<bool, CallError> {
     let pending = "SELECT * FROM xmpp_erasures WHERE pending ORDER BY kind, collection LIMIT $1";
     let pending = client
         .query_typed(pending, &[(&PURGED_ERASURES, Type::INT8)])

@@ -19,8 +19,8 @@ use super::reading::{COLUMNS, row};
 use super::{NUMBER_BITS, UPGRADE, content_key, is_upgraded, key, signed};
 use crate::Error;
 use crate::index::{
-    BLOCK_ROWS, Block, Document, Gap, Layout, Place, Prefix, Range, STEP_BLOCKS, STEP_COLLECTIONS,
-    Span, Term,
+    BLOCK_ROWS, Block, Document, Gap, Layout, Prefix, Range, RowPosition, STEP_BLOCKS,
+    STEP_COLLECTIONS, Span, Term,
 };
 
 /// The rows of a collection in a range, for the values of [`bounds`].
@@ -42,13 +42,13 @@ const fn is_archive(key: i64) -> bool {
     key >> NUMBER_BITS << NUMBER_BITS == content_key(Content::Messages)
 }
 
-/// Calls `visit` with the place and the tag of each row in a range that may have all terms, in
+/// Calls `visit` with the position and the tag of each row in a range that may have all terms, in
 /// order, until it returns false.
 pub(super) fn walk<E: From<rusqlite::Error>>(
     connection: &Connection,
     (key, range, backwards): (i64, Range, bool),
     terms: &[Term],
-    mut visit: impl FnMut(Place, i64) -> Result<bool, E>,
+    mut visit: impl FnMut(RowPosition, i64) -> Result<bool, E>,
 ) -> Result<(), E> {
     let layout = match !terms.is_empty() && is_upgraded(connection)? {
         true => layout(connection, key)?,
@@ -65,8 +65,8 @@ pub(super) fn walk<E: From<rusqlite::Error>>(
             Span::Indexed(block, document) => (block, document),
             Span::Scanned(range) => {
                 for found in statement.query_map(bounds(key, range), entry)? {
-                    let (place, tag) = found?;
-                    if !visit(place, tag)? {
+                    let (position, tag) = found?;
+                    if !visit(position, tag)? {
                         return Ok(());
                     }
                 }
@@ -91,10 +91,10 @@ pub(super) fn walk<E: From<rusqlite::Error>>(
             continue;
         }
         let found = statement.query_map(bounds(key, block.range), entry)?;
-        let found: Vec<(Place, i64)> = found.take(BLOCK_ROWS).collect::<Result<_, _>>()?;
-        for (at, (place, tag)) in found.iter().copied().enumerate() {
+        let found: Vec<(RowPosition, i64)> = found.take(BLOCK_ROWS).collect::<Result<_, _>>()?;
+        for (at, (position, tag)) in found.iter().copied().enumerate() {
             let offset = if backwards { found.len() - 1 - at } else { at };
-            if mask >> offset & 1 == 1 && range.contains(place) && !visit(place, tag)? {
+            if mask >> offset & 1 == 1 && range.contains(position) && !visit(position, tag)? {
                 return Ok(());
             }
         }
@@ -145,29 +145,29 @@ pub(super) fn note_added<'a>(
     if !is_upgraded(connection)? {
         return Ok(());
     }
-    let mut added: BTreeMap<i64, Vec<Place>> = BTreeMap::new();
+    let mut added: BTreeMap<i64, Vec<RowPosition>> = BTreeMap::new();
     for record in records {
         if let Change::Put(of, row) = &record.change
             && is_archive(key(*of))
         {
-            let place = (signed(row.id.time), signed(record.number));
-            added.entry(key(*of)).or_default().push(place);
+            let position = (signed(row.id.time), signed(record.number));
+            added.entry(key(*of)).or_default().push(position);
         }
     }
     let mut last = connection.prepare_cached(
         "SELECT time, number FROM blocks WHERE collection = ? ORDER BY time DESC, number DESC LIMIT 1",
     )?;
-    for (key, mut places) in added {
+    for (key, mut positions) in added {
         let after = last.query_row([key], |it| it.try_into()).optional()?;
         let tail = Range {
             after: after.unwrap_or(Range::ALL.after),
             ..Range::ALL
         };
-        places.retain(|it| !tail.contains(*it));
-        for place in &places {
-            remove_block(connection, key, *place)?;
+        positions.retain(|it| !tail.contains(*it));
+        for position in &positions {
+            remove_block(connection, key, *position)?;
         }
-        if !places.is_empty() || count(connection, key, tail)? == BLOCK_ROWS {
+        if !positions.is_empty() || count(connection, key, tail)? == BLOCK_ROWS {
             enqueue(connection, key)?;
         }
     }
@@ -188,8 +188,12 @@ pub(super) fn delete(connection: &Connection, sql: &str, values: &[i64]) -> Resu
     Ok(deleted.len())
 }
 
-/// Removes the block that contains a place, if there is one.
-fn remove_block(connection: &Connection, key: i64, (time, number): Place) -> Result<(), Error> {
+/// Removes the block that contains a position, if there is one.
+fn remove_block(
+    connection: &Connection,
+    key: i64,
+    (time, number): RowPosition,
+) -> Result<(), Error> {
     let mut statement = connection.prepare_cached(
         "DELETE FROM blocks WHERE collection = ?1 AND (after_time, after_number) < (?2, ?3) AND (time, number) =
             (SELECT time, number FROM blocks WHERE collection = ?1 AND (time, number) >= (?2, ?3) ORDER BY time, number LIMIT 1)
@@ -355,7 +359,7 @@ fn add_block(
     key: i64,
     layout: &mut Layout,
     mut range: Range,
-) -> Result<Place, Error> {
+) -> Result<RowPosition, Error> {
     let mut statement = connection.prepare_cached(&format!(
         "SELECT {COLUMNS} FROM {IN_RANGE} ORDER BY time, number"
     ))?;

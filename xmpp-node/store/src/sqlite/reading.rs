@@ -13,7 +13,7 @@ use super::writing::{COLLECTION, REPLACEMENT, ROWS, TIME};
 use super::{
     NUMBER_BITS, checksum, collection_of, content_key, cursor, key, signed, tag_key, tag_of,
 };
-use crate::index::{Place, Range, Term};
+use crate::index::{Range, RowPosition, Term};
 use crate::{BATCH_BYTES, Batch, Error, Selection};
 
 /// The steps of SQLite's virtual machine between two looks at the clock: about 100 rows.
@@ -23,7 +23,7 @@ const BATCH_ROWS: usize = 8192;
 
 /// The pending erasures of one collection. Each hides the rows whose time and number are both
 /// lower.
-struct Hidden(Vec<Place>);
+struct Hidden(Vec<RowPosition>);
 
 impl Hidden {
     fn of(connection: &Connection, key: i64) -> rusqlite::Result<Self> {
@@ -36,7 +36,7 @@ impl Hidden {
         found.collect::<Result<_, _>>().map(Self)
     }
 
-    fn hides(&self, (time, number): Place) -> bool {
+    fn hides(&self, (time, number): RowPosition) -> bool {
         self.0
             .iter()
             .any(|below| time < below.0 && number < below.1)
@@ -93,28 +93,28 @@ pub(super) fn select(connection: &Connection, selection: &mut Selection<'_>) -> 
     let query = selection.query;
     let key = key(query.collection);
     let hidden = Hidden::of(connection, key)?;
-    let places = |ids: &[RowId]| -> Result<Vec<Place>, Stop> {
+    let positions = |ids: &[RowId]| -> Result<Vec<RowPosition>, Stop> {
         ids.iter()
-            .map(|id| place(connection, key, *id, &hidden)?.ok_or(Stop::NotFound))
+            .map(|id| position(connection, key, *id, &hidden)?.ok_or(Stop::NotFound))
             .collect()
     };
     let range = Range::of_times(signed(*query.times.start()), signed(*query.times.end()))
-        .between(&places(&query.after)?, &places(&query.before)?);
+        .between(&positions(&query.after)?, &positions(&query.before)?);
     // A count without further conditions reads only the index.
     let is_counted = query.limit == 0 && query.words.is_empty() && query.peer.is_none();
     let mut statement = connection.prepare_cached(&format!(
         "SELECT {COLUMNS} FROM rows WHERE number = ?1
          AND (?2 IS NULL OR peer = ?2 OR (instr(?2, '/') = 0 AND peer >= ?2 || '/' AND peer < ?2 || '0'))"
     ))?;
-    let mut visit = |place: Place| -> Result<bool, Stop> {
-        if hidden.hides(place) {
+    let mut visit = |position: RowPosition| -> Result<bool, Stop> {
+        if hidden.hides(position) {
             return Ok(true);
         }
         if is_counted {
             selection.count += 1;
             return Ok(true);
         }
-        let found = statement.query_row(params![place.1, query.peer], |it| Ok(row(it)));
+        let found = statement.query_row(params![position.1, query.peer], |it| Ok(row(it)));
         let found = found.optional()?.transpose().map_err(Stop::Failed)?;
         Ok(found.is_none_or(|it| selection.offer(it)))
     };
@@ -127,14 +127,14 @@ pub(super) fn select(connection: &Connection, selection: &mut Selection<'_>) -> 
             |it, _| visit(it),
         );
     }
-    let mut named = places(&query.ids)?;
+    let mut named = positions(&query.ids)?;
     named.sort_unstable();
     named.dedup();
     if query.backwards {
         named.reverse();
     }
-    for place in named {
-        if range.contains(place) && !visit(place)? {
+    for position in named {
+        if range.contains(position) && !visit(position)? {
             break;
         }
     }
@@ -142,12 +142,12 @@ pub(super) fn select(connection: &Connection, selection: &mut Selection<'_>) -> 
 }
 
 /// The last visible row that an id names.
-fn place(
+fn position(
     connection: &Connection,
     key: i64,
     id: RowId,
     hidden: &Hidden,
-) -> rusqlite::Result<Option<Place>> {
+) -> rusqlite::Result<Option<RowPosition>> {
     if id.time != RowId::ANY_TIME {
         let sql = "SELECT time, number FROM rows INDEXED BY places WHERE collection = ? AND time = ? AND tag = ? ORDER BY number DESC LIMIT 1";
         let found = connection
@@ -160,8 +160,8 @@ fn place(
         connection,
         (key, Range::ALL, true),
         &[Term::of_tag(id.tag)],
-        |place, tag| {
-            found = (tag == tag_key(id.tag) && !hidden.hides(place)).then_some(place);
+        |position, tag| {
+            found = (tag == tag_key(id.tag) && !hidden.hides(position)).then_some(position);
             Ok::<_, rusqlite::Error>(found.is_none())
         },
     )?;
@@ -226,9 +226,9 @@ pub(super) fn batch(connection: &Connection, after: u64, through: u64) -> Result
     let mut bytes = 0;
     let mut seen = 0;
     while let Some(it) = found.next()? {
-        let (place, key): (Place, i64) = ((it.get(0)?, it.get(1)?), it.get(2)?);
-        let number = place.1.cast_unsigned();
-        if !(is_any_pending && Hidden::of(connection, key)?.hides(place)) {
+        let (position, key): (RowPosition, i64) = ((it.get(0)?, it.get(1)?), it.get(2)?);
+        let number = position.1.cast_unsigned();
+        if !(is_any_pending && Hidden::of(connection, key)?.hides(position)) {
             let record = Record {
                 number,
                 change: Change::Put(collection_of(key)?, row(it)?),
@@ -280,7 +280,7 @@ fn erasure(connection: &Connection, columns: &rusqlite::Row<'_>) -> Result<Optio
                 time,
                 tag: tag_of(first),
             };
-            let found = place(connection, key, id, &Hidden::of(connection, key)?)?;
+            let found = position(connection, key, id, &Hidden::of(connection, key)?)?;
             let Some((_, replaced)) = found.filter(|it| it.1 < number) else {
                 return Ok(None);
             };

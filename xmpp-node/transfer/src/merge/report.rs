@@ -41,8 +41,7 @@ pub fn report(router: &Router, owner: &Jid, mut plan: Plan, remaining: &Plan, do
     }
 }
 
-/// Neither a password nor the end of the import's own reason lets a user in whom the directory has
-/// disabled.
+/// An import never enables a user whom the directory has disabled.
 fn report_locked(router: &Router, owner: &Jid, plan: &mut Plan, done: &mut Merged) {
     let follows = |it: &Change, topic| it.verdict == Verdict::Follows && it.topic == topic;
     let enables = |it: &Change| follows(it, Topic::Accounts) && it.source.is_none();

@@ -15,7 +15,7 @@ const PASSWORD: &str = "correct horse";
 struct Asked {
     site: Site,
     router: Router,
-    _place: tempfile::TempDir,
+    _dir: tempfile::TempDir,
 }
 
 /// What came back.
@@ -27,8 +27,8 @@ struct Answer {
 
 impl Asked {
     fn new() -> Self {
-        let place = tempfile::tempdir().expect("a directory");
-        let path = place.path().join("passwords");
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("passwords");
         passwords::set(&path, "ann", PASSWORD).expect("written");
         let about = About {
             product: "test",
@@ -43,7 +43,7 @@ impl Asked {
         Self {
             site,
             router,
-            _place: place,
+            _dir: dir,
         }
     }
 

@@ -118,12 +118,12 @@ fn what_a_flag_rules_is_neither_judged_nor_stored() {
     };
     let fixed = |field: &str| field == "name";
     assert_eq!(check(&fields, false, fixed), []);
-    let place = tempfile::tempdir().expect("a directory");
-    store(place.path(), &fields, fixed).expect("written");
-    let saved = || SavedSettings::read(place.path()).expect("what was written");
+    let dir = tempfile::tempdir().expect("a directory");
+    store(dir.path(), &fields, fixed).expect("written");
+    let saved = || SavedSettings::read(dir.path()).expect("what was written");
     assert_eq!((&*saved().name, &*saved().domain), ("", "example.test"));
     // With more than one file, a crash could leave half a change.
-    let files: Vec<_> = std::fs::read_dir(place.path()).expect("there").collect();
+    let files: Vec<_> = std::fs::read_dir(dir.path()).expect("there").collect();
     let [Ok(file)] = files.as_slice() else {
         panic!("{files:?}");
     };
@@ -133,7 +133,7 @@ fn what_a_flag_rules_is_neither_judged_nor_stored() {
         secret: String::new(),
         ..good()
     };
-    store(place.path(), &blank, fixed).expect("written");
+    store(dir.path(), &blank, fixed).expect("written");
     assert_eq!(saved().secret, "s3cret");
 }
 

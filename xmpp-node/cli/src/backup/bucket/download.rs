@@ -15,7 +15,7 @@ use object_store::path::Path;
 use object_store::{GetOptions, GetRange, ObjectStore as _};
 use tokio::runtime::Handle;
 use tokio::time::timeout;
-use xmpp_backup::Fault;
+use xmpp_backup::BackupError;
 use xmpp_node::s3::{TIMEOUT, observed};
 
 use super::cause::{self, Operation};
@@ -71,7 +71,7 @@ impl Download {
                 Some((404, Some("NoSuchKey"))) => {
                     io::Error::new(io::ErrorKind::NotFound, "there is no such backup")
                 }
-                Some((416, _)) => Fault::Cut.into(),
+                Some((416, _)) => BackupError::Cut.into(),
                 _ => wrapped(&self.bucket.failure(Operation::Get, &error)),
             }
         })?;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use xmpp_backup::{Fault, Head, Locked};
+use xmpp_backup::{BackupError, Head, Locked};
 
 use crate::backup::chain;
 use crate::backup::dated::Dated;
@@ -91,7 +91,7 @@ fn check(location: &Location, name: &str, meter: &Meter, downloads: &mut u64) ->
     let (input, length) = location.read(name, 0, meter)?;
     let head = Locked::read(input)?.head;
     if head.is_cut_at(length) {
-        return Err(Fault::Cut.into());
+        return Err(BackupError::Cut.into());
     }
 
     *downloads = downloads.saturating_add(length);
@@ -108,9 +108,12 @@ fn check(location: &Location, name: &str, meter: &Meter, downloads: &mut u64) ->
 /// A backup that only this command cannot read still counts. Otherwise, nothing would ever be
 /// pruned with write-only credentials or an archive storage class.
 fn is_damage(location: &Location, error: &io::Error) -> bool {
-    let fault = error.get_ref().and_then(|it| it.downcast_ref::<Fault>());
+    let fault = error
+        .get_ref()
+        .and_then(|it| it.downcast_ref::<BackupError>());
     match (error.kind(), fault) {
-        (io::ErrorKind::PermissionDenied, _) | (_, Some(Fault::Newer | Fault::Closed(_))) => false,
+        (io::ErrorKind::PermissionDenied, _)
+        | (_, Some(BackupError::Newer | BackupError::Closed(_))) => false,
         (io::ErrorKind::NotFound | io::ErrorKind::InvalidData, _) => true,
         _ => matches!(location, Location::Directory(_)),
     }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{List, entry, means_blocked};
 
 /// The text that is wrong, and the rule that it violates.
-type Fault = (String, String);
+type InvalidEntry = (String, String);
 
 pub(super) fn read_yaml(text: &str) -> Result<List, String> {
     let value = serde_saphyr::from_str(text).map_err(|error| {
@@ -39,7 +39,7 @@ pub(super) fn read(value: &Value, text: &str) -> Result<List, String> {
     Ok(list)
 }
 
-fn document(value: &Value, domains: &mut Vec<String>) -> Result<(), Fault> {
+fn document(value: &Value, domains: &mut Vec<String>) -> Result<(), InvalidEntry> {
     let Value::Object(settings) = value else {
         return servers(value, domains);
     };
@@ -102,7 +102,7 @@ fn access_rule<'a>(
     rule: &'a Value,
     denied: &mut BTreeSet<&'a str>,
     domains: &mut Vec<String>,
-) -> Result<(), Fault> {
+) -> Result<(), InvalidEntry> {
     for (verdict, whom) in pairs(rule) {
         let items = match whom {
             Value::Array(items) => items.as_slice(),
@@ -125,7 +125,7 @@ fn access_rule<'a>(
 }
 
 /// Collects the domains of a name, a list, or a map such as `server: [example.test]`.
-fn servers(value: &Value, domains: &mut Vec<String>) -> Result<(), Fault> {
+fn servers(value: &Value, domains: &mut Vec<String>) -> Result<(), InvalidEntry> {
     match value {
         Value::Null => {}
         Value::Array(items) => items.iter().try_for_each(|it| servers(it, domains))?,

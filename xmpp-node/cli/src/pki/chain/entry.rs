@@ -8,27 +8,27 @@ use x509_parser::x509::X509Version;
 
 use crate::pki::facts::{CertificateFacts, certificate};
 
-/// A certificate, with its place in the files.
-pub(super) struct Placed<'a> {
+/// A certificate, with its position in the files.
+pub(super) struct ChainEntry<'a> {
     pub(super) der: &'a CertificateDer<'static>,
     pub(super) parsed: X509Certificate<'a>,
     pub(super) facts: CertificateFacts,
-    pub(super) place: String,
+    pub(super) position: String,
 }
 
-impl<'a> Placed<'a> {
-    pub(super) fn read(der: &'a CertificateDer<'static>, place: String) -> Result<Self, String> {
-        let at = |reason| format!("{place}: {reason}");
+impl<'a> ChainEntry<'a> {
+    pub(super) fn read(der: &'a CertificateDer<'static>, position: String) -> Result<Self, String> {
+        let at = |reason| format!("{position}: {reason}");
         Ok(Self {
             der,
             parsed: certificate(der).map_err(at)?,
             facts: CertificateFacts::read(der).map_err(at)?,
-            place,
+            position,
         })
     }
 
     pub(super) fn title(&self) -> String {
-        format!("{} ({})", self.place, self.facts.subject)
+        format!("{} ({})", self.position, self.facts.subject)
     }
 
     /// Whether it names itself as its issuer, as a root does.

@@ -62,6 +62,6 @@ fn difference(nodes: &[&NodeStatus]) -> Option<Finding> {
     let what = format!("nodes that applied the same log entries have different {what}");
     let line = |node: &&NodeStatus| format!("{}: {} at {}", node.name, digest(node), node.applied);
     let finding = Finding::new(code, Severity::Fault, cluster(first), what);
-    let finding = finding.all_seen(nodes.iter().map(line));
-    Some(finding.mended_by(fix))
+    let finding = finding.with_evidence(nodes.iter().map(line));
+    Some(finding.with_fix(fix))
 }

@@ -26,7 +26,7 @@ pub(super) fn skew(all: &[&NodeStatus]) -> Option<Finding> {
     let lines = releases
         .iter()
         .map(|(name, version)| format!("{name}: {version}"));
-    Some(finding.all_seen(lines).mended_by(Fix::either(
+    Some(finding.with_evidence(lines).with_fix(Fix::either(
         format!("upgrade the other nodes to {newest}, one at a time, with the leader last"),
         format!("the operator replaces one pod at a time: {PLAN}"),
     )))

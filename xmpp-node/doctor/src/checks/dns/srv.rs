@@ -39,8 +39,8 @@ fn ttl(right: &str, record: &Srv) -> Option<Finding> {
     let finding = Finding::new(Code::SrvTtl, Severity::Notice, object(right), what);
     Some(
         finding
-            .seen(zone::seen(right, record))
-            .mended_by(zone::mended(right, record)),
+            .with_evidence_line(zone::seen(right, record))
+            .with_fix(zone::corrected(right, record)),
     )
 }
 
@@ -51,15 +51,15 @@ fn alias(right: &str, record: &Srv, host: &Host) -> Option<Finding> {
         host.name
     );
     let target = alias.clone();
-    let mended = Srv {
+    let corrected = Srv {
         target,
         ..record.clone()
     };
     Some(
         Finding::new(Code::SrvTargetAlias, Severity::Warning, object(right), what)
-            .seen(zone::seen(right, record))
-            .seen(format!("{}. IN CNAME {alias}.", host.name))
-            .mended_by(zone::mended(right, &mended)),
+            .with_evidence_line(zone::seen(right, record))
+            .with_evidence_line(format!("{}. IN CNAME {alias}.", host.name))
+            .with_fix(zone::corrected(right, &corrected)),
     )
 }
 
@@ -81,14 +81,14 @@ fn no_address(
     let (hint, fix) = match (doubled, literal) {
         (Some(front), _) => {
             let target = front.to_owned();
-            let mended = Srv {
+            let corrected = Srv {
                 target,
                 ..record.clone()
             };
             (
                 ": the target has no trailing dot in the zone file, so the domain was appended to \
                  it",
-                zone::mended(&right, &mended).into(),
+                zone::corrected(&right, &corrected).into(),
             )
         }
         (None, Some(_)) => (
@@ -110,7 +110,11 @@ fn no_address(
         format!("record {name} A"),
         what,
     );
-    Some(finding.seen(zone::seen(&right, record)).mended_by(fix))
+    Some(
+        finding
+            .with_evidence_line(zone::seen(&right, record))
+            .with_fix(fix),
+    )
 }
 
 /// Finds records with the wrong port, where another port of the host has the service.
@@ -135,7 +139,7 @@ fn wrong_port(facts: &Facts, service: Service, record: &Srv) -> Option<Finding> 
         service.shown(),
         instead.address.port()
     );
-    let mended = Srv {
+    let corrected = Srv {
         port: instead.address.port(),
         ..record.clone()
     };
@@ -151,8 +155,8 @@ fn wrong_port(facts: &Facts, service: Service, record: &Srv) -> Option<Finding> 
     );
     Some(
         finding
-            .seen(zone::seen(&right, record))
-            .all_seen(evidence)
-            .mended_by(zone::publish(zone::mended(&right, &mended))),
+            .with_evidence_line(zone::seen(&right, record))
+            .with_evidence(evidence)
+            .with_fix(zone::publish(zone::corrected(&right, &corrected))),
     )
 }
