@@ -4,6 +4,8 @@
 //! Released programs write and match these phrases, so never reword one. Give a new error a code or
 //! a field instead.
 
+pub mod import;
+
 /// In a halted node's answer to an admin request, before the step that failed.
 pub const NODE_HALTED: &str = "the node is halted";
 

@@ -9,9 +9,9 @@ use xmpp_node_api::admin::transfer::{
 };
 use xmpp_node_api::time::Timestamp;
 
-use crate::piece::{Collector, NOT_PERSISTENT, Piece, domain_of};
+use crate::piece::{Collector, Piece, domain_of};
 use crate::sorter::Entry;
-use crate::{Error, Remarks, avatar, vcard, vcard4};
+use crate::{Error, Label, Remark, Remarks, avatar, vcard, vcard4};
 
 const RECORD_BYTES: usize = 256 << 10;
 /// More contacts than a roster may have, so that the node names those that are too many.
@@ -130,14 +130,14 @@ impl Assembler<'_> {
             });
     }
 
-    fn leave_out(&mut self, what: &str) {
+    fn leave_out(&mut self, what: impl Into<Label>) {
         self.remarks.left_out.add(what, &self.owner);
     }
 
     fn message(&mut self, is_archive: bool, id: String, given: u64, stanza: String) {
         self.end_head();
         if !self.has_owner {
-            return self.leave_out(NOT_PERSISTENT);
+            return self.leave_out(Remark::TemporaryRoom);
         }
         if is_archive != self.messages.is_archive {
             self.end_messages();
@@ -148,10 +148,10 @@ impl Assembler<'_> {
         }
         let (last_id, last_given, last_time) = &self.messages.last;
         if is_archive && !id.is_empty() && id == *last_id && given == *last_given {
-            return self.remarks.notes.add(
-                "archived messages that the source has twice are taken once",
-                &self.owner,
-            );
+            return self
+                .remarks
+                .notes
+                .add(Remark::DuplicateMessage, &self.owner);
         }
         // An archive is in the order of its milliseconds, and Prosody knows only seconds. The ids
         // of this server begin with their times.
@@ -207,10 +207,12 @@ impl Assembler<'_> {
         match head.room.take() {
             Some(room) => self.give(RecordData::Room(room)),
             None if self.has_owner => self.user(&mut head),
-            None if is_room && head.vcard.is_some() => return self.leave_out(NOT_PERSISTENT),
+            None if is_room && head.vcard.is_some() => {
+                return self.leave_out(Remark::TemporaryRoom);
+            }
             None if is_room => return,
             None => {
-                return self.leave_out("members of shared groups who are no users of the source");
+                return self.leave_out(Remark::UnknownGroupMember);
             }
         }
         for (jid, group) in head.roster_groups {
@@ -227,7 +229,7 @@ impl Assembler<'_> {
         for (list, jid) in head.rules {
             match jid.filter(|_| head.default_list.as_ref() == Some(&list)) {
                 Some(jid) => head.blocked.push(jid),
-                None => self.leave_out("rules of privacy lists (XEP-0016) that do more or less than to block an address"),
+                None => self.leave_out(Remark::PrivacyRule),
             }
         }
         if !head.blocked.is_empty() {
@@ -266,10 +268,7 @@ impl Assembler<'_> {
         user.groups.sort();
         user.groups.dedup();
         if user.scram_sha_1.is_none() && user.scram_sha_256.is_none() && user.password.is_none() {
-            self.remarks.notes.add(
-                "users have no password: they need the directory, or `xmpp user password`",
-                &self.owner,
-            );
+            self.remarks.notes.add(Remark::NoPassword, &self.owner);
         }
         match (&user.scram_sha_1, &user.scram_sha_256) {
             (Some(_), None) => drop(self.only_sha_1.replace(domain_of(&self.owner).to_owned())),

@@ -22,7 +22,7 @@ impl Collector {
             Err(error) if !error.is_fatal => {
                 if owner.is_empty() || self.wants(domain_of(owner)) {
                     let reason = format!("damaged {what}: {}", error.cause);
-                    self.remarks.left_out.add(&reason, place);
+                    self.remarks.left_out.add(reason.as_str(), place);
                 }
                 Ok(())
             }

@@ -17,7 +17,7 @@ use crate::input::{BYTE_ORDER_MARK, Input, TRUNCATED};
 use crate::pie::Documents;
 use crate::piece::Collector;
 use crate::tables::{Visit, mysql, postgresql, sqlite};
-use crate::{Error, prosody, sorter};
+use crate::{Error, Remark, prosody, sorter};
 
 const PIE: &str = "XEP-0227";
 const KNOWN: &str = "XEP-0227, a Prosody data directory or groups file, an ejabberd dump, and an ejabberd database (SQLite file, \
@@ -152,10 +152,7 @@ fn folder(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
         .partition(|it| it.extension().is_some_and(|it| it == "xml"));
     if !documents.is_empty() {
         for other in &others {
-            out.note(
-                "entries of the folder that are read only if a document includes them",
-                &name_of(other),
-            );
+            out.note(Remark::UnreferencedFile, &name_of(other));
         }
         return Documents::new(path, out).read_all(documents).map(|()| PIE);
     }

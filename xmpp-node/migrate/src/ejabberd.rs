@@ -8,11 +8,11 @@ mod sql;
 use xmpp_node_api::admin::transfer::{Contact, PepNode, RecordData, UserData};
 
 pub(crate) use self::mnesia::read as read_dump;
-use crate::Error;
 use crate::erlang::Term;
-use crate::piece::{self, Collector, PUBSUB_SERVICE, PUSH, Piece, SharedGroup, domain_of};
+use crate::piece::{self, Collector, Piece, SharedGroup, domain_of};
 use crate::sorter::{Entry, Sorter};
 use crate::xml::{CLIENT, Element};
+use crate::{Error, Remark};
 
 const MUC_USER: &str = "http://jabber.org/protocol/muc#user";
 
@@ -73,9 +73,7 @@ impl<'a> Rows<'a> {
             let name = &link.2;
             match piece {
                 Piece::Link(owner, name) => link = (number, owner, name),
-                _ if number != link.0 => self
-                    .out
-                    .note("rows of nodes and lists that no longer exist", ""),
+                _ if number != link.0 => self.out.note(Remark::OrphanedRow, ""),
                 _ if owner.is_empty() => {}
                 Piece::Rule(_, jid) => self.out.add(owner, Piece::Rule(name.clone(), jid))?,
                 Piece::Member(jid, affiliation) => {
@@ -127,15 +125,12 @@ impl<'a> Rows<'a> {
     fn unknown_table(&mut self, table: &str) {
         let what = match table {
             _ if BOOKKEEPING.contains(&table) => {
-                return self.out.note(
-                    &format!("rows of the table `{table}`, which only ejabberd needs"),
-                    "",
-                );
+                return self.out.note(Remark::InternalTable(table), "");
             }
-            "last" | "last_activity" => "times of the last activity",
-            "push_session" => PUSH,
-            "muc_registered" => "nicks that are registered with a room service",
-            _ => &format!("rows of ejabberd's table `{table}`, which has no counterpart here"),
+            "last" | "last_activity" => Remark::LastActivity,
+            "push_session" => Remark::PushRegistration,
+            "muc_registered" => Remark::RegisteredNickname,
+            _ => Remark::UnsupportedTable(table),
         };
         self.out.leave_out(what, "");
     }
@@ -144,7 +139,7 @@ impl<'a> Rows<'a> {
     fn node(&mut self, number: &str, host: &str, name: &str) -> Result<(), Error> {
         let owner = if host.contains('@') { host } else { "" };
         match owner {
-            "" => self.out.remarks.left_out.add(PUBSUB_SERVICE, host),
+            "" => self.out.remarks.left_out.add(Remark::PubsubService, host),
             _ => self.out.add(
                 owner,
                 Piece::node(PepNode {
@@ -296,19 +291,13 @@ impl<'a> Rows<'a> {
             return Ok(());
         }
         if !shown.iter().all(is_own) {
-            self.out.remarks.left_out.add(
-                "that a shared group sees other groups: here its members see only each other",
-                &key,
-            );
+            self.out.remarks.left_out.add(Remark::GroupVisibility, &key);
         }
         if !shown.iter().any(is_own)
             || options.get("online_users").is("true")
             || options.get("disabled").is("true")
         {
-            self.out.remarks.left_out.add(
-                "shared groups that are not displayed to their own members, or hold who is online",
-                &key,
-            );
+            self.out.remarks.left_out.add(Remark::HiddenGroup, &key);
             return Ok(());
         }
         let labels = [options.get("label").lossy(), options.get("name").lossy()];

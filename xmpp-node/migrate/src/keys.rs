@@ -5,8 +5,8 @@ use base64::prelude::BASE64_STANDARD;
 use xmpp_node_api::admin::Secret;
 use xmpp_node_api::admin::transfer::{ScramKeys, UserData};
 
-use crate::Error;
 use crate::piece::{Collector, Piece};
+use crate::{Error, Remark};
 
 /// Salt, `StoredKey` and `ServerKey`.
 pub(crate) type Keys = [Vec<u8>; 3];
@@ -50,8 +50,8 @@ impl Collector {
         match length {
             Some(20) => user.scram_sha_1 = keys,
             Some(32) => user.scram_sha_256 = keys,
-            Some(64) => self.leave_out("keys for SCRAM-SHA-512, which is not offered here", owner),
-            _ => self.leave_out("keys of passwords that are damaged", owner),
+            Some(64) => self.leave_out(Remark::ScramSha512, owner),
+            _ => self.leave_out(Remark::MalformedPasswordHash, owner),
         }
         self.add(owner, Piece::user(user))
     }

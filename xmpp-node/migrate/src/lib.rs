@@ -16,6 +16,7 @@ mod ejabberd;
 mod erlang;
 mod input;
 mod keys;
+mod label;
 mod lua;
 mod notes;
 mod peers;
@@ -41,6 +42,7 @@ use std::time::SystemTime;
 use serde::Serialize;
 use xmpp_node_api::admin::transfer::Record;
 
+pub use self::label::{Label, RecordKind, Remark};
 pub use self::notes::{Named, Names, Note, Notes, Remarks};
 pub use self::peers::peers;
 pub use self::pie::Writer;

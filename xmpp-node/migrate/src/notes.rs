@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use crate::{Label, Remark};
+
 /// The most reasons that are told apart, and the examples of each.
 const REASONS: usize = 500;
 const EXAMPLES: usize = 3;
@@ -55,14 +57,16 @@ impl Names {
     }
 }
 
-/// Notes by their texts. The texts are JSON keys of the import and export reports, so they must not
-/// be reworded.
+/// Notes by their [`Label::key`].
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Notes(pub BTreeMap<String, Note>);
 
 /// How often something has happened.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Note {
+    /// Its [`Label::text`].
+    #[serde(skip)]
+    pub text: String,
     /// The number of times.
     pub count: u64,
     /// The first few users, rooms or files that it concerns.
@@ -71,31 +75,32 @@ pub struct Note {
 
 impl Notes {
     /// Counts one more. The example may be empty.
-    pub fn add(&mut self, text: &str, example: &str) {
-        self.add_many(text, 1, &[example]);
+    pub fn add(&mut self, label: impl Into<Label>, example: &str) {
+        self.add_many(label.into(), 1, &[example]);
+    }
+
+    pub(crate) fn contains(&self, label: impl Into<Label>) -> bool {
+        self.0.contains_key(&label.into().key)
     }
 
     /// Adds all of another list.
     pub fn extend(&mut self, other: &Self) {
-        other
-            .0
-            .iter()
-            .for_each(|(text, it)| self.add_many(text, it.count, &it.examples));
+        for (key, note) in &other.0 {
+            let label = Label::new(key, &note.text);
+            self.add_many(label, note.count, &note.examples);
+        }
     }
 
-    fn add_many(&mut self, text: &str, count: u64, examples: &[impl AsRef<str>]) {
-        let has_space = self.0.len() < REASONS || self.0.contains_key(text);
-        let note = self
-            .0
-            .entry(
-                if has_space {
-                    text
-                } else {
-                    "things of further kinds"
-                }
-                .to_owned(),
-            )
-            .or_default();
+    fn add_many(&mut self, label: Label, count: u64, examples: &[impl AsRef<str>]) {
+        let has_space = self.0.len() < REASONS || self.0.contains_key(&label.key);
+        let label = if has_space {
+            label
+        } else {
+            Remark::Other.into()
+        };
+
+        let note = self.0.entry(label.key).or_default();
+        note.text = label.text;
         note.count += count;
         for example in examples.iter().map(AsRef::as_ref) {
             if note.examples.len() < EXAMPLES

@@ -10,12 +10,7 @@ use xmpp_node_api::admin::{AffiliationName, RoleName};
 use crate::renames::Renames;
 use crate::sorter::Sorter;
 use crate::xml::{CLIENT, DELAY, Element, MAM};
-use crate::{Error, Options, Remarks};
-
-pub(crate) const PUBSUB_SERVICE: &str = "nodes of a pubsub service, which is not offered here";
-pub(crate) const PUSH: &str = "registrations for push notifications, which clients repeat";
-pub(crate) const NOT_PERSISTENT: &str =
-    "what belongs to rooms that are not persistent, or were destroyed";
+use crate::{Error, Label, Options, Remark, Remarks};
 
 /// A part of what a user or a room has.
 #[derive(Debug, Serialize, Deserialize)]
@@ -142,10 +137,6 @@ pub(crate) fn role(name: &str) -> Option<RoleName> {
     serde_json::from_value(name.into()).ok()
 }
 
-pub(crate) fn room_setting(name: &str) -> String {
-    format!("the setting `{name}` of rooms, which has no counterpart here")
-}
-
 /// Microseconds since 1970 of a time as XEP-0082 writes it.
 pub(crate) fn micros(stamp: &str) -> Option<u64> {
     stamp
@@ -210,8 +201,13 @@ impl Collector {
     pub(crate) fn wants(&mut self, domain: &str) -> bool {
         let is_wanted = self.options.domains.is_empty()
             || self.options.domains.contains(&domain.to_lowercase());
-        if !is_wanted && !self.remarks.notes.0.contains_key(&unwanted(domain)) {
-            self.note(&unwanted(domain), "");
+        if !is_wanted
+            && !self
+                .remarks
+                .notes
+                .contains(Remark::DomainNotSelected(domain))
+        {
+            self.note(Remark::DomainNotSelected(domain), "");
         }
         is_wanted
     }
@@ -249,7 +245,7 @@ impl Collector {
 
     /// Counts something that `owner`, an address or a domain, will not have here. The owner is
     /// empty if it is not known.
-    pub(crate) fn leave_out(&mut self, what: &str, owner: &str) {
+    pub(crate) fn leave_out(&mut self, what: impl Into<Label>, owner: &str) {
         if owner.is_empty() || self.wants(domain_of(owner)) {
             self.remarks.left_out.add(what, owner);
         }
@@ -299,16 +295,12 @@ impl Collector {
             _ => {
                 node.members
                     .extend((affiliation != "publish-only").then(|| jid.to_owned()));
-                self.leave_out("rights to publish in the PEP of another user", owner);
+                self.leave_out(Remark::PublishPermission, owner);
             }
         }
     }
 
-    pub(crate) fn note(&mut self, what: &str, example: &str) {
+    pub(crate) fn note(&mut self, what: impl Into<Label>, example: &str) {
         self.remarks.notes.add(what, example);
     }
-}
-
-fn unwanted(domain: &str) -> String {
-    format!("the domain {domain} was not chosen")
 }

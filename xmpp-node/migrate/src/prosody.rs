@@ -19,12 +19,10 @@ pub(crate) use self::groups::read as read_groups;
 use self::stanza::element;
 use crate::input::{Input, confined};
 use crate::lua::{self, Value};
-use crate::piece::{self, Collector, PUBSUB_SERVICE, PUSH, Piece, domain_of};
+use crate::piece::{self, Collector, Piece, domain_of};
 use crate::xml::CLIENT;
-use crate::{Error, keys};
+use crate::{Error, Remark};
 
-const UPLOADS: &str = "uploaded files, and the lists of them";
-const BESIDE: &str = "files beside the folders of Prosody's hosts are not read";
 const FILES: &str = "files";
 
 /// Stores by which a host is recognised.
@@ -73,12 +71,9 @@ pub(crate) fn read(root: &Path, out: &mut Collector) -> Result<(), Error> {
             return read_host(root, &path, host, out);
         }
         match host {
-            "http_upload" => out.leave_out(UPLOADS, ""),
-            _ if host.ends_with(".sqlite") => out.remarks.left_out.add(
-                "Prosody's SQL storage: turn it into files with prosody-migrator",
-                host,
-            ),
-            _ => out.note(BESIDE, host),
+            "http_upload" => out.leave_out(Remark::Upload, ""),
+            _ if host.ends_with(".sqlite") => out.remarks.left_out.add(Remark::ProsodySql, host),
+            _ => out.note(Remark::FileOutsideHosts, host),
         }
         Ok(())
     })
@@ -132,16 +127,13 @@ fn each(
 fn unknown_store(store: &str, owner: &str, out: &mut Collector) {
     let what = match store {
         _ if BOOKKEEPING.contains(&store) => {
-            return out.note(
-                &format!("files of the store `{store}`, which only Prosody needs"),
-                "",
-            );
+            return out.note(Remark::InternalStore(store), "");
         }
-        _ if store.starts_with("pubsub_") => PUBSUB_SERVICE,
-        "uploads" | "upload_stats" | "http_file_share" | "http_upload" => UPLOADS,
-        "cloud_notify" => PUSH,
-        "lastlog" | "lastlog2" | "account_activity" => "times of the last activity",
-        _ => &format!("files of Prosody's store `{store}`, which has no counterpart here"),
+        _ if store.starts_with("pubsub_") => Remark::PubsubService,
+        "uploads" | "upload_stats" | "http_file_share" | "http_upload" => Remark::Upload,
+        "cloud_notify" => Remark::PushRegistration,
+        "lastlog" | "lastlog2" | "account_activity" => Remark::LastActivity,
+        _ => Remark::UnsupportedStore(store),
     };
     out.leave_out(what, owner);
 }
@@ -181,12 +173,12 @@ fn read_file(
             return out.skip(FILES, (owner, &place), read);
         }
         ("cloud_notify", "dat") => {
-            out.leave_out(PUSH, owner);
+            out.leave_out(Remark::PushRegistration, owner);
             let read = open(&mut |input| push(owner, &lua::returned(input)?, out));
             return out.skip(FILES, (owner, &place), read);
         }
         (_, "lidx" | "dat~" | "list~" | "lidx~") => {
-            out.note("indexes and temporary files, which only Prosody needs", "");
+            out.note(Remark::ProsodyIndex, "");
             return Ok(());
         }
         _ => {
@@ -358,10 +350,7 @@ fn list_item(owner: &str, store: &str, item: &Value, out: &mut Collector) -> Res
     match store.strip_prefix("pep_") {
         Some(node) => out.add(owner, Piece::item(node, id, stanza.xml())),
         None if stanza.name != "message" => {
-            out.leave_out(
-                "stored stanzas that are no messages, such as presence in the archive of a room",
-                owner,
-            );
+            out.leave_out(Remark::NotAMessage, owner);
             Ok(())
         }
         None if store == "offline" => {

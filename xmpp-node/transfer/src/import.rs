@@ -20,6 +20,7 @@ use xmpp_core::stanza::Kind;
 use xmpp_node_api::admin::transfer::{self as api, LeftOut, Record, RecordData};
 use xmpp_node_api::config::MOST_STANZA_BYTES;
 use xmpp_node_api::time::Timestamp;
+use xmpp_node_api::wire_text::import as reasons;
 
 pub(crate) use self::messages::chunks;
 
@@ -93,12 +94,7 @@ impl Omissions<'_> {
     /// member.
     fn address(&mut self, text: &str, what: &str) -> Option<Jid> {
         (self.parse)(text)
-            .map_err(|_| {
-                self.note(
-                    None,
-                    format!("only {what} is left out, whose address is not valid (RFC 7622)"),
-                )
-            })
+            .map_err(|_| self.note(None, reasons::ADDRESS_SKIPPED.fill(what)))
             .ok()
     }
 }
@@ -173,17 +169,14 @@ impl Converter {
     ) -> Result<Vec<Command>, String> {
         let owner = xml::jid(&*self.parse, &owner)?;
         if owner.local().is_none() || !owner.is_bare() {
-            return Err("its owner is not the bare address of a user or a room".to_owned());
+            return Err(reasons::INVALID_OWNER.to_owned());
         }
         let domain = owner.domain();
-        let service = self.services.get(domain).ok_or_else(|| {
-            format!("the cluster does not serve {domain}: `xmpp domain add` adds a domain of users, and `xmpp room service add` one of rooms")
-        })?;
-        let off = |what: &str| {
-            Err(format!(
-                "{what} switched off here: `xmpp chat enable`, and import again"
-            ))
-        };
+        let service = self
+            .services
+            .get(domain)
+            .ok_or_else(|| reasons::DOMAIN_NOT_SERVED.fill(domain))?;
+        let off = |what: &str| Err(reasons::SERVICE_DISABLED.fill(what));
         repair::record(&mut data, omissions);
         let part = match (data, service) {
             (RecordData::Vcard(_) | RecordData::Node(_), _) if !self.has_pep => {
@@ -203,9 +196,9 @@ impl Converter {
                 Part::of_room(data, room::extras(&room, self.level, omissions))
             }
             (RecordData::Room(_), Service::Users) => {
-                return Err(format!("{domain} has users here, and no rooms"));
+                return Err(reasons::NOT_A_ROOM_SERVICE.fill(domain));
             }
-            (_, Service::Rooms(_)) => return Err(format!("{domain} has rooms here, and no users")),
+            (_, Service::Rooms(_)) => return Err(reasons::NOT_A_USER_DOMAIN.fill(domain)),
             (RecordData::User(user), _) => return self.user(owner, user, omissions),
             (RecordData::Contacts(contacts), _) => {
                 let mut tally = Tally::default();
@@ -253,10 +246,7 @@ impl Converter {
         omissions: &mut Omissions<'_>,
     ) -> Result<Vec<Command>, String> {
         let credentials = self.credentials(&user).unwrap_or_else(|reason| {
-            omissions.note(
-                None,
-                format!("only the password is left out, so give the user a new one: {reason}"),
-            );
+            omissions.note(None, format!("{}: {reason}", reasons::PASSWORD_SKIPPED));
             None
         });
         let sealed = credentials.as_ref().map(|it| self.secrets.seal(&owner, it));
@@ -268,10 +258,7 @@ impl Converter {
         };
         let membership = Membership::new(&user.display_name, user.groups);
         let membership = membership.map_err(|reason| {
-            omissions.note(
-                None,
-                format!("only the shared groups are left out: {reason}"),
-            )
+            omissions.note(None, format!("{}: {reason}", reasons::GROUPS_SKIPPED))
         });
         let groups = membership
             .ok()
@@ -288,7 +275,7 @@ impl Converter {
             let decode = |text: &str| {
                 BASE64_STANDARD
                     .decode(text)
-                    .map_err(|_| "a salt or a key of SCRAM is not Base64")
+                    .map_err(|_| reasons::SCRAM_NOT_BASE64)
             };
             let read = |it: &api::ScramKeys| {
                 Keys::imported(
@@ -360,10 +347,7 @@ impl Converter {
                 .flatten()
                 .any(|it| ![usual, "", "0"].contains(&it.as_str()))
             {
-                omissions.note(
-                    None,
-                    format!("only the setting {field} is left out, which this server lacks"),
-                );
+                omissions.note(None, reasons::SETTING_SKIPPED.fill(field));
             }
         }
         let mut node = PepNode {

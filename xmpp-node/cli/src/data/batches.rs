@@ -10,17 +10,19 @@ use tokio::task::spawn_blocking;
 use xmpp_core::modules::muc::ROOMS;
 use xmpp_core::modules::shared_roster::MEMBERS;
 use xmpp_core::router::Level;
-use xmpp_migrate::{DomainKind, Names, Notes, Source};
+use xmpp_migrate::{DomainKind, Label, Names, Notes, Remark, Source};
 use xmpp_node_api::admin::merge::Merge;
 use xmpp_node_api::admin::transfer::{
     Import, Imported, MAX_IMPORT_BYTES, PepNode, Record, RecordData,
 };
 use xmpp_node_api::admin::{AffiliationName, call};
+use xmpp_node_api::wire_text;
 use xmpp_node_client::admin::AdminClient;
 
 use super::renames::Spellings;
 use super::report::{Totals, kind_of};
 use super::skipped::{Skipped, remove_room_extras};
+use super::wording;
 use crate::Failure;
 
 /// A batch is sent once it has so many bytes.
@@ -242,8 +244,8 @@ impl Maker {
         let size = size_of_json(&record);
         if size > MAX_IMPORT_BYTES / 2 {
             let (kind, count) = kind_of(&record.data);
-            let text = format!("{kind}: it has more than 2 MiB, or is beside one that has");
-            (0..count).for_each(|_| left_out.add(&text, &record.owner));
+            let label = Label::from(kind).with_reason(Remark::TooLarge);
+            (0..count).for_each(|_| left_out.add(label.clone(), &record.owner));
             self.batch.incomplete.insert(record.owner);
             return;
         }
@@ -359,22 +361,17 @@ fn add(totals: &mut Totals, records: &[Record], answer: Imported) {
         };
         let (kind, count) = kind_of(&record.data);
         // Such a reason concerns a part of the record, whose size is not known.
-        let is_part = left_out.item.is_some()
-            || ["only ", "not all "]
-                .iter()
-                .any(|it| left_out.reason.starts_with(it));
-        let text = format!("{kind}: {}", left_out.reason);
+        let is_part = left_out.item.is_some() || wire_text::import::is_partial(&left_out.reason);
+        let label = Label::from(kind).with_reason(wording::label(&left_out.reason));
         (0..if is_part { 1 } else { count.max(1) })
-            .for_each(|_| totals.remarks.left_out.add(&text, &record.owner));
+            .for_each(|_| totals.remarks.left_out.add(label.clone(), &record.owner));
     }
     for record in answer.kept.iter().filter_map(|it| records.get(*it)) {
-        let text = match record.data {
-            RecordData::User(_) => {
-                "users are in use here, so they keep their passwords and all they have, and get only what they lack"
-            }
-            _ => "rooms were imported before, and keep the settings that they have here",
+        let remark = match record.data {
+            RecordData::User(_) => Remark::ExistingUser,
+            _ => Remark::ExistingRoom,
         };
-        totals.remarks.notes.add(text, &record.owner);
+        totals.remarks.notes.add(remark, &record.owner);
     }
     for (name, bytes) in answer.budgets {
         *totals.budgets.entry(name).or_default() += bytes;
@@ -401,10 +398,7 @@ impl Bounds {
             RecordData::Room(_) => {
                 self.rooms += 1;
                 if self.rooms > max_rooms {
-                    left_out.add(
-                        &format!("rooms: a cluster may have {max_rooms}"),
-                        &record.owner,
-                    );
+                    left_out.add(Remark::TooManyRooms(max_rooms), &record.owner);
                 }
             }
             RecordData::User(user) => {
@@ -416,10 +410,7 @@ impl Bounds {
                         .or_default();
                     *members += 1;
                     if *members > MEMBERS {
-                        left_out.add(
-                            &format!("shared groups of users: a group may have {MEMBERS} members"),
-                            &record.owner,
-                        );
+                        left_out.add(Remark::GroupFull(MEMBERS), &record.owner);
                     }
                 }
             }

@@ -11,14 +11,14 @@ use tokio::task::spawn_blocking;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::sizing::Size;
 use xmpp_core::router::Level;
-use xmpp_migrate::{DomainKind, Options, Source};
+use xmpp_migrate::{DomainKind, Label, Options, RecordKind, Source};
 use xmpp_node_api::admin::{ClusterLimits, Search, call};
 use xmpp_node_api::status::SizeStatus;
 use xmpp_node_client::admin::AdminClient;
 
 use super::batches::{self, Job, Pass};
 use super::previous::Previous;
-use super::report::{ARCHIVED, Found, ITEMS, Report, Step, Totals, VCARDS, steps_text};
+use super::report::{Found, Report, Step, Totals, steps_text};
 use super::{access, with_progress};
 use crate::managed;
 use crate::{Answer, Failure, Output};
@@ -324,14 +324,15 @@ async fn missing_domains(
 async fn missing_services(client: &AdminClient, found: &Found) -> Result<Option<Step>, Failure> {
     let chat = client.request(call::ShowChat {}).await?;
     let needs = [
-        (ARCHIVED, chat.archive),
-        (ITEMS, chat.pep),
-        (VCARDS, chat.pep),
+        (RecordKind::ArchivedMessages, chat.archive),
+        (RecordKind::PepItems, chat.pep),
+        (RecordKind::Vcards, chat.pep),
     ];
     let lacking: Vec<_> = needs
-        .iter()
+        .into_iter()
+        .map(|(kind, is_on)| (Label::from(kind), is_on))
         .filter(|(kind, is_on)| !is_on && found.0.contains_key(kind))
-        .map(|it| super::wording::shown(it.0))
+        .map(|(kind, _)| kind.text)
         .collect();
     let why = format!(
         "The source has {}, but the required service is disabled",

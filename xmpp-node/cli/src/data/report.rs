@@ -4,28 +4,27 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytesize::ByteSize;
 use serde::Serialize;
-use xmpp_migrate::{DomainKind, Named, Names, Notes, Remarks};
+use xmpp_migrate::{DomainKind, Label, Named, Names, Notes, RecordKind, Remarks};
 use xmpp_node_api::admin::merge::{Differences, MergeOutcome};
 use xmpp_node_api::admin::transfer::RecordData;
 
 use super::access::DOUBT;
 use super::other_servers::OtherServers;
-use super::wording::shown;
 use crate::terminal::inline;
 
-/// The name of what a record has, and how many of them.
-pub(super) fn kind_of(data: &RecordData) -> (&'static str, u64) {
+/// The kind and the number of the entries in a record.
+pub(super) fn kind_of(data: &RecordData) -> (RecordKind, u64) {
     let (kind, count) = match data {
-        RecordData::User(_) => ("users", 1),
-        RecordData::Room(_) => ("rooms", 1),
-        RecordData::Contacts(it) => ("contacts and requests", it.len()),
-        RecordData::Blocked(it) => ("blocked addresses", it.len()),
-        RecordData::Private(_) => ("elements of private storage", 1),
-        RecordData::Vcard(_) => (VCARDS, 1),
-        RecordData::Node(it) => (ITEMS, it.items.len()),
-        RecordData::Waiting(it) => ("waiting messages", it.len()),
-        RecordData::ArchivePreferences(_) => ("preferences of archives", 1),
-        RecordData::Archive(it) => (ARCHIVED, it.len()),
+        RecordData::User(_) => (RecordKind::Users, 1),
+        RecordData::Room(_) => (RecordKind::Rooms, 1),
+        RecordData::Contacts(it) => (RecordKind::Contacts, it.len()),
+        RecordData::Blocked(it) => (RecordKind::Blocked, it.len()),
+        RecordData::Private(_) => (RecordKind::PrivateXml, 1),
+        RecordData::Vcard(_) => (RecordKind::Vcards, 1),
+        RecordData::Node(it) => (RecordKind::PepItems, it.items.len()),
+        RecordData::Waiting(it) => (RecordKind::OfflineMessages, it.len()),
+        RecordData::ArchivePreferences(_) => (RecordKind::ArchivePreferences, 1),
+        RecordData::Archive(it) => (RecordKind::ArchivedMessages, it.len()),
     };
     (kind, count as u64)
 }
@@ -33,18 +32,14 @@ pub(super) fn kind_of(data: &RecordData) -> (&'static str, u64) {
 /// The most names of one kind of change in the text. JSON has more.
 pub(super) const SHOWN_CHANGES: usize = 20;
 
-pub(super) const VCARDS: &str = "vCards";
-pub(super) const ITEMS: &str = "items of PEP";
-pub(super) const ARCHIVED: &str = "archived messages";
-
-/// Numbers by the names of [`kind_of`]. These names are JSON keys, so they must not be reworded.
+/// The number of entries of each [`RecordKind`].
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Found(pub(super) BTreeMap<&'static str, u64>);
+pub(super) struct Found(pub(super) BTreeMap<Label, u64>);
 
 impl Found {
     pub(super) fn count(&mut self, data: &RecordData) {
         let (kind, count) = kind_of(data);
-        *self.0.entry(kind).or_default() += count;
+        *self.0.entry(kind.into()).or_default() += count;
     }
 
     pub(super) fn text(&self) -> String {
@@ -52,7 +47,7 @@ impl Found {
             .iter()
             .rev()
             .filter(|it| *it.1 > 0)
-            .map(|(kind, count)| format!("{count:>10}  {}\n", shown(kind)))
+            .map(|(kind, count)| format!("{count:>10}  {}\n", kind.text))
             .collect()
     }
 }
@@ -320,7 +315,7 @@ pub(super) fn doubts_text(doubts: &[String]) -> String {
 pub(super) fn named_section(title: &str, all: &Names, most: usize) -> String {
     let mut lines = Vec::new();
     for (text, Named { count, names }) in &all.0 {
-        lines.push(format!("{count:>10}  {}:", inline(&shown(text))));
+        lines.push(format!("{count:>10}  {}:", inline(text)));
         lines.extend(
             names
                 .iter()
@@ -346,7 +341,7 @@ pub(super) fn steps_text(steps: &[Step]) -> String {
 }
 
 pub(super) fn section(title: &str, notes: &Notes) -> String {
-    let lines = notes.0.iter().map(|(text, note)| {
+    let lines = notes.0.values().map(|note| {
         let more = if note.examples.len() >= 3 && note.count > 3 {
             ", ..."
         } else {
@@ -360,7 +355,7 @@ pub(super) fn section(title: &str, notes: &Notes) -> String {
         format!(
             "{:>10}  {}{}\n",
             note.count,
-            inline(&shown(text)),
+            inline(&note.text),
             inline(&examples)
         )
     });

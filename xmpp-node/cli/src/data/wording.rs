@@ -1,362 +1,208 @@
-//! The text form of import and export reports.
+//! The text for people of the reasons for which a node skips imported data.
 //!
-//! The kinds and reasons in a report are JSON keys, which released programs read, so they cannot be
-//! reworded. The text output translates them here instead.
+//! Nodes send released phrases instead of codes, and these phrases are the JSON keys of the report.
 
+use xmpp_core::wire_text as core_text;
 use xmpp_doctor::{Fix, Platform};
+use xmpp_migrate::Label;
+use xmpp_node_api::wire_text::import::{self, Template};
 
-/// The text for a key, which is a kind, a reason, or `kind: reason`. Unknown keys are unchanged.
-pub(super) fn shown(key: &str) -> String {
-    shown_on(&Platform::current(), key)
+/// The label for a node's reason. An unknown reason is its own text.
+pub(super) fn label(reason: &str) -> Label {
+    Label::new(reason, text_on(&Platform::current(), reason))
 }
 
-fn shown_on(platform: &Platform, key: &str) -> String {
-    let advice = ADVICE.iter().map(|(key, on_hosts, on_kubernetes)| {
-        (*key, Fix::either(*on_hosts, *on_kubernetes).on(platform))
-    });
-    let plain = TEXTS.iter().map(|(key, text)| (*key, (*text).to_owned()));
+fn text_on(platform: &Platform, reason: &str) -> String {
+    for (template, on_hosts, on_kubernetes) in ADVICE {
+        if let Some(value) = template.value_in(reason) {
+            let text = Fix::either(*on_hosts, *on_kubernetes).on(platform);
+            return text.replace("{}", value);
+        }
+    }
 
-    let translated = advice.chain(plain).find_map(|(pattern, text)| {
-        let Some((before, after)) = pattern.split_once("{}") else {
-            return (key == pattern).then_some(text);
-        };
-        // A kind must not be mistaken for the value at the beginning of a pattern.
-        let value = key.strip_prefix(before)?.strip_suffix(after)?;
-        (!before.is_empty() || !value.contains(": ")).then(|| text.replace("{}", value))
-    });
-    translated.unwrap_or_else(|| match key.split_once(": ") {
-        Some((kind, reason)) => format!(
+    for (template, text) in TEMPLATES {
+        if let Some(value) = template.value_in(reason) {
+            return text.replace("{}", value);
+        }
+    }
+
+    if let Some((_, text)) = PHRASES.iter().find(|(phrase, _)| *phrase == reason) {
+        return (*text).to_owned();
+    }
+
+    match reason.split_once(": ") {
+        Some((phrase, cause)) => format!(
             "{}: {}",
-            shown_on(platform, kind),
-            shown_on(platform, reason)
+            text_on(platform, phrase),
+            text_on(platform, cause)
         ),
-        None => key.to_owned(),
-    })
+        None => reason.to_owned(),
+    }
 }
 
-/// The keys that contain advice, each with its text for hosts and for Kubernetes.
-const ADVICE: &[(&str, &str, &str)] = &[
+/// The reasons that contain advice, each with its text for hosts and for Kubernetes.
+const ADVICE: &[(Template, &str, &str)] = &[
     (
-        "the cluster does not serve {}: `xmpp domain add` adds a domain of users, and `xmpp room service add` one of rooms",
+        import::DOMAIN_NOT_SERVED,
         "the cluster does not serve {}: add it with `xmpp domain add` (for users) or `xmpp room service add` (for rooms)",
         "the cluster does not serve {}: add it to spec.domains (for users) or spec.roomServices (for rooms)",
     ),
     (
-        "{} switched off here: `xmpp chat enable`, and import again",
+        import::SERVICE_DISABLED,
         "{} disabled: run `xmpp chat enable`, and import again",
         "{} disabled: change spec.chat in XmppCluster <cluster>, and import again",
     ),
 ];
 
-/// Each other key and its text. `{}` stands for a value that is copied.
-const TEXTS: &[(&str, &str)] = &[
+/// The other reasons that contain a value, which replaces `{}` in the text.
+const TEMPLATES: &[(Template, &str)] = &[
     (
-        "contacts and requests",
-        "contacts and subscription requests",
-    ),
-    ("elements of private storage", "private XML elements"),
-    ("waiting messages", "offline messages"),
-    ("preferences of archives", "archive preferences"),
-    ("items of PEP", "PEP items"),
-    ("things of further kinds", "other entries"),
-    (
-        "it has more than 2 MiB, or is beside one that has",
-        "larger than 2 MiB, or in the same batch as an entry that is",
-    ),
-    (
-        "users are in use here, so they keep their passwords and all they have, and get only what they lack",
-        "users already exist; their passwords and data are kept, and only missing data is added",
-    ),
-    (
-        "rooms were imported before, and keep the settings that they have here",
-        "rooms were imported earlier; their current settings are kept",
-    ),
-    (
-        "rooms: a cluster may have {}",
-        "rooms: the maximum is {} per cluster",
-    ),
-    (
-        "shared groups of users: a group may have {} members",
-        "shared group memberships: the maximum is {} members per group",
-    ),
-    (
-        "archived messages that the source has twice are taken once",
-        "duplicate archived messages are imported only once",
-    ),
-    (
-        "members of shared groups who are no users of the source",
-        "shared group members that are not users in the source",
-    ),
-    (
-        "rules of privacy lists (XEP-0016) that do more or less than to block an address",
-        "privacy list rules (XEP-0016) other than simple blocking of an address",
-    ),
-    (
-        "users have no password: they need the directory, or `xmpp user password`",
-        "users have no password: configure directory login, or run `xmpp user password`",
-    ),
-    (
-        "entries of the folder that are read only if a document includes them",
-        "files in the directory that are ignored unless an XML document includes them",
-    ),
-    (
-        "rows of nodes and lists that no longer exist",
-        "rows that belong to deleted PEP nodes or privacy lists",
-    ),
-    (
-        "rows of the table `{}`, which only ejabberd needs",
-        "rows of ejabberd's internal table `{}`",
-    ),
-    ("times of the last activity", "last activity timestamps"),
-    (
-        "registrations for push notifications, which clients repeat",
-        "push registrations",
-    ),
-    (
-        "nicks that are registered with a room service",
-        "nicknames registered with a room service",
-    ),
-    (
-        "rows of ejabberd's table `{}`, which has no counterpart here",
-        "rows of the unsupported ejabberd table `{}`",
-    ),
-    (
-        "that a shared group sees other groups: here its members see only each other",
-        "visibility between shared groups (members see only their own group)",
-    ),
-    (
-        "shared groups that are not displayed to their own members, or hold who is online",
-        "shared groups that are hidden from their own members, or that list online users",
-    ),
-    (
-        "stored messages whose XML is damaged",
-        "stored messages with malformed XML",
-    ),
-    (
-        "keys for SCRAM-SHA-512, which is not offered here",
-        "SCRAM-SHA-512 credentials (not supported)",
-    ),
-    (
-        "keys of passwords that are damaged",
-        "malformed password hashes",
-    ),
-    (
-        "elements <{}/>, which are not known here",
-        "unknown <{}/> elements",
-    ),
-    (
-        "subscriptions to PEP that were not approved",
-        "unapproved PEP subscriptions",
-    ),
-    (
-        "items of PEP without a payload",
-        "PEP items without a payload",
-    ),
-    (
-        "texts of subscription requests",
-        "subscription request messages",
-    ),
-    (
-        "nodes of a pubsub service, which is not offered here",
-        "pubsub service nodes (only PEP is supported)",
-    ),
-    (
-        "what belongs to rooms that are not persistent, or were destroyed",
-        "data of temporary or destroyed rooms",
-    ),
-    (
-        "the setting `{}` of rooms, which has no counterpart here",
-        "the unsupported room setting `{}`",
-    ),
-    (
-        "rights to publish in the PEP of another user",
-        "permissions to publish to another user's PEP nodes",
-    ),
-    (
-        "the domain {} was not chosen",
-        "the domain {} was not selected with --domain",
-    ),
-    (
-        "uploaded files, and the lists of them",
-        "uploaded files and their metadata",
-    ),
-    (
-        "files beside the folders of Prosody's hosts are not read",
-        "files outside Prosody's host directories are ignored",
-    ),
-    (
-        "Prosody's SQL storage: turn it into files with prosody-migrator",
-        "Prosody's SQL storage: convert it to files with prosody-migrator",
-    ),
-    (
-        "files of the store `{}`, which only Prosody needs",
-        "files of Prosody's internal store `{}`",
-    ),
-    (
-        "files of Prosody's store `{}`, which has no counterpart here",
-        "files of the unsupported Prosody store `{}`",
-    ),
-    (
-        "indexes and temporary files, which only Prosody needs",
-        "Prosody's indexes and temporary files",
-    ),
-    (
-        "stored stanzas that are no messages, such as presence in the archive of a room",
-        "stored stanzas other than messages, such as presence in a room archive",
-    ),
-    (
-        "that everybody sees a public shared group: here only its members do",
-        "public visibility of shared groups (only members see a group)",
-    ),
-    (
-        "`{}` of the members of rooms",
-        "the room member attribute `{}`",
-    ),
-    (
-        "only {} is left out, whose address is not valid (RFC 7622)",
+        import::ADDRESS_SKIPPED,
         "skipped only {} with an invalid address (RFC 7622)",
     ),
     (
-        "its owner is not the bare address of a user or a room",
-        "the owner is not the bare JID of a user or room",
-    ),
-    (
-        "{} has users here, and no rooms",
+        import::NOT_A_ROOM_SERVICE,
         "{} is a user domain in this cluster, not a room service",
     ),
     (
-        "{} has rooms here, and no users",
+        import::NOT_A_USER_DOMAIN,
         "{} is a room service in this cluster, not a user domain",
     ),
     (
-        "only the password is left out, so give the user a new one",
-        "skipped only the password, so set a new one",
-    ),
-    (
-        "only the shared groups are left out",
-        "skipped only the shared groups",
-    ),
-    (
-        "a salt or a key of SCRAM is not Base64",
-        "a SCRAM salt or key is not valid Base64",
-    ),
-    (
-        "a key of SCRAM has not the length of its hash",
-        "a SCRAM key has the wrong length for its hash function",
-    ),
-    (
-        "the salt of SCRAM must have 1 to 256 bytes",
-        "the SCRAM salt must have 1 to 256 bytes",
-    ),
-    (
-        "the iterations of SCRAM must be 1 to 1000000",
-        "the SCRAM iteration count must be 1 to 1000000",
-    ),
-    (
-        "only the setting {} is left out, which this server lacks",
+        import::SETTING_SKIPPED,
         "skipped only the unsupported setting {}",
     ),
     (
-        "its time is in the future: check the clocks, and import again",
+        import::WRONG_STANZA_KIND,
+        "not a <{}/> element in the jabber:client namespace",
+    ),
+];
+
+const PHRASES: &[(&str, &str)] = &[
+    (
+        import::INVALID_OWNER,
+        "the owner is not the bare JID of a user or room",
+    ),
+    (
+        import::PASSWORD_SKIPPED,
+        "skipped only the password, so set a new one",
+    ),
+    (import::GROUPS_SKIPPED, "skipped only the shared groups"),
+    (
+        import::SCRAM_NOT_BASE64,
+        "a SCRAM salt or key is not valid Base64",
+    ),
+    (
+        core_text::SCRAM_KEY_LENGTH,
+        "a SCRAM key has the wrong length for its hash function",
+    ),
+    (
+        core_text::SCRAM_SALT_LENGTH,
+        "the SCRAM salt must have 1 to 256 bytes",
+    ),
+    (
+        core_text::SCRAM_ITERATIONS,
+        "the SCRAM iteration count must be 1 to 1000000",
+    ),
+    (
+        import::FUTURE_TIMESTAMP,
         "the timestamp is in the future: check the clocks, and import again",
     ),
     (
-        "it is older than the days for which the archive keeps messages (`xmpp chat status`)",
+        import::PAST_RETENTION,
         "older than the archive's retention period (see `xmpp chat show`)",
     ),
     (
-        "it is not from an occupant of its room",
+        import::NOT_FROM_OCCUPANT,
         "the sender is not an occupant of the room",
     ),
     (
-        "only a reserved nick is left out, which is not valid or belongs to no member",
+        import::NICKNAME_SKIPPED,
         "skipped only a reserved nickname that is invalid or belongs to no member",
     ),
     (
-        "its XML is not one whole element",
+        import::NOT_ONE_ELEMENT,
         "the XML is not a single complete element",
     ),
     (
-        "a stream may not have its XML",
+        import::RESTRICTED_XML,
         "the XML is not allowed in an XMPP stream",
     ),
     (
-        "it is no <{}/> of jabber:client",
-        "not a <{}/> element in the jabber:client namespace",
-    ),
-    (
-        "its sender or recipient is no address",
+        import::INVALID_STANZA_ADDRESS,
         "the sender or recipient is not a valid address",
     ),
     (
-        "a name or a text has a character that XML may not have",
+        import::INVALID_CHARACTER,
         "a name or text contains a character that is not allowed in XML",
     ),
     (
-        "the preferences of an archive need a default, and may have 1000 valid addresses",
+        core_text::INVALID_ARCHIVE_PREFERENCES,
         "archive preferences require a default and allow at most 1000 valid addresses",
     ),
     (
-        "a user may block 1000 addresses of 128 KiB together",
+        core_text::BLOCKLIST_TOO_LARGE,
         "the blocklist exceeds the maximum of 1000 addresses or 128 KiB",
     ),
     (
-        "a room may have 1000 affiliations of 128 KiB together: remove some, and export again",
+        core_text::TOO_MANY_AFFILIATIONS,
         "the room exceeds the maximum of 1000 affiliations or 128 KiB: remove some, and export again",
     ),
     (
-        "the subject of a room may have 16 KiB",
+        core_text::SUBJECT_TOO_LARGE,
         "the room subject exceeds 16 KiB",
     ),
     (
-        "a node may have 2000 items",
+        core_text::TOO_MANY_ITEMS,
         "the PEP node exceeds the maximum of 2000 items",
     ),
     (
-        "a bookmark, or the metadata of an avatar, may have 16 KiB",
+        core_text::ITEM_TOO_LARGE,
         "the bookmark or avatar metadata exceeds 16 KiB",
     ),
     (
-        "a roster may have 1000 contacts and 128 KiB",
+        core_text::ROSTER_TOO_LARGE,
         "the roster exceeds the maximum of 1000 contacts or 128 KiB",
     ),
     (
-        "a user may be in 16 shared groups",
+        core_text::TOO_MANY_GROUPS,
         "the user is in more than 16 shared groups",
     ),
     (
-        "the name of a user or a group may have 1023 bytes and no control characters, and that of a group must not be empty",
+        core_text::INVALID_GROUP_NAME,
         "user and group names must have at most 1023 bytes and no control characters, and group names must not be empty",
     ),
 ];
 
 #[cfg(test)]
 mod tests {
-    use xmpp_migrate::Notes;
+    use xmpp_migrate::{Notes, RecordKind, Remark};
 
     use super::*;
     use crate::data::report::section;
 
     #[test]
     fn kinds_reasons_and_values_are_translated() {
-        for (key, text) in [
-            ("users", "users"),
-            ("items of PEP", "PEP items"),
+        for (kind, reason, text) in [
             (
-                "the domain a.test was not chosen",
-                "the domain a.test was not selected with --domain",
-            ),
-            (
-                "waiting messages: a.test has rooms here, and no users",
+                RecordKind::OfflineMessages,
+                "a.test has rooms here, and no users",
                 "offline messages: a.test is a room service in this cluster, not a user domain",
             ),
             (
-                "users: only the shared groups are left out: a user may be in 16 shared groups",
+                RecordKind::Users,
+                "only the shared groups are left out: a user may be in 16 shared groups",
                 "users: skipped only the shared groups: the user is in more than 16 shared groups",
             ),
-            ("items of PEP: a new reason", "PEP items: a new reason"),
+            (
+                RecordKind::PepItems,
+                "a new reason",
+                "PEP items: a new reason",
+            ),
         ] {
-            assert_eq!(shown(key), text);
+            let line = Label::from(kind).with_reason(label(reason));
+            assert_eq!(line.text, text);
+            assert!(line.key.ends_with(reason), "{line:?}");
         }
     }
 
@@ -365,17 +211,17 @@ mod tests {
         let pod = Platform::Kubernetes {
             cluster: "chat".to_owned(),
         };
-        let key = "items of PEP: PEP is switched off here: `xmpp chat enable`, and import again";
+        let key = "PEP is switched off here: `xmpp chat enable`, and import again";
         assert_eq!(
-            shown_on(&pod, key),
-            "PEP items: PEP is disabled: change spec.chat in XmppCluster chat, and import again"
+            text_on(&pod, key),
+            "PEP is disabled: change spec.chat in XmppCluster chat, and import again"
         );
     }
 
     #[test]
     fn json_keeps_the_released_keys() {
         let mut notes = Notes::default();
-        notes.add("times of the last activity", "ann");
+        notes.add(Remark::LastActivity, "ann");
         assert_eq!(
             section("Skipped", &notes),
             "\nSkipped:\n         1  last activity timestamps (ann)\n"

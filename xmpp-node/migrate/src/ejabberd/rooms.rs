@@ -5,9 +5,9 @@ use xmpp_node_api::admin::transfer::{RecordData, RoomData};
 use xmpp_node_api::admin::{AffiliationName, RoleName, RoomSettings, Secret};
 
 use super::jid;
-use crate::Error;
 use crate::erlang::Term;
 use crate::piece::{self, Collector};
+use crate::{Error, Remark};
 
 const MUTED: &str = "muted users who can speak again, because rooms do not store roles: ban them, or make the room moderated and \
      remove their membership";
@@ -91,7 +91,7 @@ pub(super) fn read(owner: &str, options: &Term, out: &mut Collector) -> Result<(
             }
         };
         if !is_usual {
-            out.leave_out(&piece::room_setting(name), owner);
+            out.leave_out(Remark::RoomSetting(name), owner);
         }
     }
     out.data(owner, RecordData::Room(room.into()))?;

@@ -8,9 +8,8 @@ use crate::erlang::Term;
 use crate::piece::{Piece, domain_of, micros};
 use crate::tables::Row;
 use crate::xml::{CLIENT, Element};
-use crate::{Error, keys};
+use crate::{Error, Remark, keys};
 
-const DAMAGED: &str = "stored messages whose XML is damaged";
 const ONLY_BODY: &str =
     "extensions of archived messages whose compressed XML is damaged (the body is imported)";
 
@@ -220,7 +219,7 @@ impl Rows<'_> {
     fn waiting(&mut self, row: &Row<'_>) -> Result<(), Error> {
         let owner = self.owner(row)?;
         let Ok(message) = Element::parse(row.text("xml")?) else {
-            self.out.leave_out(DAMAGED, &owner);
+            self.out.leave_out(Remark::MalformedMessage, &owner);
             return Ok(());
         };
         let time = row
@@ -262,7 +261,7 @@ impl Rows<'_> {
                     .add_at(&owner, time, Piece::Archived(id.to_owned(), message.xml()))
             }
             None => {
-                self.out.leave_out(DAMAGED, &owner);
+                self.out.leave_out(Remark::MalformedMessage, &owner);
                 Ok(())
             }
         }

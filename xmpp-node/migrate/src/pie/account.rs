@@ -4,7 +4,7 @@ use xmpp_node_api::admin::transfer::UserData;
 
 use crate::piece::{Collector, Piece};
 use crate::xml::Element;
-use crate::{Error, keys};
+use crate::{Error, Remark, keys};
 
 const PROSODY: &str = "http://prosody.im/protocol/extended-xep0227";
 const TIGASE: &str = "tigase:xep-0227:user:0";
@@ -57,7 +57,7 @@ fn is_disabled(owner: &str, user: &Element, out: &mut Collector) -> bool {
             (Some(_), "disabled") => is_disabled |= value != "false",
             (Some(TIGASE), "status") => is_disabled |= !TIGASE_ACTIVE.contains(&value.as_str()),
             (Some(PROSODY), _) => {}
-            _ => out.leave_out(&format!("the unknown attribute `{local}` of users"), owner),
+            _ => out.leave_out(Remark::UnknownUserAttribute(local), owner),
         }
     }
     is_disabled

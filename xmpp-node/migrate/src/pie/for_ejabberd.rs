@@ -8,7 +8,7 @@ use base64::prelude::BASE64_STANDARD;
 use xmpp_node_api::admin::Secret;
 use xmpp_node_api::admin::transfer::{RecordData, ScramKeys, UserData};
 
-use crate::Notes;
+use crate::{Label, Notes, RecordKind};
 
 const LOCKED: &str = "users who are disabled or have no password get credentials that match no password: set one with \
      `ejabberdctl change_password`";
@@ -17,27 +17,27 @@ const ONLY_SHA_256: &str = "users have only SCRAM-SHA-256 credentials, which eja
 /// Changes a record of a user, or of a room if `is_room`, and reports what ejabberd will lack.
 /// Returns whether the writer needs it.
 pub(super) fn adapt(owner: &str, is_room: bool, data: &mut RecordData, notes: &mut Notes) -> bool {
-    let mut skip = |kind: &str, count: usize| {
-        let reason = format!("{kind}: not supported by ejabberd's importer");
-        (0..count).for_each(|_| notes.add(&reason, owner));
+    let mut skip = |kind: Label, count: usize| {
+        let reason = kind.with_reason("not supported by ejabberd's importer");
+        (0..count).for_each(|_| notes.add(reason.clone(), owner));
     };
     match data {
-        RecordData::Room(_) => skip("rooms", 1),
-        RecordData::Archive(all) => skip("archived messages", all.len()),
-        RecordData::ArchivePreferences(_) => skip("preferences of archives", 1),
+        RecordData::Room(_) => skip(RecordKind::Rooms.into(), 1),
+        RecordData::Archive(all) => skip(RecordKind::ArchivedMessages.into(), all.len()),
+        RecordData::ArchivePreferences(_) => skip(RecordKind::ArchivePreferences.into(), 1),
         // The writer takes the photo of the vCard from them.
         RecordData::Node(node) => {
-            skip("items of PEP", node.items.len());
+            skip(RecordKind::PepItems.into(), node.items.len());
             return true;
         }
         RecordData::User(user) => {
-            skip("shared group memberships", user.groups.len());
+            skip("shared group memberships".into(), user.groups.len());
             *user = account(owner, user, notes);
             return true;
         }
         RecordData::Contacts(all) => {
             let pending = all.iter().filter(|it| it.pending_out).count();
-            skip("outgoing subscription requests", pending);
+            skip("outgoing subscription requests".into(), pending);
             return true;
         }
         RecordData::Blocked(_)

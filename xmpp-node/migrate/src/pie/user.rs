@@ -8,7 +8,7 @@ use super::{DRAFT, EXTENSION, PIE, PRIVACY, PRIVATE, PUBSUB_OWNER, ROSTER, Reade
 use crate::input::utf8;
 use crate::piece::{self, Collector, Piece, domain_of};
 use crate::xml::{CLIENT, Element, MAM};
-use crate::{Error, keys};
+use crate::{Error, Remark, keys};
 
 const TIGASE_PLAIN: &str = "tigase:xep-0227:sasl:0#plain";
 
@@ -117,13 +117,8 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
 }
 
 pub(super) fn unknown(owner: &str, element: &Element, out: &mut Collector) {
-    out.leave_out(
-        &format!(
-            "elements <{} xmlns='{}'/>, which are not known here",
-            element.name, element.namespace
-        ),
-        owner,
-    );
+    let tag = format!("{} xmlns='{}'", element.name, element.namespace);
+    out.leave_out(Remark::UnknownElement(&tag), owner);
 }
 
 fn contact(item: &Element) -> Result<Contact, Error> {
@@ -192,7 +187,7 @@ fn node(owner: &str, part: &Element, out: &mut Collector) -> Result<(), Error> {
                     .or_else(|| it.attribute("subscribed"))
                 {
                     Some("subscribed") => node.subscribers.push(it.required("jid")?.to_owned()),
-                    _ => out.leave_out("subscriptions to PEP that were not approved", owner),
+                    _ => out.leave_out(Remark::UnapprovedSubscription, owner),
                 }
             }
         }
@@ -209,7 +204,7 @@ pub(super) fn item(
     out: &mut Collector,
 ) -> Result<(), Error> {
     if reader.inner_child()?.is_none() {
-        out.leave_out("items of PEP without a payload", owner);
+        out.leave_out(Remark::EmptyPepItem, owner);
         return Ok(());
     }
     let payload = reader.verbatim()?.payload();

@@ -13,8 +13,8 @@ use super::{
     ARCHIVE, EXTENSION, FORWARD, PIE, PRIVACY, PRIVATE, PUBSUB, PUBSUB_OWNER, ROSTER, SCRAM,
     for_ejabberd, photo,
 };
-use crate::Notes;
 use crate::xml::{CLIENT, DELAY, Element, MAM, Verbatim};
+use crate::{Label, Notes, RecordKind, Remark};
 
 const FORMS: &str = "jabber:x:data";
 
@@ -180,39 +180,40 @@ impl<W: Write> Writer<W> {
     /// Adds the declarations that the texts of a record need in a document, and removes the texts
     /// that would make it malformed. Returns whether anything is left.
     fn check(&mut self, owner: &str, data: &mut RecordData) -> bool {
-        let mut keeps = |kind: &str, name: &dyn Display, text: &mut String| {
+        let mut keeps = |kind: Label, name: &dyn Display, text: &mut String| {
             let checked = Verbatim::parse(text).map(|it| *text = it.text);
             if checked.is_err() {
-                let reason = format!("{kind}: the XML is not well-formed");
+                let reason = kind.with_reason("the XML is not well-formed");
                 self.left_out
-                    .add(&reason, format!("{owner} {name}").trim_end());
+                    .add(reason, format!("{owner} {name}").trim_end());
             }
             checked.is_ok()
         };
         match data {
             RecordData::User(_) | RecordData::Room(_) | RecordData::Blocked(_) => {}
-            RecordData::Vcard(text) => return keeps("vCards", &"", text),
+            RecordData::Vcard(text) => return keeps(RecordKind::Vcards.into(), &"", text),
             RecordData::ArchivePreferences(text) => {
-                return keeps("preferences of archives", &"", text);
+                return keeps(RecordKind::ArchivePreferences.into(), &"", text);
             }
-            RecordData::Private(text) => return keeps("elements of private storage", &"", text),
-            RecordData::Archive(all) => {
-                all.retain_mut(|it| keeps("archived messages", &it.id, &mut it.stanza))
-            }
-            RecordData::Waiting(all) => {
-                all.retain_mut(|it| keeps("waiting messages", &it.time, &mut it.stanza))
-            }
+            RecordData::Private(text) => return keeps(RecordKind::PrivateXml.into(), &"", text),
+            RecordData::Archive(all) => all.retain_mut(|it| {
+                keeps(RecordKind::ArchivedMessages.into(), &it.id, &mut it.stanza)
+            }),
+            RecordData::Waiting(all) => all.retain_mut(|it| {
+                keeps(RecordKind::OfflineMessages.into(), &it.time, &mut it.stanza)
+            }),
             RecordData::Node(node) => node.items.retain_mut(|it| {
                 keeps(
-                    "items of PEP",
+                    RecordKind::PepItems.into(),
                     &format_args!("{} {}", node.name, it.id),
                     &mut it.payload,
                 )
             }),
             RecordData::Contacts(all) => {
                 for it in all {
-                    it.request
-                        .take_if(|text| !keeps("texts of subscription requests", &it.jid, text));
+                    it.request.take_if(|text| {
+                        !keeps(Remark::SubscriptionRequestText.into(), &it.jid, text)
+                    });
                 }
             }
         }

@@ -1,9 +1,9 @@
 //! Reads the file of Prosody's shared roster groups (`groups_file`): a line `[GROUP]`, and then a
 //! line `JID` or `JID=NAME` for each member.
 
-use crate::Error;
 use crate::input::{Input, utf8};
 use crate::piece::{Collector, Piece, SharedGroup};
+use crate::{Error, Remark};
 
 pub(crate) fn read(input: &mut Input, out: &mut Collector) -> Result<(), Error> {
     let mut group = String::new();
@@ -13,10 +13,7 @@ pub(crate) fn read(input: &mut Input, out: &mut Collector) -> Result<(), Error> 
         if let Some(name) = line.strip_prefix('[').and_then(|it| it.strip_suffix(']')) {
             group = name.trim_start_matches('+').to_owned();
             if name.starts_with('+') {
-                out.remarks.left_out.add(
-                    "that everybody sees a public shared group: here only its members do",
-                    &group,
-                );
+                out.remarks.left_out.add(Remark::PublicGroup, &group);
             }
             out.groups.insert(
                 group.clone(),

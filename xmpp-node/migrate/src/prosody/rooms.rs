@@ -3,9 +3,9 @@
 use xmpp_node_api::admin::transfer::{RecordData, RoomData};
 use xmpp_node_api::admin::{AffiliationName, RoleName, RoomSettings, Secret};
 
-use crate::Error;
 use crate::lua::Value;
-use crate::piece::{self, Collector, NOT_PERSISTENT};
+use crate::piece::{self, Collector};
+use crate::{Error, Remark};
 
 /// The settings that are taken, and those that mean nothing to people.
 const KNOWN: [&str; 21] = [
@@ -35,7 +35,7 @@ const KNOWN: [&str; 21] = [
 pub(super) fn read(owner: &str, stored: &Value, out: &mut Collector) -> Result<(), Error> {
     let data = stored.get("_data");
     if !data.get("persistent").is_true() || data.get("destroyed").is_true() {
-        out.leave_out(NOT_PERSISTENT, owner);
+        out.leave_out(Remark::TemporaryRoom, owner);
         return Ok(());
     }
     let mut room = RoomData {
@@ -62,7 +62,7 @@ pub(super) fn read(owner: &str, stored: &Value, out: &mut Collector) -> Result<(
                     let reasons = room.ban_reasons.get_or_insert_default();
                     reasons.insert(jid.to_owned(), value.lossy());
                 }
-                _ => out.leave_out(&format!("`{key}` of the members of rooms"), owner),
+                _ => out.leave_out(Remark::MemberAttribute(key), owner),
             }
         }
     }
@@ -72,7 +72,7 @@ pub(super) fn read(owner: &str, stored: &Value, out: &mut Collector) -> Result<(
             _ => KNOWN.contains(&key) || !value.is_true(),
         };
         if !is_usual {
-            out.leave_out(&piece::room_setting(key), owner);
+            out.leave_out(Remark::RoomSetting(key), owner);
         }
     }
     out.data(owner, RecordData::Room(room.into()))

@@ -4,6 +4,7 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::transfer::Message;
 use xmpp_core::stanza::Kind;
 use xmpp_node_api::admin::transfer as api;
+use xmpp_node_api::wire_text::import as reasons;
 
 use super::{Converter, WINDOW, xml};
 
@@ -38,17 +39,14 @@ impl Converter {
         let time = given.time.unix_ms();
         let now = self.now.unix_ms();
         if time > now {
-            return Err("its time is in the future: check the clocks, and import again".to_owned());
+            return Err(reasons::FUTURE_TIMESTAMP.to_owned());
         }
         if self
             .archive
             .days
             .is_some_and(|days| time + u64::from(days) * DAY < now)
         {
-            return Err(
-                "it is older than the days for which the archive keeps messages (`xmpp chat status`)"
-                    .to_owned(),
-            );
+            return Err(reasons::PAST_RETENTION.to_owned());
         }
         if !(1..=ID_BYTES).contains(&given.id.len()) {
             return Err("its id must have 1 to 256 bytes".to_owned());
@@ -57,7 +55,7 @@ impl Converter {
         let mut stanza = xml::stanza(&*self.parse, &given.stanza, Kind::Message, owner.domain())?;
         let from = stanza.from.get_or_insert_with(|| owner.clone());
         if is_room && from.bare_str() != owner.as_str() {
-            return Err("it is not from an occupant of its room".to_owned());
+            return Err(reasons::NOT_FROM_OCCUPANT.to_owned());
         }
         stanza.to = if is_room {
             None

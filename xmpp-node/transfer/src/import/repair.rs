@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use xmpp_core::jid::{Jid, MAX_PART_BYTES};
 use xmpp_core::modules::transfer::{Part, PepNode};
 use xmpp_node_api::admin::transfer::{self as api, RecordData};
+use xmpp_node_api::wire_text::import as reasons;
 
 use super::Omissions;
 use super::xml::{self, Parse};
@@ -21,7 +22,7 @@ const ACCESS: &str = "pubsub#access_model";
 
 pub(super) fn record(data: &mut RecordData, omissions: &mut Omissions<'_>) {
     let parse = omissions.parse;
-    let mut skipped = |what: &str| omissions.note(None, format!("only {what}"));
+    let mut skipped = |what: &str| omissions.note(None, format!("{}{what}", reasons::ONLY));
     match data {
         RecordData::Room(room) => {
             let settings = &mut room.settings;

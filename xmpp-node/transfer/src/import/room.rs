@@ -5,6 +5,7 @@ use xmpp_core::modules::muc;
 use xmpp_core::modules::transfer::RoomData;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AffiliationName, RoomSettings, Secret, transfer as api};
+use xmpp_node_api::wire_text::import as reasons;
 
 use super::{Omissions, xml};
 use crate::rooms;
@@ -40,11 +41,7 @@ pub(super) fn convert(
             .zip(nick(text))
         {
             Some((jid, nick)) => drop(room.nicks.insert(jid.bare_str().to_owned(), nick)),
-            None => omissions.note(
-                None,
-                "only a reserved nick is left out, which is not valid or belongs to no member"
-                    .to_owned(),
-            ),
+            None => omissions.note(None, reasons::NICKNAME_SKIPPED.to_owned()),
         }
     }
     Ok(room)
@@ -71,7 +68,7 @@ pub(super) fn extras(
     };
 
     if level < Level::ROOM_ARCHIVE_SWITCH && extras != muc::RoomExtras::default() {
-        let reason = "only the archive switch and the ban reasons were skipped: they require cluster level 7";
+        let reason = reasons::ROOM_EXTRAS_SKIPPED;
         omissions.note(None, reason.to_owned());
         return muc::RoomExtras::default();
     }

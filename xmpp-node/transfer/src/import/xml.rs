@@ -6,6 +6,7 @@ use xmpp_core::jid::{Jid, JidError};
 use xmpp_core::ns;
 use xmpp_core::stanza::{Kind, Stanza};
 use xmpp_core::xml::stream_header;
+use xmpp_node_api::wire_text::import as reasons;
 
 use super::repair;
 
@@ -25,8 +26,8 @@ pub(super) fn element(text: &str) -> Result<Element, String> {
     }
     match framer.next_frame().and_then(|_| framer.next_frame()) {
         Ok(Some(Frame::Element(element))) if framer.is_empty() => Ok(element),
-        Ok(_) => Err("its XML is not one whole element".to_owned()),
-        Err(error) => Err(format!("a stream may not have its XML: {error}")),
+        Ok(_) => Err(reasons::NOT_ONE_ELEMENT.to_owned()),
+        Err(error) => Err(format!("{}: {error}", reasons::RESTRICTED_XML)),
     }
 }
 
@@ -54,7 +55,7 @@ pub(super) fn stanza(
         .flatten();
     let mut stanza = parsed
         .filter(|it| it.kind == kind)
-        .ok_or_else(|| format!("it is no <{kind}/> of jabber:client"))?;
+        .ok_or_else(|| reasons::WRONG_STANZA_KIND.fill(kind))?;
     for (name, jid, fault) in [
         ("from", &mut stanza.from, &mut stanza.from_fault),
         ("to", &mut stanza.to, &mut stanza.to_fault),
@@ -64,7 +65,7 @@ pub(super) fn stanza(
         };
         let read = parse(&text).or_else(|fault| {
             repair::address(parse, &text)
-                .ok_or_else(|| format!("its sender or recipient is no address: {fault}"))
+                .ok_or_else(|| format!("{}: {fault}", reasons::INVALID_STANZA_ADDRESS))
         });
         (*jid, *fault) = (Some(read?), None);
     }
@@ -76,7 +77,7 @@ pub(super) fn text(text: &str) -> Result<(), String> {
     if text.chars().all(allows) {
         Ok(())
     } else {
-        Err("a name or a text has a character that XML may not have".to_owned())
+        Err(reasons::INVALID_CHARACTER.to_owned())
     }
 }
 
