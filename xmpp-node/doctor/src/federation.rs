@@ -8,7 +8,7 @@ use xmpp_node_api::status::{
 use xmpp_node_api::time::Timestamp;
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::plugin;
 
@@ -63,7 +63,7 @@ fn ports(node: &str, status: &FederationStatus) -> Option<Finding> {
         Finding::new(
             Code::FederationPortClosed,
             Severity::Fault,
-            format!("node {node}"),
+            node_object(node),
             what,
         )
         .with_evidence(closed)

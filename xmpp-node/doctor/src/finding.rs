@@ -28,6 +28,11 @@ pub struct Finding<F = Fix> {
     pub since: Option<Timestamp>,
 }
 
+/// The object of a finding about the node with this name or address.
+pub(crate) fn node_object(name: &str) -> String {
+    format!("node {name}")
+}
+
 impl Finding {
     /// Creates a finding without evidence or fix.
     pub(crate) fn new(

@@ -21,9 +21,10 @@ mod webhooks;
 
 use xmpp_node_api::status::{LinkCause, NodeStatus, PeerStatus};
 use xmpp_node_api::time::Timestamp;
+use xmpp_node_api::wire_text;
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::lifetime::Lifetime;
 use crate::steps::{PLAN, replace_volume, rescue_pod};
@@ -115,7 +116,7 @@ fn ledger(status: &NodeStatus) -> Option<Finding> {
             "{} accepted stanzas are unaccounted for, which is a bug in the server",
             ledger.unaccounted
         ),
-        object: format!("node {}", status.name),
+        object: node_object(&status.name),
         evidence: vec![format!(
             "accepted {}, applied index {}",
             ledger.accepted, status.applied
@@ -138,7 +139,7 @@ fn unreachable(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         code: Code::MemberUnreachable.text().to_owned(),
         severity: without_link(peer.leader),
         what: format!("{} is unreachable from {}", peer.name, status.name),
-        object: format!("node {}", peer.name),
+        object: node_object(&peer.name),
         evidence: vec![format!(
             "no connection with {} since {}{}",
             peer.address,
@@ -236,7 +237,7 @@ fn certified_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
     let to = &peer.name;
     let from = &status.name;
     let failure = peer.failure.as_ref();
-    let bundle = failure.and_then(|failure| failure.reason.rsplit_once(" is not in "));
+    let bundle = failure.and_then(|failure| failure.reason.rsplit_once(wire_text::NOT_IN_BUNDLE));
     let on_kubernetes = format!(
         "compare the clocks of the Kubernetes nodes of {from} and {to} (`date -u`), and check that \
          the operator is running, because it issues the members' certificates"

@@ -13,6 +13,10 @@ pub const NO_COMMIT: &str =
 pub const NO_PROGRESS: &str = "the leader does not take its commands";
 /// A write to the node's log is hung.
 pub const DISK_HANGS: &str = "its disk does not finish a sync";
+/// The node is shutting down.
+pub const DRAINING: &str = "the node drains";
+/// The node has neither created nor joined a cluster.
+pub const NO_CLUSTER: &str = "the node belongs to no cluster yet";
 
 /// A reason in plain words. The values above are part of the API, so they cannot be reworded.
 #[must_use]
@@ -22,8 +26,8 @@ pub fn explained(reason: &str) -> &str {
         NO_PROGRESS => "the leader is not processing this member's writes",
         DISK_HANGS => "its disk is stalled",
         super::OUTDATED => "its data directory is an outdated copy",
-        "the node drains" => "the node is draining",
-        "the node belongs to no cluster yet" => "the node is not in a cluster yet",
+        DRAINING => "the node is draining",
+        NO_CLUSTER => "the node is not in a cluster yet",
         other => other,
     }
 }

@@ -8,6 +8,7 @@ use callbridge::status::HumanDuration;
 use callbridge::{Counters, State, Status};
 use maud::{Markup, html};
 use tracing::Level;
+use xmpp_core::error::StreamCondition;
 use xmpp_web::log::{Filter, ring};
 use xmpp_web::logs::table;
 use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};
@@ -217,15 +218,15 @@ fn found(view: &View) -> Vec<Problem> {
 }
 
 fn fix(failure: &Failure, summary: &BridgeSummary) -> String {
-    match failure.reason() {
-        "DNS error" => match &summary.servers {
+    match failure {
+        Failure::Discovery(_) => match &summary.servers {
             Err(owner) => format!("publish SRV records at {owner}, and an A or AAAA record for each target"),
             Ok(_) => "check that each server's host name has an A or AAAA record".to_owned(),
         },
-        "authentication failure" => format!("enter the shared secret that `xmpp callbridge list --reveal` shows for {} on any server", summary.jid),
-        "TLS error" => "check that the server's certificate is signed by the trusted CA and is valid for the domain".to_owned(),
-        "name in use" => format!("stop the other program that is connected as {}", summary.jid),
-        "unusable CA file" | "unusable certificate file" | "unusable secret file" => "check that the file exists and is readable".to_owned(),
+        Failure::Authentication | Failure::Stream(StreamCondition::NotAuthorized) => format!("enter the shared secret that `xmpp callbridge list --reveal` shows for {} on any server", summary.jid),
+        Failure::Tls(_) => "check that the server's certificate is signed by the trusted CA and is valid for the domain".to_owned(),
+        Failure::Stream(StreamCondition::Conflict) => format!("stop the other program that is connected as {}", summary.jid),
+        Failure::TrustedCa(_) | Failure::OwnCertificate(_) | Failure::SecretFile(_) => "check that the file exists and is readable".to_owned(),
         _ => "check that the server is running and that its component port is reachable from this machine".to_owned(),
     }
 }

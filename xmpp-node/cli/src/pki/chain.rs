@@ -20,7 +20,7 @@ use serde::Serialize;
 use xmpp_node_api::time::Timestamp;
 
 use self::entry::ChainEntry;
-use super::facts::CertificateFacts;
+use super::facts::{CertificateFacts, Validity};
 use xmpp_node::tls::{is_valid_for, provider};
 
 /// The result of the check.
@@ -255,16 +255,16 @@ impl Findings {
             not_after,
             ..
         } = entry.facts;
-        match entry.facts.state(now) {
-            "expired" => self.fault(
+        match entry.facts.validity(now) {
+            Validity::Expired => self.fault(
                 format!("{} expired at {not_after}", entry.title()),
                 "renew the certificate, and replace it in its file",
             ),
-            "not valid yet" => self.fault(
+            Validity::NotYetValid => self.fault(
                 format!("{} is not valid before {not_before}", entry.title()),
                 "check the clock, or wait until the certificate is valid",
             ),
-            _ => {}
+            Validity::Valid => {}
         }
     }
 

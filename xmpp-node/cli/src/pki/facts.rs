@@ -76,13 +76,20 @@ impl CertificateFacts {
     }
 
     /// Whether it is valid, not yet valid, or expired.
-    pub(super) fn state(&self, now: Timestamp) -> &'static str {
+    pub(super) fn validity(&self, now: Timestamp) -> Validity {
         match now {
-            _ if now < self.not_before => "not valid yet",
-            _ if now > self.not_after => "expired",
-            _ => "valid",
+            _ if now < self.not_before => Validity::NotYetValid,
+            _ if now > self.not_after => Validity::Expired,
+            _ => Validity::Valid,
         }
     }
+}
+
+/// How a time relates to the validity period of a certificate.
+pub(super) enum Validity {
+    NotYetValid,
+    Valid,
+    Expired,
 }
 
 impl RequestFacts {

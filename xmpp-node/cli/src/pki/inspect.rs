@@ -7,7 +7,7 @@ use clap::Args;
 use serde::Serialize;
 use xmpp_node_api::time::Timestamp;
 
-use super::facts::{CertificateFacts, KeyFacts, RequestFacts};
+use super::facts::{CertificateFacts, KeyFacts, RequestFacts, Validity};
 use super::files::{Contents, Dir, Kind};
 use crate::{Answer, Failure, Output};
 
@@ -72,7 +72,11 @@ fn render(found: &Inspected, now: Timestamp) -> String {
         line("Serial", &one.serial);
         let from = one.not_before;
         let to = one.not_after;
-        let state = one.state(now);
+        let state = match one.validity(now) {
+            Validity::NotYetValid => "not valid yet",
+            Validity::Valid => "valid",
+            Validity::Expired => "expired",
+        };
         line("Valid", &format_args!("{from} to {to} ({state})"));
         line("Key", &one.key);
         line("Key SHA-256", &one.key_sha256);

@@ -6,7 +6,7 @@ use xmpp_node_api::time::Timestamp;
 
 use crate::code::Code;
 use crate::facts::{Facts, Node};
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 
 /// The largest accepted difference. Clocks with NTP differ by milliseconds.
@@ -50,7 +50,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
         .iter()
         .filter_map(|clock| {
             let skew = clock.skew(median_offset)?;
-            let object = format!("node {}", clock.name);
+            let object = node_object(clock.name);
             Some(finding(&object, clock.name, skew, by, &clocks))
         })
         .collect();
@@ -101,7 +101,7 @@ fn rejected_nodes(facts: &Facts) -> Vec<Finding> {
         let member = members.find(|peer| peer.address.host() == host);
         let name = member.map_or(host, |peer| &peer.name);
         let reason = node.said.as_ref().err().cloned();
-        finding(&format!("node {name}"), name).with_evidence(reason)
+        finding(&node_object(name), name).with_evidence(reason)
     };
     rejected_nodes.iter().map(of_node).collect()
 }

@@ -11,7 +11,7 @@ use xmpp_node_api::status::{LinkCause, MemberRole, NodeId, NodeRole, NodeStatus,
 use self::differences::differences;
 use crate::code::Code;
 use crate::facts::Facts;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::setup::add_host;
 use crate::status::{reached_again, reason, without_link};
@@ -126,7 +126,7 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
             }
             false => {
                 let what = format!("{to} is unreachable from the other members");
-                let object = format!("node {to}");
+                let object = node_object(to);
                 let finding =
                     Finding::new(Code::MemberUnreachable, Severity::Warning, object, what);
                 finding.with_fix(reached_again(peer, status))
@@ -141,7 +141,7 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
 
 /// Finds two members with the same name or address, of which one is stale.
 fn duplicates(status: &NodeStatus) -> Vec<Finding> {
-    let mut seen: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    let mut seen: BTreeMap<(String, String), Vec<String>> = BTreeMap::new();
     let own = (&status.name, &status.address, status.id);
     let peers = status
         .peers
@@ -149,15 +149,16 @@ fn duplicates(status: &NodeStatus) -> Vec<Finding> {
         .map(|peer| (&peer.name, &peer.address, peer.id));
     for (name, address, id) in peers.chain([own]) {
         let line = format!("{name}, id {id}, at {address}");
-        for key in [format!("name {name}"), format!("address {address}")] {
+        let by_name = (format!("name {name}"), node_object(name));
+        let by_address = (format!("address {address}"), format!("address {address}"));
+        for key in [by_name, by_address] {
             seen.entry(key).or_default().push(line.clone());
         }
     }
     let twice = seen.into_iter().filter(|(_, members)| members.len() > 1);
     twice
-        .map(|(key, members)| {
-            let what = format!("two members have the {key}");
-            let object = key.replace("name ", "node ");
+        .map(|((shared, object), members)| {
+            let what = format!("two members have the {shared}");
             let finding = Finding::new(Code::DuplicateMember, Severity::Fault, object, what);
             finding.with_evidence(members).with_fix(Fix::either(
                 "give each node a unique name and peer.advertise; to remove an obsolete member, \
@@ -185,7 +186,7 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
                 let finding = Finding::new(
                     Code::LearnerIdle,
                     Severity::Warning,
-                    format!("node {name}"),
+                    node_object(name),
                     what,
                 );
                 return finding
@@ -202,7 +203,7 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
                 "{name} has been receiving the Raft log since {} and has not caught up",
                 peer.since.shown()
             );
-            let object = format!("node {name}");
+            let object = node_object(name);
             let finding = Finding::new(Code::LearnerBehind, Severity::Warning, object, what);
             finding
                 .with_evidence_line(format!(
@@ -264,7 +265,7 @@ fn outsiders(all: &[&NodeStatus]) -> Vec<Finding> {
                 None => "it was removed, or never joined",
             };
             let what = format!("{name} is running but is not a member of the cluster: {how}");
-            let object = format!("node {name}");
+            let object = node_object(name);
             let finding = Finding::new(Code::NotAMember, Severity::Warning, object, what);
             let mut lines = vec![format!(
                 "{name}: id {}, state {}",

@@ -7,7 +7,7 @@ use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
 use crate::facts::{Facts, Found, Host, Lookup};
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::observe::targets;
 
@@ -115,7 +115,7 @@ fn unchecked(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             ),
             USE_SERVICES,
         );
-        Finding::new(Code::FloatingUnchecked, Severity::Warning, format!("node {name}"), what)
+        Finding::new(Code::FloatingUnchecked, Severity::Warning, node_object(name), what)
             .with_evidence_line("the node has had no health check for 5 s")
             .with_fix(fix)
     })

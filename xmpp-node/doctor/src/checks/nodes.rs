@@ -4,10 +4,11 @@
 //! valid ones expired.
 
 use xmpp_node_api::status::NodeRole;
+use xmpp_node_api::wire_text;
 
 use crate::code::Code;
 use crate::facts::Facts;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::status;
 
 use super::clocks;
@@ -32,11 +33,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
                 .any(|other| other.role != NodeRole::Uninitialized);
         let said = said.filter(|it| !alone || it.code != Code::NotReady.text());
         // A node that was asked speaks for itself.
-        let asked = |object: &str| {
-            facts
-                .statuses()
-                .any(|it| object.strip_prefix("node ") == Some(&it.name))
-        };
+        let asked = |object: &str| facts.statuses().any(|it| object == node_object(&it.name));
         let said = said.filter(|it| it.code != Code::MemberNotReady.text() || !asked(&it.object));
         for mut finding in said.chain(status::expiry(known, clocks::now(facts))) {
             if several {
@@ -64,7 +61,7 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
             let at = &node.at;
             if node.named {
                 let what = format!("the node at {at} does not answer");
-                let object = format!("node {at}");
+                let object = node_object(at);
                 let finding = Finding::new(Code::NodeUnreachable, Severity::Fault, object, what);
                 let fix = match reason.contains("Permission denied") {
                     true => Fix::either(
@@ -73,7 +70,7 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
                         "only root and the user that runs the node can access the admin socket, so \
                          run the command in the container xmpp-node",
                     ),
-                    false if reason.contains("the node is halted") => Fix::new(
+                    false if reason.contains(wire_text::NODE_HALTED) => Fix::new(
                         "on one halted member, run `xmpp cluster skip` with the step shown in the \
                          error",
                     ),
@@ -97,7 +94,7 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
                 "{} was not queried directly: its status is reported by peers",
                 member.name
             );
-            let object = format!("node {}", member.name);
+            let object = node_object(&member.name);
             let finding = Finding::new(Code::NotAsked, Severity::Notice, object, what);
             // `xmpp init` and `xmpp join` open no admin port.
             let mut served = facts.statuses().filter_map(|it| it.serves.as_ref());

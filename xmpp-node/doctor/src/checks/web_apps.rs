@@ -5,7 +5,7 @@ use xmpp_node_api::status::{LimitUsage, NodeStatus, WebAppStatus};
 
 use crate::code::Code;
 use crate::facts::{Facts, Relay};
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::{ANY_POD, PLAN, command, plugin};
 
@@ -74,7 +74,7 @@ fn missing_client((status, offer): &(&NodeStatus, &WebAppStatus)) -> Option<Find
     let finding = Finding::new(
         Code::WebClientMissing,
         Severity::Warning,
-        format!("node {}", status.name),
+        node_object(&status.name),
         "the web client is enabled, but not installed",
     );
     let finding = finding.with_evidence_line("browsers get status 503 for /chat/ from this node");

@@ -5,7 +5,7 @@ use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::lifetime::Lifetime;
 
@@ -20,7 +20,7 @@ pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
         .collect();
     if !acme.port_errors.is_empty() {
         let what = "the node cannot answer ACME challenges, so validations that reach it fail";
-        let object = format!("node {}", status.name);
+        let object = node_object(&status.name);
         let finding = Finding::new(Code::AcmePortClosed, Severity::Warning, object, what);
         found.push(
             finding

@@ -4,7 +4,7 @@ use xmpp_node_api::status::{Capacity, NodeStatus, Pressure, Resource};
 use xmpp_node_client::text::capacity_text;
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::plugin;
 
@@ -18,7 +18,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
     let (code, object, subject, effect, fix) = match capacity.resource {
         Resource::Disk => (
             Code::DiskNearlyFull,
-            format!("node {node}"),
+            node_object(node),
             format!("the disk of {node}"),
             "the store stops writing when only the reserved space is left; if the disk fills up \
              completely, the node exits",
@@ -31,7 +31,7 @@ fn finding(node: &str, capacity: &Capacity) -> Option<Finding> {
         ),
         Resource::StoreDisk => (
             Code::StoreDiskNearlyFull,
-            format!("node {node}"),
+            node_object(node),
             format!("the store disk of {node}"),
             "the store stops writing when only the reserved space is left",
             Fix::either(

@@ -3,7 +3,7 @@
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::replace_volume;
 
@@ -21,12 +21,7 @@ fn hanging(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let own = status.health().hanging().map(|it| (&status.name, it));
     own.into_iter().chain(peers).map(|(name, pending)| {
         let what = format!("the disk of {name} is stalled, so {name} is treated as unavailable");
-        let finding = Finding::new(
-            Code::DiskHangs,
-            Severity::Fault,
-            format!("node {name}"),
-            what,
-        );
+        let finding = Finding::new(Code::DiskHangs, Severity::Fault, node_object(name), what);
         finding.with_evidence_line(pending.to_string()).with_fix(
             Fix::new("keep all other members running")
                 .then(Fix::either(
@@ -58,7 +53,7 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
     let finding = Finding::new(
         Code::SlowDisk,
         Severity::Warning,
-        format!("node {}", status.name),
+        node_object(&status.name),
         format!(
             "disk syncs on {} take longer than the heartbeat interval, which can cause unnecessary \
              elections",

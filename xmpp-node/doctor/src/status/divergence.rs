@@ -4,7 +4,7 @@
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::{command, rescue_pod};
 
@@ -15,12 +15,7 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
             "the state of {name} has diverged from the other members, and {name} may hold the only \
              copy of some accepted stanzas"
         );
-        Finding::new(
-            Code::StateDiffers,
-            Severity::Fault,
-            format!("node {name}"),
-            what,
-        )
+        Finding::new(Code::StateDiffers, Severity::Fault, node_object(name), what)
     };
     let Some(divergence) = &status.divergence else {
         let differing = status.peers.iter().filter(|peer| peer.differs);

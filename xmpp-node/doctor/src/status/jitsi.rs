@@ -5,7 +5,7 @@ use xmpp_node_api::admin::{JitsiStatus, Videobridge};
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 
 pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
@@ -53,7 +53,7 @@ fn ports(status: &NodeStatus, jitsi: &JitsiStatus) -> Option<Finding> {
         Finding::new(
             Code::JitsiPortMissing,
             Severity::Warning,
-            format!("node {name}"),
+            node_object(name),
             format!("Jitsi cannot use {name}"),
         )
         .with_evidence(missing)

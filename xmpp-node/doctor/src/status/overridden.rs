@@ -3,7 +3,7 @@
 use xmpp_node_api::status::{NodeStatus, OverriddenKey};
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::ANY_POD;
 
@@ -14,7 +14,7 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             "clients.anonymous" | "clients.token" => Severity::Warning,
             _ => Severity::Notice,
         };
-        let subject = format!("node {}", status.name);
+        let subject = node_object(&status.name);
         Finding::new(Code::KeyOverridden, severity, subject, it.to_string()).with_fix(fix(it))
     })
 }

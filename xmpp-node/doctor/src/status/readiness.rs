@@ -4,7 +4,7 @@ use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, OUTDATED, reason};
 
 use super::reached_again;
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::{PLAN, config_key};
 
@@ -20,7 +20,7 @@ fn own(status: &NodeStatus) -> Option<Finding> {
         "the node does not accept stanzas: {}",
         reason::explained(&status.ready.reason)
     );
-    let object = format!("node {}", status.name);
+    let object = node_object(&status.name);
     let mut finding = Finding::new(Code::NotReady, Severity::Fault, object, what);
     finding.since = Some(status.last_state_change);
     let state = format!("state {}, term {}", status.role.shown(), status.term);
@@ -118,7 +118,7 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         let name = &peer.name;
         let what =
             format!("{name} is reachable from the other members, but does not accept stanzas");
-        let object = format!("node {name}");
+        let object = node_object(name);
         let finding = Finding::new(Code::MemberNotReady, Severity::Warning, object, what);
         Some(
             finding

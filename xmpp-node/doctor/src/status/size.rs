@@ -4,7 +4,7 @@ use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 
 /// Below this number of users, memory depends on traffic rather than on size.
@@ -20,7 +20,7 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
     let finding = Finding::new(
         Code::MemoryTooLow,
         Severity::Warning,
-        format!("node {node}"),
+        node_object(node),
         what,
     );
     let fix = Fix::either(

@@ -4,7 +4,7 @@
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::{command, plugin, replace_volume};
 
@@ -83,10 +83,7 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
         (state, _) => state.words(),
     };
     let (object, what) = match store.backend {
-        StoreBackend::Sqlite => (
-            format!("node {name}"),
-            format!("the store of {name} {words}"),
-        ),
+        StoreBackend::Sqlite => (node_object(name), format!("the store of {name} {words}")),
         StoreBackend::Postgresql => (
             "database PostgreSQL".to_owned(),
             format!("the store in PostgreSQL {words}"),
