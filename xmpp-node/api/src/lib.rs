@@ -21,11 +21,14 @@ pub mod admin;
 pub mod backup;
 pub mod config;
 pub mod dns_name;
+#[cfg(feature = "internal")]
+pub mod http_url;
 mod schema;
 pub mod status;
 #[cfg(feature = "testing")]
 pub mod testing;
 pub mod time;
+mod url_text;
 pub mod version;
 #[cfg(feature = "internal")]
 pub mod wire_text;

@@ -1,8 +1,6 @@
 //! What the doctor and `xmpp cluster dns` must agree on about the DNS records of a cluster.
 
-use std::net::IpAddr;
-
-use xmpp_node_api::address::HostPort;
+use xmpp_node_api::http_url;
 
 /// The time to live of a new record, in seconds. It is short enough that a replaced host is found
 /// on the same day.
@@ -14,10 +12,10 @@ pub const FLOATING: &str = "floating";
 /// The DNS name and the port in a URL of HTTPS.
 #[must_use]
 pub fn https_host(url: &str) -> Option<(String, u16)> {
-    let authority = url.strip_prefix("https://")?.split('/').next()?;
-    let address = HostPort::parse_or_port(authority, 443).ok()?;
-    let is_name = address.host().parse::<IpAddr>().is_err();
-    is_name.then(|| (address.host().to_lowercase(), address.port()))
+    let url = http_url::parse(url)
+        .ok()
+        .filter(|it| it.scheme() == "https")?;
+    Some((url.domain()?.to_owned(), url.port_or_known_default()?))
 }
 
 #[cfg(test)]

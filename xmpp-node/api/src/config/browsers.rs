@@ -11,6 +11,7 @@ use super::check::Range;
 use super::{Clients, domain_fault};
 use crate::admin::{Secret, TokenKeys, Tokens};
 use crate::time::duration_text;
+use crate::url_text::{UrlText, host_and_port};
 
 /// `[clients.token]`: the tokens (JWT) required from clients without a password. A client passes
 /// its token as `token` in the WebSocket URL. The claim `room` names the room that the client may
@@ -245,16 +246,17 @@ impl Token {
 /// Validates a web origin in the form that browsers send: scheme, host and, unless it is the
 /// default, port.
 fn origin_fault(origin: &str) -> Option<&'static str> {
-    let host = origin
-        .strip_prefix("https://")
-        .or_else(|| origin.strip_prefix("http://"));
-    let (host, port) = match host.and_then(|host| Some((host, host.rsplit_once(':')?))) {
-        Some((_, (host, port))) if !host.contains(':') => (Some(host), Some(port)),
-        _ => (host, None),
-    };
-    let good =
-        |host: &str| domain_fault(host).is_none() || host.parse::<std::net::IpAddr>().is_ok();
-    let good = host.is_some_and(good) && port.is_none_or(|port| port.parse::<u16>().is_ok());
+    let is_address = |host: &str| host.parse::<std::net::IpAddr>().is_ok();
+    let good = UrlText::http(origin)
+        .filter(|it| it.path.is_none())
+        .is_some_and(|it| {
+            let (host, port) = host_and_port(it.before_path);
+            if host.contains(':') {
+                return is_address(it.before_path);
+            }
+            (domain_fault(host).is_none() || is_address(host))
+                && port.is_none_or(|port| port.parse::<u16>().is_ok())
+        });
     (!good).then_some("is not a valid web origin: write it in lower case and without a path, such as https://meet.example.test")
 }
 

@@ -126,7 +126,7 @@ impl InitCommand {
             }),
             ..Chat::default()
         }));
-        if let Some(fault) = chat.fault() {
+        if let Some(fault) = chat.fault().or_else(|| chat.new_url_fault(&[])) {
             return Err(Failure::Usage(format!("--upload-url: {}", fault.reason)));
         }
         let rooms = Request::ServeRooms {

@@ -8,6 +8,7 @@ use crate::admin::{
     Domain, Jitsi, JitsiLogin, JitsiProgram, Relay, RelayLogin, RoomService, TokenKeys, Tokens,
 };
 use crate::config::{Fault, RelayKind, domain_fault, international_fault};
+use crate::url_text::UrlText;
 
 /// The fields of the room configuration form, without `muc#roomconfig_`.
 const ROOM_FIELDS: [&str; 16] = [
@@ -103,15 +104,7 @@ impl Tokens {
 
 fn tokens(field: &str, tokens: &Tokens) -> Result<(), Fault> {
     if let TokenKeys::JwksUrl(url) | TokenKeys::KeyServer(url) = &tokens.keys {
-        let rest = url
-            .strip_prefix("https://")
-            .or_else(|| url.strip_prefix("http://"))
-            .unwrap_or_default();
-        let host = rest.split('/').next().unwrap_or_default();
-        let is_url = !host.is_empty()
-            && !host.contains('@')
-            && url.len() <= 2048
-            && url.bytes().all(|it| it.is_ascii_graphic());
+        let is_url = UrlText::http(url).is_some_and(|it| !it.before_path.contains('@'));
         require(
             is_url,
             &format!("{field}.keys"),

@@ -3,8 +3,8 @@
 use super::{count, field, first};
 use crate::admin::{EVENT_TYPES, MAX_EVENTS, MAX_WAIT_SECONDS, Secret, Webhook, WebhookFormat};
 use crate::config::Fault;
+use crate::url_text::UrlText;
 
-const MAX_URL_BYTES: usize = 2048;
 const MAX_CA_BYTES: usize = 32 << 10;
 const MAX_HEADER_BYTES: usize = 4096;
 
@@ -97,14 +97,8 @@ fn webhook_fault(events: &[String], webhook: &Webhook) -> Option<Fault> {
 
 /// The node parses the URL and judges its address.
 fn is_url(url: &str) -> bool {
-    let rest = ["https://", "http://"]
-        .iter()
-        .find_map(|it| url.strip_prefix(it));
-    let authority = rest.and_then(|it| it.split(['/', '?', '#']).next());
-
+    let authority = UrlText::http(url).map(|it| it.authority());
     authority.is_some_and(|it| !it.is_empty() && !it.contains(['@', '\\']))
-        && url.len() <= MAX_URL_BYTES
-        && url.bytes().all(|it| it.is_ascii_graphic())
 }
 
 fn rule(name: &str, is_valid: bool, rule: &str) -> Option<Fault> {

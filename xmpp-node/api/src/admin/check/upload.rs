@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use super::{Fault, MAX_SECRET_BYTES};
 use crate::admin::{Upload, UploadBucket};
 use crate::config::domain_fault;
+use crate::url_text::{UrlText, host_and_port};
 
 /// Maximum size of a file in the store. Files are replicated through the log to every node.
 const STORE_FILE_BYTES: u64 = 100 << 20;
@@ -94,14 +95,11 @@ fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 7] {
 /// A path is allowed, for a proxy that removes it.
 pub(super) fn url_fault(url: &str) -> Option<&'static str> {
     let is_url = || {
-        let rest = url
-            .strip_prefix("https://")
-            .or_else(|| url.strip_prefix("http://"))?;
-        let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
-        let with_port = authority
-            .rsplit_once(':')
-            .filter(|_| !authority.ends_with(']'));
-        let (host, port) = with_port.unwrap_or((authority, "443"));
+        let written = UrlText::http(url)?;
+        let (host, port) = host_and_port(written.before_path);
+        let port = port.unwrap_or("443");
+        let path = written.path.unwrap_or_default();
+
         let is_host = match host.strip_prefix('[') {
             Some(address) => address.strip_suffix(']')?.parse::<Ipv6Addr>().is_ok(),
             None => host.parse::<Ipv4Addr>().is_ok() || domain_fault(host).is_none(),

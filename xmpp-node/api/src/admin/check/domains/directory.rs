@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use super::{MAX_ROOM_LISTS, require, secret_fault, without};
 use crate::admin::{Directory, Ldap, LdapTls, Oidc};
 use crate::config::Fault;
+use crate::url_text::UrlText;
 
 pub(in crate::admin::check) fn directory(field: &str, directory: &Directory) -> Result<(), Fault> {
     let (kind, ca, checked) = match directory {
@@ -42,8 +43,9 @@ fn ldap(ldap: &Ldap) -> Result<(), Fault> {
         "must be 1 to 8 URLs",
     )?;
     for url in &ldap.urls {
-        let is_server = split(url)
-            .is_some_and(|(scheme, _, path)| matches!(scheme, "ldap" | "ldaps") && path.is_empty());
+        let is_server = server_url(url).is_some_and(|it| {
+            matches!(it.scheme, "ldap" | "ldaps") && it.path.is_none_or(str::is_empty)
+        });
         require(
             is_server,
             "urls",
@@ -171,15 +173,16 @@ fn text(field: &str, text: &str) -> Result<(), Fault> {
 
 /// Forged responses would allow a login as any user, so TLS is required except for the local host.
 fn web_url(field: &str, url: &str) -> Result<(), Fault> {
-    let is_own = |place: &str| {
-        let host = place
+    let is_loopback = |authority: &str| {
+        let host = authority
             .strip_prefix('[')
-            .map_or_else(|| place.split(':').next(), |it| it.split(']').next())
+            .map_or_else(|| authority.split(':').next(), |it| it.split(']').next())
             .unwrap_or_default();
         host == "localhost" || host.parse::<IpAddr>().is_ok_and(|it| it.is_loopback())
     };
-    let is_safe = split(url)
-        .is_some_and(|(scheme, place, _)| scheme == "https" || scheme == "http" && is_own(place));
+    let is_safe = server_url(url).is_some_and(|it| {
+        it.scheme == "https" || it.scheme == "http" && is_loopback(it.before_path)
+    });
     require(
         is_safe,
         field,
@@ -187,16 +190,10 @@ fn web_url(field: &str, url: &str) -> Result<(), Fault> {
     )
 }
 
-/// The scheme, the host with its port, and the rest.
-fn split(url: &str) -> Option<(&str, &str, &str)> {
-    let (scheme, rest) = url.split_once("://")?;
-    let (place, path) = rest.split_once('/').unwrap_or((rest, ""));
-    let is_place = !place.is_empty()
-        && place
-            .bytes()
-            .all(|it| it.is_ascii_alphanumeric() || b".-_:[]".contains(&it));
-    (is_place && url.len() <= 2048 && url.bytes().all(|it| it.is_ascii_graphic()))
-        .then_some((scheme, place, path))
+/// The URL of a server, if only a host and a port precede its path.
+fn server_url(url: &str) -> Option<UrlText<'_>> {
+    let is_allowed = |it: u8| it.is_ascii_alphanumeric() || b".-_:[]".contains(&it);
+    UrlText::split(url).filter(|it| it.before_path.bytes().all(is_allowed))
 }
 
 #[cfg(test)]
