@@ -78,6 +78,13 @@ pub(crate) fn corrected(root: &Command, arguments: &[OsString]) -> Result<Vec<Os
                     "run `{path} --help` for usage and examples"
                 )));
             }
+            if path == "xmpp invite" {
+                return Err(Failure::Misuse {
+                    message: "`xmpp invite` invites a host to the cluster, and takes no name"
+                        .to_owned(),
+                    fix: "to invite a person, use `xmpp user invite`".to_owned(),
+                });
+            }
             is_guess |= next.is_some();
         }
         let Some(mut next) = next else { break };
@@ -388,6 +395,8 @@ mod tests {
             ("abuse ls", "abuse top"),
             ("cluster members", "cluster status"),
             ("invite create", "invite"),
+            ("invite s3cr3t", "user invite"),
+            ("invite user s3cr3t", "user invite"),
             ("jitsi create", "jitsi setup"),
             ("erasure rm --all", "erasure cancel"),
             ("backup create", "backup <place>"),

@@ -1,5 +1,8 @@
 //! The layout of `--help`: examples first, commands in groups, and connection options under their
 //! own heading.
+//!
+//! clap does not wrap the text of a template. So examples stay whole and can be copied, but the
+//! summary of a command in a group must fit into 80 columns.
 
 use clap::Command;
 
@@ -210,8 +213,14 @@ mod tests {
     use super::*;
     use crate::{Cli, guess, pki};
 
+    /// The help without wrapping, whatever the terminal is.
     fn help(path: &str) -> String {
-        let parsed = laid_out(Cli::command()).try_get_matches_from(path.split(' ').chain(["-h"]));
+        wrapped_help(path, 0)
+    }
+
+    fn wrapped_help(path: &str, columns: usize) -> String {
+        let command = laid_out(Cli::command()).term_width(columns);
+        let parsed = command.try_get_matches_from(path.split(' ').chain(["-h"]));
         parsed.expect_err(path).to_string()
     }
 
@@ -242,6 +251,27 @@ mod tests {
                 begins_with_examples(&help(&format!("xmpp {name}"))),
                 "{name}"
             );
+        }
+    }
+
+    #[test]
+    fn commands_and_options_fit_into_80_columns() {
+        for path in ["xmpp", "xmpp invite", "xmpp chat enable"] {
+            let text = wrapped_help(path, 80);
+            // The connection options show the values of environment variables.
+            for line in text.lines().take_while(|it| *it != "Connection options:") {
+                assert!(line.chars().count() <= 80, "{path}: {line}");
+            }
+        }
+    }
+
+    #[test]
+    fn examples_stay_whole_on_a_narrow_terminal() {
+        for path in ["xmpp", "xmpp init", "xmpp app set"] {
+            let text = wrapped_help(path, 40);
+            for example in examples(path) {
+                assert!(text.contains(&format!("\n  {example}\n")), "{text}");
+            }
         }
     }
 

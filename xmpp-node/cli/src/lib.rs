@@ -137,7 +137,7 @@ pub(crate) enum Output {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Create a cluster on this host, with certificates and chat services.
+    /// Create a cluster on this host, with certificates and chat.
     Init(InitCommand),
     /// Join this host to a cluster with an invitation.
     Join(JoinCommand),
@@ -149,14 +149,14 @@ enum Command {
     Listen(ListenCommand),
     /// Set the node's TLS key and certificate.
     Certs(CertsCommand),
-    /// Get and renew certificates from a public CA, such as Let's Encrypt.
+    /// Get and renew certificates from a CA such as Let's Encrypt.
     #[command(subcommand)]
     Acme(AcmeCommand),
     /// Check the configuration and start the node.
     Enable,
     /// Stop the node.
     Disable,
-    /// Delete the node's configuration and data, except keys and certificates.
+    /// Delete node configuration and data; keep keys and certificates.
     Reset(ResetCommand),
     /// Manage the cluster and its members.
     #[command(subcommand)]
@@ -184,16 +184,16 @@ enum Command {
     /// Connect to other XMPP servers, and block their domains.
     #[command(subcommand)]
     Federation(FederationCommand),
-    /// Show the message and file store, or move it to another database.
+    /// Show the message and file store, or change its database.
     #[command(subcommand)]
     Store(StoreCommand),
     /// List, cancel or complete pending data erasures.
     #[command(subcommand)]
     Erasure(ErasureCommand),
-    /// Find top resource consumers, and delete messages, files or rooms.
+    /// Find top resource consumers; delete messages, files or rooms.
     #[command(subcommand)]
     Abuse(AbuseCommand),
-    /// Import users and rooms from Prosody or ejabberd, or export them.
+    /// Import data from Prosody or ejabberd, or export it.
     #[command(subcommand)]
     Data(DataCommand),
     /// Use the cluster as the XMPP server for Jitsi Meet.
@@ -210,15 +210,15 @@ enum Command {
     Rescue(RescueCommand),
     /// Print the status of a node.
     Status,
-    /// Reload certificates and keys, and list changes that require a restart.
+    /// Reload certificates and keys; list changes that need a restart.
     Reload,
     /// Diagnose problems in the deployment and suggest fixes.
     Doctor(DoctorCommand),
     /// Run a local demo cluster that shows failover.
     Demo(DemoCommand),
-    /// Collect status, logs and configuration for support, without secrets.
+    /// Collect status, logs and settings for support, without secrets.
     SupportBundle(BundleCommand),
-    /// Convert another server's Call Bridge list to a manifest or script.
+    /// Convert a list of Call Bridges to a manifest or script.
     Import(ImportCommand),
     /// Print the completion script for a shell.
     Completions {
