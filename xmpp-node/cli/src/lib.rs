@@ -548,14 +548,16 @@ fn disjoint<T: PartialEq + std::fmt::Display>(
     }
 }
 
-fn json(value: &impl Serialize) -> Result<String, Failure> {
+/// Takes a trait object, as [`yaml`] does, so that the serializer is not compiled again for the
+/// answer of each command.
+fn json(value: &dyn erased_serde::Serialize) -> Result<String, Failure> {
     let text = serde_json::to_string_pretty(value);
     text.map(|text| text + "\n")
         .map_err(|error| Failure::Local(error.to_string()))
 }
 
-fn yaml(value: &impl Serialize) -> Result<String, Failure> {
-    serde_saphyr::to_string(value).map_err(|error| Failure::Local(error.to_string()))
+fn yaml(value: &dyn erased_serde::Serialize) -> Result<String, Failure> {
+    serde_saphyr::to_string(&value).map_err(|error| Failure::Local(error.to_string()))
 }
 
 #[cfg(test)]
