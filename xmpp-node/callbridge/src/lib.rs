@@ -15,14 +15,15 @@
 //! | [`responder`] | answers of a bridge without an application |
 //! | [`status`], [`error`], `events` | state and counters, failures, log lines |
 //!
-//! ```no_run
-#![doc = include_str!("../examples/send.rs")]
-//! ```
-//! 
 //! # Compatibility
 //! You may build the public structs with literals, and match the public enums without a wildcard:
 //! they get no further fields or variants. A new cause is reported through a variant that exists, a
 //! new option through a new method, and a new type is `#[non_exhaustive]` from its first release.
+//!
+//! # Example
+//! ```no_run
+#![doc = include_str!("../examples/send.rs")]
+//! ```
 
 pub mod config;
 
