@@ -28,6 +28,11 @@ pub struct Finding<F = Fix> {
     pub since: Option<Timestamp>,
 }
 
+/// The object of a finding about the node with this name or address.
+pub(crate) fn node_object(name: &str) -> String {
+    format!("node {name}")
+}
+
 impl Finding {
     /// Creates a finding without evidence or fix.
     pub(crate) fn new(
@@ -48,19 +53,19 @@ impl Finding {
     }
 
     /// Adds a line of evidence.
-    pub(crate) fn seen(mut self, line: impl Into<String>) -> Self {
+    pub(crate) fn with_evidence_line(mut self, line: impl Into<String>) -> Self {
         self.evidence.push(line.into());
         self
     }
 
     /// Adds lines of evidence.
-    pub(crate) fn all_seen(mut self, lines: impl IntoIterator<Item = String>) -> Self {
+    pub(crate) fn with_evidence(mut self, lines: impl IntoIterator<Item = String>) -> Self {
         self.evidence.extend(lines);
         self
     }
 
     /// Sets the fix.
-    pub(crate) fn mended_by(mut self, fix: impl Into<Fix>) -> Self {
+    pub(crate) fn with_fix(mut self, fix: impl Into<Fix>) -> Self {
         self.fix = fix.into();
         self
     }

@@ -11,9 +11,11 @@
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use data_encoding::HEXUPPER;
+use parking_lot::Mutex;
 use rcgen::{CertificateParams, DnType, KeyPair};
 use rustls::ServerConfig;
 use rustls::crypto::CryptoProvider;
@@ -100,7 +102,11 @@ impl Certificate {
     pub fn fingerprint(&self) -> String {
         let key = self.shown.0.value();
         let digest = ring::digest::digest(&ring::digest::SHA256, &key.cert[0]);
-        let bytes: Vec<String> = digest.as_ref().iter().map(|b| format!("{b:02X}")).collect();
+        let bytes: Vec<String> = digest
+            .as_ref()
+            .chunks(1)
+            .map(|byte| HEXUPPER.encode(byte))
+            .collect();
         bytes.join(":")
     }
 
@@ -147,7 +153,7 @@ impl Certificate {
     /// certificate stays.
     fn refresh(&self) {
         let Some(files) = &self.files else { return };
-        let mut checked = self.checked.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut checked = self.checked.lock();
         if checked.elapsed() < LOOK_AGAIN {
             return;
         }
@@ -256,8 +262,8 @@ mod tests {
 
     #[test]
     fn a_fault_names_its_file() {
-        let place = tempfile::tempdir().expect("a directory");
-        let at = |name: &str| place.path().join(name);
+        let dir = tempfile::tempdir().expect("a directory");
+        let at = |name: &str| dir.path().join(name);
         let pair = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
         let other = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
         let signed = CertificateParams::default()

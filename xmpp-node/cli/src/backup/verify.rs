@@ -11,12 +11,12 @@ use clap::Args;
 use serde::Serialize;
 use xmpp_backup::age::{Key, Kind};
 use xmpp_backup::chain::Known;
-use xmpp_backup::{Fault, Locked, Replay};
+use xmpp_backup::{BackupError, Locked, Replay};
 use xmpp_node_client::progress::say;
 
+use super::address::{Chosen, Source};
 use super::chain::{self, Broken, Member};
 use super::location::Location;
-use super::place::{Chosen, Source};
 use super::progress::{Meter, ProgressOption};
 use super::secrets::OpenWith;
 use super::shown::{printable, write_report};
@@ -204,10 +204,10 @@ impl Report {
         let fault = broken
             .error
             .get_ref()
-            .and_then(|it| it.downcast_ref::<Fault>());
+            .and_then(|it| it.downcast_ref::<BackupError>());
         let status = match (broken.error.kind(), fault) {
             (io::ErrorKind::NotFound, _) => Status::Missing,
-            (_, Some(Fault::Closed(_) | Fault::Newer)) => Status::Unchecked,
+            (_, Some(BackupError::Closed(_) | BackupError::Newer)) => Status::Unchecked,
             (io::ErrorKind::InvalidData, _) => Status::Damaged,
             _ => Status::Unchecked,
         };

@@ -11,7 +11,7 @@ use xmpp_node_api::status::{LinkCause, MemberRole, NodeId, NodeRole, NodeStatus,
 use self::differences::differences;
 use crate::code::Code;
 use crate::facts::Facts;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::setup::add_host;
 use crate::status::{reached_again, reason, without_link};
@@ -26,7 +26,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     found.extend(clusters(facts, &all));
     found.extend(size(&all));
     if is_quorum_lost(&all) {
-        // Each of these is mended by a change of the members, which a cluster without a quorum
+        // Each of these is fixed by a change of the members, which a cluster without a quorum
         // refuses.
         let changes = [
             Code::DuplicateMember,
@@ -109,7 +109,7 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
                     let failure = peer.failure.as_ref();
                     failure.is_some_and(|failure| failure.cause != LinkCause::NoAnswer)
                 });
-                finding.mended_by(match known {
+                finding.with_fix(match known {
                     Some((status, peer)) => reached_again(peer, status),
                     None => Fix::either(
                         format!(
@@ -126,13 +126,13 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
             }
             false => {
                 let what = format!("{to} is unreachable from the other members");
-                let object = format!("node {to}");
+                let object = node_object(to);
                 let finding =
                     Finding::new(Code::MemberUnreachable, Severity::Warning, object, what);
-                finding.mended_by(reached_again(peer, status))
+                finding.with_fix(reached_again(peer, status))
             }
         };
-        finding = finding.seen(line);
+        finding = finding.with_evidence_line(line);
         finding.since = Some(peer.since);
         finding
     })
@@ -141,7 +141,7 @@ fn links(all: &[&NodeStatus]) -> Vec<Finding> {
 
 /// Finds two members with the same name or address, of which one is stale.
 fn duplicates(status: &NodeStatus) -> Vec<Finding> {
-    let mut seen: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    let mut seen: BTreeMap<(String, String), Vec<String>> = BTreeMap::new();
     let own = (&status.name, &status.address, status.id);
     let peers = status
         .peers
@@ -149,17 +149,18 @@ fn duplicates(status: &NodeStatus) -> Vec<Finding> {
         .map(|peer| (&peer.name, &peer.address, peer.id));
     for (name, address, id) in peers.chain([own]) {
         let line = format!("{name}, id {id}, at {address}");
-        for key in [format!("name {name}"), format!("address {address}")] {
+        let by_name = (format!("name {name}"), node_object(name));
+        let by_address = (format!("address {address}"), format!("address {address}"));
+        for key in [by_name, by_address] {
             seen.entry(key).or_default().push(line.clone());
         }
     }
     let twice = seen.into_iter().filter(|(_, members)| members.len() > 1);
     twice
-        .map(|(key, members)| {
-            let what = format!("two members have the {key}");
-            let object = key.replace("name ", "node ");
+        .map(|((shared, object), members)| {
+            let what = format!("two members have the {shared}");
             let finding = Finding::new(Code::DuplicateMember, Severity::Fault, object, what);
-            finding.all_seen(members).mended_by(Fix::either(
+            finding.with_evidence(members).with_fix(Fix::either(
                 "give each node a unique name and peer.advertise; to remove an obsolete member, \
                  run `xmpp rescue <file>` on that member, then `xmpp cluster remove <name>`",
                 format!("the operator removes an obsolete member: {PLAN}"),
@@ -185,15 +186,15 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
                 let finding = Finding::new(
                     Code::LearnerIdle,
                     Severity::Warning,
-                    format!("node {name}"),
+                    node_object(name),
                     what,
                 );
                 return finding
-                    .seen(format!(
+                    .with_evidence_line(format!(
                         "{}: {name} is a learner at {}",
                         status.name, peer.address
                     ))
-                    .mended_by(Fix::either(
+                    .with_fix(Fix::either(
                         format!("on {name}: xmpp cluster join {}", status.address),
                         PLAN,
                     ));
@@ -202,14 +203,14 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
                 "{name} has been receiving the Raft log since {} and has not caught up",
                 peer.since.shown()
             );
-            let object = format!("node {name}");
+            let object = node_object(name);
             let finding = Finding::new(Code::LearnerBehind, Severity::Warning, object, what);
             finding
-                .seen(format!(
+                .with_evidence_line(format!(
                     "{}: {name} is a learner at {}",
                     status.name, peer.address
                 ))
-                .mended_by(
+                .with_fix(
                     Fix::new(format!(
                         "check the log, disk and network of {name}, which must replicate entries \
                          faster than the cluster writes them"
@@ -264,7 +265,7 @@ fn outsiders(all: &[&NodeStatus]) -> Vec<Finding> {
                 None => "it was removed, or never joined",
             };
             let what = format!("{name} is running but is not a member of the cluster: {how}");
-            let object = format!("node {name}");
+            let object = node_object(name);
             let finding = Finding::new(Code::NotAMember, Severity::Warning, object, what);
             let mut lines = vec![format!(
                 "{name}: id {}, state {}",
@@ -280,7 +281,7 @@ fn outsiders(all: &[&NodeStatus]) -> Vec<Finding> {
                 let names: Vec<String> = member.peers.iter().map(shown).collect();
                 format!("{} lists {}", member.name, names.join(", "))
             }));
-            finding.all_seen(lines).mended_by(Fix::either(
+            finding.with_evidence(lines).with_fix(Fix::either(
                 format!(
                     "on {name}: xmpp cluster join {at}; if the node is no longer needed, stop it"
                 ),
@@ -343,7 +344,7 @@ fn clusters(facts: &Facts, all: &[&NodeStatus]) -> Option<Finding> {
         ),
     );
     Some(
-        finding.all_seen(clusters.iter().map(line)).mended_by(
+        finding.with_evidence(clusters.iter().map(line)).with_fix(
             Fix::new("choose one cluster and remove the DNS records of the others")
                 .then("to move a node to the chosen cluster, ")
                 .and(Fix::either(
@@ -387,11 +388,11 @@ fn size(all: &[&NodeStatus]) -> Option<Finding> {
     let finding = Finding::new(Code::FewMembers, severity, cluster(status), what);
     Some(
         finding
-            .seen(format!(
+            .with_evidence_line(format!(
                 "{}: a quorum requires {} votes",
                 status.name, status.votes_needed
             ))
-            .mended_by(
+            .with_fix(
                 Fix::either("add nodes until there are 3, 5 or 7: ", "").and(add_host(status)),
             ),
     )

@@ -3,7 +3,7 @@
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::replace_volume;
 
@@ -21,13 +21,8 @@ fn hanging(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let own = status.health().hanging().map(|it| (&status.name, it));
     own.into_iter().chain(peers).map(|(name, pending)| {
         let what = format!("the disk of {name} is stalled, so {name} is treated as unavailable");
-        let finding = Finding::new(
-            Code::DiskHangs,
-            Severity::Fault,
-            format!("node {name}"),
-            what,
-        );
-        finding.seen(pending.to_string()).mended_by(
+        let finding = Finding::new(Code::DiskHangs, Severity::Fault, node_object(name), what);
+        finding.with_evidence_line(pending.to_string()).with_fix(
             Fix::new("keep all other members running")
                 .then(Fix::either(
                     format!("repair the disk or volume of node.dir on {name} (check `dmesg`)"),
@@ -58,7 +53,7 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
     let finding = Finding::new(
         Code::SlowDisk,
         Severity::Warning,
-        format!("node {}", status.name),
+        node_object(&status.name),
         format!(
             "disk syncs on {} take longer than the heartbeat interval, which can cause unnecessary \
              elections",
@@ -67,7 +62,7 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
     );
     Some(
         finding
-            .seen(format!(
+            .with_evidence_line(format!(
                 "the last {} syncs took {} ms (median) and {} ms (99th percentile); the current \
                  heartbeat interval is {} ms",
                 disk.syncs,
@@ -75,7 +70,7 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
                 ms(disk.sync_p99_us),
                 ms(heartbeat_us)
             ))
-            .mended_by(
+            .with_fix(
                 Fix::either(
                     "put node.dir on a faster or dedicated disk",
                     "use a storage class with faster disks (spec.storage.storageClassName), or \

@@ -4,7 +4,7 @@
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::{command, rescue_pod};
 
@@ -15,19 +15,14 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
             "the state of {name} has diverged from the other members, and {name} may hold the only \
              copy of some accepted stanzas"
         );
-        Finding::new(
-            Code::StateDiffers,
-            Severity::Fault,
-            format!("node {name}"),
-            what,
-        )
+        Finding::new(Code::StateDiffers, Severity::Fault, node_object(name), what)
     };
     let Some(divergence) = &status.divergence else {
         let differing = status.peers.iter().filter(|peer| peer.differs);
         let found = differing.map(|peer| {
             finding(&peer.name)
-                .seen(format!("{} is treated as unavailable", peer.name))
-                .mended_by(match status.ready.ok {
+                .with_evidence_line(format!("{} is treated as unavailable", peer.name))
+                .with_fix(match status.ready.ok {
                     true => removal(&peer.name),
                     false => Fix::either(
                         format!("run `xmpp doctor` on {} for instructions", peer.name),
@@ -57,10 +52,10 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
             .below("if that fails, ")
             .and(recover),
     };
-    let found = finding(name).seen(divergence.to_string());
+    let found = finding(name).with_evidence_line(divergence.to_string());
     vec![Finding {
         since: Some(divergence.since),
-        ..found.mended_by(fix)
+        ..found.with_fix(fix)
     }]
 }
 

@@ -4,7 +4,7 @@ use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, OUTDATED, reason};
 
 use super::reached_again;
 use crate::code::Code;
-use crate::finding::{Finding, Severity};
+use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::{PLAN, config_key};
 
@@ -20,11 +20,11 @@ fn own(status: &NodeStatus) -> Option<Finding> {
         "the node does not accept stanzas: {}",
         reason::explained(&status.ready.reason)
     );
-    let object = format!("node {}", status.name);
+    let object = node_object(&status.name);
     let mut finding = Finding::new(Code::NotReady, Severity::Fault, object, what);
     finding.since = Some(status.last_state_change);
     let state = format!("state {}, term {}", status.role.shown(), status.term);
-    Some(finding.seen(state).mended_by(advice(status)))
+    Some(finding.with_evidence_line(state).with_fix(advice(status)))
 }
 
 fn advice(status: &NodeStatus) -> Fix {
@@ -118,15 +118,15 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         let name = &peer.name;
         let what =
             format!("{name} is reachable from the other members, but does not accept stanzas");
-        let object = format!("node {name}");
+        let object = node_object(name);
         let finding = Finding::new(Code::MemberNotReady, Severity::Warning, object, what);
         Some(
             finding
-                .seen(format!(
+                .with_evidence_line(format!(
                     "{name} reports: {}",
                     reason::explained(&health.ready.reason)
                 ))
-                .mended_by(
+                .with_fix(
                     Fix::new("keep all other members running")
                         .then("run ")
                         .and(Fix::either(

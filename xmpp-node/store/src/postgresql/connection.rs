@@ -5,9 +5,9 @@
 //! connections.
 
 use std::error::Error as _;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 use tokio_postgres::Client;
@@ -21,24 +21,24 @@ use crate::Error;
 const IDLE: usize = 4;
 
 /// Why a call has failed.
-pub(super) enum Fault {
+pub(super) enum CallError {
     Driver(tokio_postgres::Error),
     Store(Error),
 }
 
-impl From<tokio_postgres::Error> for Fault {
+impl From<tokio_postgres::Error> for CallError {
     fn from(error: tokio_postgres::Error) -> Self {
         Self::Driver(error)
     }
 }
 
-impl From<Error> for Fault {
+impl From<Error> for CallError {
     fn from(error: Error) -> Self {
         Self::Store(error)
     }
 }
 
-impl Fault {
+impl CallError {
     /// Whether a new connection may do better: the old one has ended, or leads to a server that
     /// became a standby.
     fn is_stale(&self) -> bool {
@@ -67,8 +67,8 @@ impl Driver {
     fn run<T>(
         &self,
         limit: Duration,
-        work: impl Future<Output = Result<T, Fault>>,
-    ) -> Result<T, Fault> {
+        work: impl Future<Output = Result<T, CallError>>,
+    ) -> Result<T, CallError> {
         let done = self
             .0
             .as_ref()
@@ -115,11 +115,11 @@ impl Pool {
     pub(super) fn call<T>(
         &self,
         limit: Duration,
-        work: impl AsyncFn(&Client) -> Result<T, Fault>,
+        work: impl AsyncFn(&Client) -> Result<T, CallError>,
     ) -> Result<T, Error> {
         let with = |connection: Connection| {
             let done = connection.driver.run(limit, work(&connection.client));
-            let mut state = self.state();
+            let mut state = self.state.lock();
             match &done {
                 _ if state.endpoint.as_ref() != Some(&connection.endpoint) => {}
                 Ok(_) if state.idle.len() < IDLE => state.idle.push(connection),
@@ -129,43 +129,39 @@ impl Pool {
             }
             done
         };
-        let known = self.state().idle.pop();
+        let known = self.state.lock().idle.pop();
         let done = known
             .map(with)
-            .filter(|done| !done.as_ref().is_err_and(Fault::is_stale));
+            .filter(|done| !done.as_ref().is_err_and(CallError::is_stale));
         done.unwrap_or_else(|| with(self.connect()?))
-            .map_err(|fault| self.error(fault))
+            .map_err(|error| self.error(error))
     }
 
     /// Sets the cursor by which hosts are compared.
     pub(super) fn need(&self, cursor: u64) {
-        self.state().needed = cursor;
+        self.state.lock().needed = cursor;
     }
 
     /// Makes the next call compare all hosts.
     pub(super) fn choose_again(&self) {
-        self.state().forget();
+        self.state.lock().forget();
     }
 
     /// Why other hosts have failed at the last connection.
     pub(super) fn failures(&self) -> Vec<String> {
-        self.state().failures.clone()
+        self.state.lock().failures.clone()
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn connect(&self) -> Result<Connection, Fault> {
+    fn connect(&self) -> Result<Connection, CallError> {
         let runtime = Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| Error::Failed(error.to_string()))?;
         let (last, needed) = {
-            let state = self.state();
+            let state = self.state.lock();
             (state.endpoint.clone(), state.needed)
         };
         let choice = runtime.block_on(hosts::connect(&self.server, last, needed));
         let driver = Driver(Some(runtime));
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let Some((endpoint, client)) = choice.best else {
             state.forget();
             return Err(Error::Failed(choice.failures.join("; ")).into());
@@ -181,12 +177,12 @@ impl Pool {
         })
     }
 
-    fn error(&self, fault: Fault) -> Error {
-        let at = |text: String| format!("PostgreSQL at {}: {text}", self.server.place());
-        match fault {
-            Fault::Store(Error::Failed(text)) => Error::Failed(at(text)),
-            Fault::Store(error) => error,
-            Fault::Driver(error) => match error.code() {
+    fn error(&self, error: CallError) -> Error {
+        let at = |text: String| format!("PostgreSQL at {}: {text}", self.server.location());
+        match error {
+            CallError::Store(Error::Failed(text)) => Error::Failed(at(text)),
+            CallError::Store(error) => error,
+            CallError::Driver(error) => match error.code() {
                 Some(&SqlState::DISK_FULL) => Error::Full(at(described(&error))),
                 Some(&SqlState::DATA_CORRUPTED | &SqlState::INDEX_CORRUPTED) => {
                     Error::Damaged(at(described(&error)))
