@@ -332,10 +332,10 @@ impl Node {
     /// The reason, if it cannot.
     pub fn readiness(&self) -> Result<(), &'static str> {
         if *self.draining.borrow() {
-            return Err("the node drains");
+            return Err(xmpp_node_api::status::reason::DRAINING);
         }
         if self.consensus.members().is_empty() {
-            return Err("the node belongs to no cluster yet");
+            return Err(xmpp_node_api::status::reason::NO_CLUSTER);
         }
         if self.consensus.divergence().is_some() {
             return Err(DIFFERS);

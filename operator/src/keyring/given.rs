@@ -12,7 +12,7 @@ use rustls::server::ParsedCertificate;
 use rustls::sign::CertifiedKey;
 use xmpp_files::pem::{self, Reading};
 use xmpp_files::secret::Readings;
-use xmpp_files::text::TextFault;
+use xmpp_files::text::TextError;
 use xmpp_node_api::admin::{Certificate, Secret};
 use xmpp_node_client::issue::Facts;
 use xmpp_node_client::tls::{misplaced, misplaced_text};
@@ -270,7 +270,7 @@ pub(crate) fn readings(at: &str, data: &Data, key: &str) -> Result<Vec<String>, 
             let all = read.all().chain(str::from_utf8(value));
             Ok(all.map(str::to_owned).collect())
         }
-        Ok(_) | Err(TextFault::Empty) => Err(format!("{at}: {key} must have 1 to 1024 bytes")),
+        Ok(_) | Err(TextError::Empty) => Err(format!("{at}: {key} must have 1 to 1024 bytes")),
         Err(fault) => Err(format!("{at}: {key} {fault}")),
     }
 }

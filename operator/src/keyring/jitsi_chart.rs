@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use xmpp_jitsi::{Origin, Place, Reading, Variable, Variables};
+use xmpp_jitsi::{Location, Origin, Reading, Variable, Variables};
 use xmpp_node_api::admin::{Directory, JitsiLogin, TokenKeys};
 
 use crate::crd::JitsiSpec;
@@ -179,7 +179,7 @@ impl Chart {
 
     fn set(&mut self, name: String, object: &Name, value: Option<&str>) {
         let variable = Variable {
-            place: Place::Object(shown(object)),
+            location: Location::Object(shown(object)),
             value: value.unwrap_or_default().to_owned(),
             origin: value.map_or(Origin::Undefined, |_| Origin::Literal),
         };

@@ -18,7 +18,7 @@ use ring::hmac;
 use ring::rand::{SecureRandom as _, SystemRandom};
 use serde_json::Value;
 use xmpp_files::secret::{Doubt, Readings};
-use xmpp_files::text::TextFault;
+use xmpp_files::text::TextError;
 use xmpp_node_api::admin::{MAX_SECRET_BYTES, Secret};
 
 use super::{Data, KeyError, Secrets, secret, text};
@@ -103,12 +103,12 @@ impl WantedUsers {
 fn password_of(value: &[u8]) -> Result<Secret, String> {
     // The members judge invisible characters: RFC 4013 removes some, and forbids the others.
     let read = Readings::of(value).and_then(|read| match read.doubt {
-        Some(Doubt::Lines(lines)) => Err(TextFault::Lines(lines)),
+        Some(Doubt::Lines(lines)) => Err(TextError::Lines(lines)),
         _ => Ok(read.first),
     });
     match read {
         Ok(text) if text.len() <= MAX_SECRET_BYTES => Ok(Secret::new(text.to_string())),
-        Ok(_) | Err(TextFault::Empty) => Err("the password must have 1 to 1024 bytes".to_owned()),
+        Ok(_) | Err(TextError::Empty) => Err("the password must have 1 to 1024 bytes".to_owned()),
         Err(fault) => Err(format!("the password {fault}")),
     }
 }

@@ -46,7 +46,11 @@ fn commands() -> Result<Commands> {
     }
     let variable = Regex::new(r"\[env: \w+")?;
     for name in ["xmpp", "xmpp-node", "callbridge"] {
-        let help = printed(Command::new(program(name)?).arg("--help"))?;
+        let help = printed(
+            Command::new(program(name)?)
+                .arg("--help")
+                .env("COLUMNS", "10000"),
+        )?;
         let variables = variable
             .find_iter(&help)
             .map(|one| format!("{}]", one.as_str()));

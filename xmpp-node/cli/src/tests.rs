@@ -156,7 +156,7 @@ async fn a_secret_comes_from_a_file_and_not_with_its_newline() {
     std::fs::write(&file, "\n").expect("the directory is ours");
     let failure = xmpp(&dir, &line).await.expect_err("no secret");
     assert_eq!(failure.exit_code(), 2);
-    assert_eq!(control.asked.lock().expect("nobody panicked").len(), 1);
+    assert_eq!(control.asked.lock().len(), 1);
 }
 
 #[tokio::test]
@@ -178,7 +178,7 @@ async fn each_command_sends_its_request() {
             "{line}"
         );
     }
-    let asked = control.asked.lock().expect("nobody panicked");
+    let asked = control.asked.lock();
     let names = asked.iter().map(Request::name).collect::<Vec<_>>();
     let expected = [
         "initialize",

@@ -42,6 +42,7 @@ mod tag;
 
 mod check;
 mod data_form;
+pub mod wire_text;
 pub mod xml;
 
 pub mod framer;

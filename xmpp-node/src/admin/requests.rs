@@ -34,6 +34,7 @@ mod storage;
 mod stores;
 mod upload;
 mod upload_state;
+mod urls;
 mod users;
 mod web_accounts;
 mod webhooks;
@@ -97,6 +98,7 @@ impl Node {
             // Without a leader, the node answers with what it has.
             let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
         }
+        self.check_new_urls(&request)?;
         self.dispatch(request, None).await
     }
 

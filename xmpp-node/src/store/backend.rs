@@ -36,15 +36,13 @@ pub(super) enum Location {
     Server(Server),
 }
 
-pub(super) type Place = Location;
-
 /// A database of PostgreSQL.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Server {
     /// The URL and the CA.
     pub(crate) sealed: Vec<u8>,
     /// Its hosts and its name.
-    pub(crate) place: String,
+    pub(crate) location: String,
     pub(crate) epochs: Vec<Epoch>,
 }
 
@@ -125,7 +123,7 @@ impl Backend {
 
     /// Heads for a server, whose one epoch is new. Its `owner` tells whether it is known under
     /// another URL; a copy of the present database replaces that, also if it lacks records. An
-    /// empty database is a known one that awaits its restore if `awaited` has that one's place.
+    /// empty database is a known one that awaits its restore if `awaited` has that one's location.
     pub(crate) fn towards(
         mut self,
         mut new: Server,
@@ -133,7 +131,7 @@ impl Backend {
         awaited: Option<&str>,
     ) -> Result<Self, Foreign> {
         let is_it = |known: &&Server| {
-            known.has_epoch(owner.epoch) || (owner.epoch == 0 && awaited == Some(&known.place))
+            known.has_epoch(owner.epoch) || (owner.epoch == 0 && awaited == Some(&known.location))
         };
         if let Some(known) = self.present.server().filter(is_it) {
             new.epochs = known.epochs.clone();
@@ -190,7 +188,7 @@ impl Backend {
             self.kept
                 .drain(..self.kept.len().saturating_sub(MAX_PREVIOUS));
         }
-        left.into_iter().map(|it| it.place).collect()
+        left.into_iter().map(|it| it.location).collect()
     }
 
     fn set_target(&mut self, target: Option<Location>) {
@@ -236,7 +234,7 @@ pub(crate) fn begin_epoch(router: &mut Router, id: u64) {
 mod tests {
     use super::*;
 
-    fn server(place: &str, epochs: &[u64]) -> Server {
+    fn server(location: &str, epochs: &[u64]) -> Server {
         let epochs = epochs
             .iter()
             .map(|&id| Epoch {
@@ -245,15 +243,15 @@ mod tests {
             })
             .collect();
         Server {
-            sealed: place.into(),
-            place: place.to_owned(),
+            sealed: location.into(),
+            location: location.to_owned(),
             epochs,
         }
     }
 
     fn ask(
         backend: &Backend,
-        place: &str,
+        location: &str,
         new: u64,
         (epoch, cursor): (u64, u64),
     ) -> Result<Backend, Foreign> {
@@ -264,7 +262,7 @@ mod tests {
         };
         backend
             .clone()
-            .towards(server(place, &[new]), &owner, Some(place))
+            .towards(server(location, &[new]), &owner, Some(location))
     }
 
     #[test]

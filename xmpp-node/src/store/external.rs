@@ -176,7 +176,7 @@ impl External {
         let slow = is_slow.then(|| {
             (
                 StoreState::Slow,
-                format!("PostgreSQL at {} has not answered yet", self.server.place),
+                format!("PostgreSQL at {} has not answered yet", self.server.location),
             )
         });
         seen.obstacle.clone().or(slow)
@@ -185,7 +185,7 @@ impl External {
     /// Logs each change of the state once.
     pub(super) fn set_obstacle(&self, obstacle: Option<(StoreState, String)>) {
         let before = std::mem::replace(&mut self.seen().obstacle, obstacle.clone());
-        let database = &self.server.place;
+        let database = &self.server.location;
         match obstacle {
             _ if before.map(|it| it.0) == obstacle.as_ref().map(|it| it.0) => {}
             None => info!(database, "PostgreSQL is available again"),
@@ -337,7 +337,7 @@ impl Store {
             let left = plan
                 .former
                 .first()
-                .map(|it| format!("PostgreSQL at {} has not been emptied yet", it.server.place));
+                .map(|it| format!("PostgreSQL at {} has not been emptied yet", it.server.location));
             status.cause = waits.map(|it| format!("{WAITS}{it}")).or(left);
         }
         status

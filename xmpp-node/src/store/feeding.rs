@@ -154,7 +154,7 @@ impl Feeder<'_> {
             return Err(Error::Failed(format!(
                 "PostgreSQL at {} has records up to {cursor}, which is ahead of this cluster: \
                  the members are running on old copies of their data directories",
-                self.external.server.place
+                self.external.server.location
             )));
         }
         self.external.written.send_replace(cursor);
@@ -234,7 +234,7 @@ impl Feeder<'_> {
             && next.target.is_none()
         {
             info!(
-                database = self.external.server.place,
+                database = self.external.server.location,
                 "the destination database has a copy of the store; switching to that database"
             );
             let command = Command::SetBackend(self.plan.bytes.clone(), next.encode());
@@ -259,7 +259,7 @@ impl Feeder<'_> {
     }
 
     fn gap(&self, trimmed: u64) -> (StoreState, String) {
-        let place = &self.external.server.place;
+        let location = &self.external.server.location;
         let first = self.external.cursor() + 1;
         if self.is_target {
             return (
@@ -268,9 +268,9 @@ impl Feeder<'_> {
             );
         }
         let mut cause = match self.found.cursor {
-            Some(_) => format!("PostgreSQL at {place} has lost the records {first} to {trimmed}"),
+            Some(_) => format!("PostgreSQL at {location} has lost the records {first} to {trimmed}"),
             None => format!(
-                "PostgreSQL at {place} has lost the records or has not been restored yet: the database has no store"
+                "PostgreSQL at {location} has lost the records or has not been restored yet: the database has no store"
             ),
         };
         if !self.found.failures.is_empty() {

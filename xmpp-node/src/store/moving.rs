@@ -90,7 +90,7 @@ async fn release(store: &Store, plan: &Plan) {
         return;
     };
 
-    let database = &former.server.place;
+    let database = &former.server.location;
     let mut since = None;
     loop {
         ticks::next(RETRY).await;

@@ -6,7 +6,7 @@ mod obstacles;
 #[cfg(test)]
 mod tests;
 
-use xmpp_jitsi::Place;
+use xmpp_jitsi::Location;
 use xmpp_node_api::admin::{
     Jitsi, JitsiAccount, JitsiFeatures, JitsiLogin, JitsiProgram, JitsiStatus, Relay, RelayLogin,
     Request, Secret,
@@ -69,12 +69,12 @@ fn of_spec(
     let mut jitsi = domains(asked);
     for source in asked.accounts() {
         // The chart may read a password from elsewhere, for example by `existingSecretName`.
-        let place = Place::of(
+        let location = Location::of(
             &secrets.chart.variables,
             &format!("{}_PASSWORD", source.keys),
         );
         let is_elsewhere =
-            !source.is_named && place != Place::Object(format!("Secret {}", source.secret));
+            !source.is_named && location != Location::Object(format!("Secret {}", source.secret));
         match of_chart
             .iter()
             .find(|it| is_elsewhere && it.program == source.program)

@@ -280,7 +280,7 @@ impl Tally {
             (BLOCKED, LIST_BYTES),
         );
         fits.then_some(())
-            .ok_or("a user may block 1000 addresses of 128 KiB together")
+            .ok_or(crate::wire_text::BLOCKLIST_TOO_LARGE)
     }
 }
 

@@ -60,16 +60,14 @@ impl Membership {
                 && !it.contains(|it: char| it.is_control() || matches!(it, '\u{fffe}' | '\u{ffff}'))
         };
         if groups.len() > GROUPS {
-            Err("a user may be in 16 shared groups")
+            Err(crate::wire_text::TOO_MANY_GROUPS)
         } else if is_text(name) && groups.iter().all(|it| is_text(it) && !it.is_empty()) {
             Ok(Self {
                 name: name.to_owned(),
                 groups,
             })
         } else {
-            Err(
-                "the name of a user or a group may have 1023 bytes and no control characters, and that of a group must not be empty",
-            )
+            Err(crate::wire_text::INVALID_GROUP_NAME)
         }
     }
 

@@ -104,14 +104,14 @@ impl Keys {
     ) -> Result<Self, &'static str> {
         let length = hash.digest(b"").len();
         if stored.len() != length || server.len() != length {
-            return Err("a key of SCRAM has not the length of its hash");
+            return Err(crate::wire_text::SCRAM_KEY_LENGTH);
         }
         if !(1..=256).contains(&salt.len()) {
-            return Err("the salt of SCRAM must have 1 to 256 bytes");
+            return Err(crate::wire_text::SCRAM_SALT_LENGTH);
         }
         // PLAIN makes the node itself run them.
         if !(1..=1_000_000).contains(&iterations) {
-            return Err("the iterations of SCRAM must be 1 to 1000000");
+            return Err(crate::wire_text::SCRAM_ITERATIONS);
         }
         Ok(Self {
             salt,

@@ -76,7 +76,7 @@ impl Node {
             .map_err(internal)?;
         let others = backend.servers().filter(|it| it.sealed != sealed);
         let others: Vec<_> = others
-            .filter_map(|it| Some((it.place.clone(), Login::open(&key, &it.sealed).ok()?)))
+            .filter_map(|it| Some((it.location.clone(), Login::open(&key, &it.sealed).ok()?)))
             .collect();
         let asked = tokio::task::spawn_blocking(
             move || -> Result<(String, Owner, bool), AdminError> {
@@ -90,39 +90,39 @@ impl Node {
                     "check the URL and the CA; the database must exist and be reachable from every node, and the user needs permission to create tables",
                 )
             })?;
-                // Two URLs with one place can lead to different schemas.
+                // Two URLs with one location can lead to different schemas.
                 let has_store = |login: &Login| {
                     login
                         .database("", &[])
                         .and_then(|it| it.owner())
                         .is_ok_and(|it| it.epoch != 0)
                 };
-                let place = database.place();
+                let location = database.location();
                 let is_awaited = owner.epoch == 0
                     && !others
                         .iter()
-                        .any(|(at, login)| *at == place && has_store(login));
-                Ok((place, owner, is_awaited))
+                        .any(|(at, login)| *at == location && has_store(login));
+                Ok((location, owner, is_awaited))
             },
         );
-        let (place, owner, is_awaited) = asked
+        let (location, owner, is_awaited) = asked
             .await
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))??;
         let id = u64::from_le_bytes(sealing::random().map_err(internal)?) | 1;
         let server = Server {
             sealed,
-            place: place.clone(),
+            location: location.clone(),
             epochs: vec![Epoch {
                 id,
                 keeps: u64::MAX,
             }],
         };
-        backend.towards(server, &owner, is_awaited.then_some(&place)).map_err(|Foreign| {
+        backend.towards(server, &owner, is_awaited.then_some(&location)).map_err(|Foreign| {
             let text = match owner.cluster == self.streams.applied.router().cluster() {
                 true => format!("contains the store of another cluster that has the same ID ({}), or an earlier store of this cluster", owner.cluster),
                 false => format!("contains the store of another cluster, {}", owner.cluster),
             };
-            AdminError::new(ErrorCode::Conflict, format!("postgresql: the database {place} {text}")).with_fix(
+            AdminError::new(ErrorCode::Conflict, format!("postgresql: the database {location} {text}")).with_fix(
                 "specify this cluster's database, or create a new one; do not modify the rejected database, because it may hold the only copy of its data",
             )
         })

@@ -23,6 +23,7 @@ use xmpp_node_api::admin::transfer::{Import, Imported, LeftOut, Record};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
+use xmpp_node_api::wire_text;
 use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
 
 use super::bridges::not_initialized;
@@ -356,14 +357,8 @@ const fn bounds(part: &Part) -> &'static str {
             "the cluster has the maximum number of rooms, or the muc storage budget is exhausted \
              (see `xmpp cluster limits`)"
         }
-        Part::Groups(_) => {
-            "only shared groups were skipped: a group has the maximum of 1000 members, or the \
-             shared_roster storage budget is exhausted (see `xmpp cluster limits`)"
-        }
-        Part::Contacts(_) => {
-            "not all contacts were imported: the roster has the maximum of 1000 contacts, or the \
-             roster storage budget is exhausted (see `xmpp cluster limits`)"
-        }
+        Part::Groups(_) => wire_text::import::GROUPS_FULL,
+        Part::Contacts(_) => wire_text::import::ROSTER_FULL,
         Part::Blocked(_) => {
             "the user's block list has the maximum of 1000 addresses, or the blocking storage \
              budget is exhausted (see `xmpp cluster limits`)"
@@ -372,14 +367,8 @@ const fn bounds(part: &Part) -> &'static str {
             "the user's private storage has the maximum of 100 elements or 128 KiB, or the \
              private_xml or pep storage budget is exhausted (see `xmpp cluster limits`)"
         }
-        Part::Vcard(_) | Part::Node(_) => {
-            "not all items were imported: the user's storage limit is reached, or the pep \
-             storage budget is exhausted (see `xmpp cluster limits`)"
-        }
-        Part::Waiting(_) => {
-            "not all offline messages were imported: the user's queue is full, or half of the \
-             state_bytes limit is in use (see `xmpp cluster limits`)"
-        }
+        Part::Vcard(_) | Part::Node(_) => wire_text::import::PEP_FULL,
+        Part::Waiting(_) => wire_text::import::QUEUE_FULL,
         Part::ArchivePreferences(_) => {
             "the archive storage budget is exhausted (see `xmpp cluster limits`)"
         }

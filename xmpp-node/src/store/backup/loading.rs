@@ -16,7 +16,7 @@ use xmpp_node_api::backup::RestoreDatabase;
 use xmpp_store::{Batch, Database, Epoch, Error, Shared};
 
 use super::FRAME_BYTES;
-use crate::store::backend::{Backend, Place, Server};
+use crate::store::backend::{Backend, Location, Server};
 use crate::store::embedded::Embedded;
 use crate::store::external::Login;
 use crate::store::writer::RETRY;
@@ -61,14 +61,14 @@ impl Destination {
         let id = u64::from_le_bytes(sealing::random().map_err(internal)?) | 1;
         let database = login.database(cluster, &epochs(id)).map_err(unusable)?;
         let owner = database.owner().map_err(unusable)?;
-        let place = database.place();
+        let location = database.location();
         let unfinished = dir.join(UNFINISHED);
         if fs::read_to_string(&unfinished).is_ok_and(|it| it == owner.epoch.to_string()) {
             let left = login.database(cluster, &epochs(owner.epoch));
             left.and_then(|it| it.release()).map_err(unusable)?;
         } else if owner.epoch != 0 {
             let text = format!(
-                "postgresql: the database {place} contains the store of cluster {}",
+                "postgresql: the database {location} contains the store of cluster {}",
                 owner.cluster
             );
             return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
@@ -83,7 +83,7 @@ impl Destination {
         })?;
         let server = Server {
             sealed: login.seal(key).map_err(internal)?,
-            place,
+            location,
             epochs: epochs(id),
         };
         Ok(Self::Server {
@@ -125,7 +125,7 @@ impl Destination {
         {
             fs::remove_file(unfinished)?;
             xmpp_base::security::identity::sync_parent(unfinished)?;
-            backend.present = Place::Server(server.clone());
+            backend.present = Location::Server(server.clone());
         }
         Ok(backend.encode())
     }

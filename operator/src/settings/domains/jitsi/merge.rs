@@ -66,11 +66,12 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
 
 /// The fault of a field that contradicts a variable.
 pub(super) fn differs(chart: &Chart, field: &str, variable: &str, fix: &str) -> Fault {
-    let place = match chart.variables.get(variable).map(|it| &it.place) {
-        Some(xmpp_jitsi::Place::Object(object)) => format!("{object} of "),
+    let location = match chart.variables.get(variable).map(|it| &it.location) {
+        Some(xmpp_jitsi::Location::Object(object)) => format!("{object} of "),
         _ => String::new(),
     };
-    let message = format!("{AT}.{field}: differs from {variable} in {place}Jitsi's chart: {fix}");
+    let message =
+        format!("{AT}.{field}: differs from {variable} in {location}Jitsi's chart: {fix}");
     ("DiffersFromChart", message)
 }
 

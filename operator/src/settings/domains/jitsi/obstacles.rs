@@ -1,7 +1,7 @@
 //! Finds what keeps the operator from applying Jitsi's chart at all. Anything else would drop an
 //! access rule, or cut Jitsi's pods off.
 
-use xmpp_jitsi::{Place, Reading, Refusal};
+use xmpp_jitsi::{Location, Reading, Refusal};
 use xmpp_node_api::admin::{Jitsi, JitsiLogin};
 use xmpp_node_api::dns_name;
 
@@ -83,7 +83,7 @@ fn is_replaced(asked: &JitsiSpec, refusal: &Refusal) -> bool {
         // The accounts have their own checks.
         "JICOFO_AUTH_PASSWORD" | "JVB_AUTH_PASSWORD" => true,
         "JWT_APP_SECRET" => asked.tokens.is_some(),
-        "JWT_APP_ID" => asked.tokens.is_some() && refusal.place == Place::Unset,
+        "JWT_APP_ID" => asked.tokens.is_some() && refusal.location == Location::Unset,
         "LDAP_FILTER" => false,
         _ if name.starts_with("LDAP_") => asked.directory.is_some(),
         _ => (name.starts_with("STUN_") || name.starts_with("TURN")) && !asked.relays.is_empty(),

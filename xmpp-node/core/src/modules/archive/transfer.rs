@@ -134,7 +134,7 @@ pub(in crate::modules) fn collection(router: &Router, owner: BareJid<'_>) -> Opt
 pub(in crate::modules) fn preferences_fault(prefs: &Child<'_>) -> Option<&'static str> {
     Preferences::read(prefs)
         .err()
-        .map(|_| "the preferences of an archive need a default, and may have 1000 valid addresses")
+        .map(|_| crate::wire_text::INVALID_ARCHIVE_PREFERENCES)
 }
 
 /// Stores the preferences of a user, and `replaces` those that exist.

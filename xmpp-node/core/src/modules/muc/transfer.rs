@@ -44,11 +44,9 @@ impl RoomData {
     pub(in crate::modules) fn fault(&self) -> Option<&'static str> {
         let affiliations = self.room().affiliations;
         if affiliations.len() > AFFILIATIONS || affiliations.bytes() > AFFILIATION_BYTES {
-            return Some(
-                "a room may have 1000 affiliations of 128 KiB together: remove some, and export again",
-            );
+            return Some(crate::wire_text::TOO_MANY_AFFILIATIONS);
         }
-        (self.subject.len() > PRESENCE_BYTES).then_some("the subject of a room may have 16 KiB")
+        (self.subject.len() > PRESENCE_BYTES).then_some(crate::wire_text::SUBJECT_TOO_LARGE)
     }
 
     pub(in crate::modules) fn cost(&self) -> u64 {

@@ -69,9 +69,9 @@ impl PepNode {
             _ if !(1..=NAME_BYTES).contains(&id.len()) => {
                 Some("the id of an item must have 1 to 1023 bytes")
             }
-            _ if self.items.len() >= ITEMS.into() => Some("a node may have 2000 items"),
+            _ if self.items.len() >= ITEMS.into() => Some(crate::wire_text::TOO_MANY_ITEMS),
             bookmarks::NODE | avatar::METADATA if payload.len() > READ_BYTES => {
-                Some("a bookmark, or the metadata of an avatar, may have 16 KiB")
+                Some(crate::wire_text::ITEM_TOO_LARGE)
             }
             bookmarks::NODE if !is("conference") => Some("a bookmark must be a <conference/>"),
             bookmarks::LEGACY if !is("storage") => Some("a list of bookmarks must be a <storage/>"),

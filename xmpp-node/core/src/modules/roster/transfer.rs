@@ -34,8 +34,7 @@ impl Tally {
             return Err("a contact may have 32 groups, and names of 1023 bytes");
         }
         let fits = self.add(contact.item_bytes(jid), (CONTACTS, LIST_BYTES));
-        fits.then_some(())
-            .ok_or("a roster may have 1000 contacts and 128 KiB")
+        fits.then_some(()).ok_or(crate::wire_text::ROSTER_TOO_LARGE)
     }
 }
 
