@@ -5,10 +5,10 @@ mod reasons;
 
 use super::any_domain::Clients;
 use super::*;
-use crate::modules::accounts::local_accounts::{self, Mark};
-use crate::modules::accounts::{self, Account, DisabledBy};
-use crate::modules::{password, transfer};
-use crate::scram::Hash;
+use xmpp_core::modules::accounts::local_accounts::{self, Mark};
+use xmpp_core::modules::accounts::{self, Account, DisabledBy};
+use xmpp_core::modules::{password, transfer};
+use xmpp_core::scram::Hash;
 
 pub(super) fn jid(name: &str) -> Jid {
     Jid::parse(&format!("{name}@{DOMAIN}")).expect("a JID")
@@ -51,7 +51,7 @@ fn account(clients: &Clients, name: &str) -> Account {
 /// A cluster that has the rules of release 0.4.
 fn at_level_6() -> Clients {
     let mut clients = Clients::new(&[]);
-    clients.harness.router.level = Level(6);
+    testing::set_level(&mut clients.harness.router, Level(6));
     clients
 }
 

@@ -2,8 +2,8 @@
 
 use super::rooms::told;
 use super::*;
-use crate::modules::muc::{self, RoomService, ServicePolicy};
-use crate::stanza::RoutedStanza;
+use xmpp_core::modules::muc::{self, RoomService, ServicePolicy};
+use xmpp_core::stanza::RoutedStanza;
 
 /// Clients of any domain, each known by its localpart.
 pub(super) struct Clients {
@@ -62,7 +62,8 @@ impl Clients {
     /// Binds a session of a new user, who is anonymous or has a password.
     pub(super) fn connect(&mut self, jid: &str, is_anonymous: bool) {
         let number = self.all.len() as u128 + 1;
-        let (session, generation) = (id(number), self.harness.router.removed_generation + 1);
+        let session = id(number);
+        let generation = testing::next_generation(&self.harness.router);
         let bind = if is_anonymous {
             Command::BindTemporary {
                 session,

@@ -3,9 +3,9 @@
 use super::accounts::jid;
 use super::any_domain::Clients;
 use super::*;
-use crate::modules::applications::{self, APPLICATIONS, Application, TokenHash};
-use crate::modules::muc::ServicePolicy;
-use crate::modules::{incarnation, roster};
+use xmpp_core::modules::applications::{self, APPLICATIONS, Application, TokenHash};
+use xmpp_core::modules::muc::ServicePolicy;
+use xmpp_core::modules::{incarnation, roster};
 
 fn named(name: &str) -> Application {
     Application {

@@ -17,9 +17,9 @@ use std::ops::{Deref, DerefMut};
 
 use super::rooms::{Place, ROOM, client, full, session};
 use super::*;
-use crate::modules::archive::{self, Settings};
-use crate::modules::store::{self, Failure, Model};
-use crate::stanza::RoutedStanza;
+use xmpp_core::modules::archive::{self, Settings};
+use xmpp_core::modules::store::{self, Failure, Model};
+use xmpp_core::stanza::RoutedStanza;
 
 const ANN: &str = "ann@example.test";
 const BOB: &str = "bob@example.test";

@@ -4,7 +4,7 @@
 mod versions;
 
 use super::*;
-use crate::modules::roster::items::{CONTACTS, REQUEST_BYTES, STRANGERS};
+use xmpp_core::router::testing::{CONTACTS, REQUEST_BYTES, STRANGERS};
 
 const BRIDGE: u128 = 99;
 const BOT: &str = "bot@a.example.test";
@@ -314,7 +314,7 @@ fn of_a_request_that_is_too_long_to_be_kept_waits_that_there_is_one() {
     );
     // After the answer nothing is left of the request.
     place.presence(1, &bare(0), "unsubscribed");
-    assert!(Rosters::user(&place.harness.router.user("v").expect("v").slots).is_empty());
+    assert!(testing::roster_items(place.harness.router.user("v").expect("v")).is_empty());
 }
 
 #[test]
@@ -680,9 +680,7 @@ fn where_there_is_no_room_subscriptions_end_and_clients_are_there_without_a_word
     // It was sent to clients that are available, but is not stored for later ones.
     place.send(0, &long.replace(&full(1), &full(0)));
     let presence = |place: &Place| {
-        let presence = Presence::session(&place.harness.session(session(0)).slots)
-            .presence
-            .clone();
+        let presence = testing::stored_presence(place.harness.session(session(0)));
         presence.expect("it is there").bytes.len()
     };
     assert!(place.harness.queue(session(0))[0].len() > 1800);
@@ -777,15 +775,10 @@ fn a_list_is_bounded_as_the_text_that_is_sent() {
 fn a_longer_list_of_a_snapshot_is_shown_and_grows_no_more() {
     let mut place = Place::new();
     let contact = |router: &mut Router, jid: &str, name: usize| {
-        let contact = Contact {
-            name: "n".repeat(name),
-            listed: true,
-            ..Contact::default()
-        };
-        router.charge_user::<Rosters>(BareJid::of(&bare(0)).expect("bare"), (0, contact.cost(jid)));
-        change_user(router, "u", |user| {
-            Rosters::user_mut(&mut user.slots).put(jid, contact)
-        });
+        let mut contact = Contact::default();
+        contact.name = "n".repeat(name);
+        contact.listed = true;
+        testing::add_contact(router, BareJid::of(&bare(0)).expect("bare"), jid, contact);
     };
     for number in 0..200 {
         contact(

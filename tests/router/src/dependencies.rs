@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use crate::modules::descriptions;
+use xmpp_core::modules::descriptions;
 
 /// The modules that each module uses. A module may only use those in earlier rows, so there is no
 /// cycle. To reach a module in a later row, use a hook.
@@ -139,7 +139,7 @@ fn the_allowed_dependencies_have_no_cycle() {
 
 #[test]
 fn modules_have_exactly_the_allowed_dependencies() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../xmpp-node/core/src");
     let mut found = dependencies(&read_sources(&root, ""));
     for (owner, allowed) in ALLOWED.iter().chain(KERNEL) {
         let used = Vec::from_iter(found.remove(*owner).unwrap_or_default());
@@ -379,13 +379,12 @@ fn tokenize(mut text: &str) -> Vec<&str> {
 }
 
 /// All source files below a directory, except those of tests.
-#[expect(clippy::disallowed_methods, reason = "the source is the input")]
 fn read_sources(directory: &Path, prefix: &str) -> Vec<Source> {
     let mut sources = Vec::new();
     for entry in directory.read_dir().expect("a directory") {
         let path = entry.expect("readable").path();
         let name = format!("{prefix}{}", path.file_stem().expect("a name").display());
-        if name.ends_with("tests") {
+        if name.ends_with("tests") || name == "router/testing" {
             continue;
         }
         if path.is_dir() {

@@ -3,7 +3,7 @@
 
 use super::any_domain::Clients;
 use super::*;
-use crate::modules::muc::{self, RoomService, ServicePolicy};
+use xmpp_core::modules::muc::{self, RoomService, ServicePolicy};
 
 fn tenants(wildcard: &str) -> ServicePolicy {
     ServicePolicy {
@@ -256,7 +256,7 @@ fn a_sender_cannot_forge_the_stanza_id_of_another_domain() {
 
 #[test]
 fn a_domain_goes_out_of_service_after_its_users_and_is_erased_with_them() {
-    use crate::modules::erasure::{self, Command as Erasure, Target};
+    use xmpp_core::modules::erasure::{self, Command as Erasure, Target};
 
     let mut clients = Clients::new(&["other.test"]);
     clients.connect("bob@other.test", false);

@@ -4,8 +4,8 @@ use bytes::{BufMut, BytesMut};
 use proptest::prelude::*;
 
 use super::*;
-use crate::router::entry::command::next_command;
-use crate::router::entry::open_batch;
+use xmpp_core::router::testing::next_command;
+use xmpp_core::router::testing::open_batch;
 
 #[test]
 fn a_chunk_sent_twice_has_its_effect_once() {

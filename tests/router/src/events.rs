@@ -6,14 +6,11 @@ mod webhooks;
 
 use super::rooms::{Place, ROOM, client, full, session};
 use super::*;
-use crate::jid::Jid;
-use crate::module::Module as _;
-use crate::modules::applications::{self, Application};
-use crate::modules::archive;
-use crate::modules::events::{
-    Batch, Entry, Events, Feed, Reader, Settings, Subject, Webhook, feeds,
-};
-use crate::modules::store::{self, Model, RowId};
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::applications::{self, Application};
+use xmpp_core::modules::archive;
+use xmpp_core::modules::events::{Batch, Entry, Feed, Reader, Settings, Subject, Webhook, feeds};
+use xmpp_core::modules::store::{self, Model, RowId};
 
 const NOTHING: [&str; 0] = [];
 
@@ -158,9 +155,9 @@ fn a_cluster_without_applications_has_no_state_timer_or_record_for_events() {
     disconnect(&mut place, "bob", true);
 
     let router = &place.harness.router;
-    let state = &Events::entry(&router.modules).state;
-    assert_eq!((state.checksum(), store::journal(router).last()), (0, 0));
-    assert_eq!(Events::deadline(state), None);
+    let state = testing::module_summary(router, "events");
+    assert_eq!((state.checksum, store::journal(router).last()), (0, 0));
+    assert_eq!(state.deadline, None);
 }
 
 #[test]

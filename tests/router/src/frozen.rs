@@ -1,18 +1,15 @@
 //! The whole state as bytes that are kept in `testdata`, for each version of the snapshot.
 //!
 //! Once a version is released, its file never changes. Until then this command writes the file of
-//! the newest one anew: `XMPP_WRITE_FROZEN=1 cargo test --workspace --lib
+//! the newest one anew: `XMPP_WRITE_FROZEN=1 cargo test -p xmpp-router-tests
 //! a_snapshot_keeps_its_bytes`
 
 use super::rooms::state::everything as rooms;
 use super::snapshots::everything;
 use super::*;
-use crate::modules::accounts::local_accounts::Mark;
-use crate::modules::jitsi::rules;
-use crate::modules::muc::deferred_leaves::DeferredLeave;
-use crate::modules::muc::shared_nicks::Client;
-use crate::modules::store::disabled_chat::Selection;
-use crate::stanza::{Kind, RoutedStanza};
+use xmpp_core::modules::accounts::local_accounts::Mark;
+use xmpp_core::modules::jitsi::rules;
+use xmpp_core::modules::store::disabled_chat::Selection;
 
 /// The newest version, if it is not released yet.
 const UNRELEASED: Option<u8> = None;
@@ -28,14 +25,14 @@ pub(super) const MERGED: [&str; 6] = [
 ];
 
 /// The code of release 0.4.0 has written this snapshot. Every module has state in it.
-const LEVEL_6: &[u8] = include_bytes!("../../../testdata/snapshot-9-level-6");
+const LEVEL_6: &[u8] = include_bytes!("../testdata/snapshot-9-level-6");
 /// The same for release 0.5.0.
-const LEVEL_7: &[u8] = include_bytes!("../../../testdata/snapshot-9-level-7");
+const LEVEL_7: &[u8] = include_bytes!("../testdata/snapshot-9-level-7");
 
 #[test]
 fn a_snapshot_of_level_6_keeps_its_bytes_and_digests() {
     let router = restored(LEVEL_6).expect("readable");
-    assert_eq!(router.level, Level(6));
+    assert_eq!(router.level(), Level(6));
     assert!(snapshot(&router) == LEVEL_6, "it is written otherwise");
 
     let tags = section_tags(&router);
@@ -53,8 +50,7 @@ fn a_snapshot_of_level_6_keeps_its_bytes_and_digests() {
 fn level_7_moves_six_sections_into_their_owners_and_loses_nothing() {
     let before = restored(LEVEL_6).expect("readable");
     let mut raised = before.clone();
-    let context = &mut Context::new(0, 0, Vec::new());
-    raised.raise(Level(7), context).expect("the next level");
+    testing::raise(&mut raised, Level(7)).expect("the next level");
 
     let mut expected = section_tags(&before);
     expected.retain(|it| !MERGED.contains(&it.as_str()));
@@ -67,13 +63,16 @@ fn level_7_moves_six_sections_into_their_owners_and_loses_nothing() {
     let (new, kept): (Vec<_>, Vec<_>) = budgets.partition(|it| it.0 == "remote_requests");
     assert_eq!(kept, before.budgets());
     assert!(matches!(new[..], [(_, budget)] if budget.used == 0));
-    assert!(read.modules == before.modules, "the state has changed");
+    assert!(
+        testing::module_states(&read) == testing::module_states(&before),
+        "the state has changed"
+    );
 }
 
 #[test]
 fn a_snapshot_of_level_7_keeps_its_bytes_and_digests() {
     let router = restored(LEVEL_7).expect("readable");
-    assert_eq!(router.level, Level(7));
+    assert_eq!(router.level(), Level(7));
     assert!(snapshot(&router) == LEVEL_7, "it is written otherwise");
 
     let digests = [router.digest(), router.configuration_digest()];
@@ -88,12 +87,11 @@ fn a_snapshot_of_level_7_keeps_its_bytes_and_digests() {
 fn level_8_keeps_the_state_of_level_7() {
     let before = restored(LEVEL_7).expect("readable");
     let mut raised = before.clone();
-    let context = &mut Context::new(0, 0, Vec::new());
-    raised.raise(Level(8), context).expect("the next level");
+    testing::raise(&mut raised, Level(8)).expect("the next level");
 
     let mut read = restored(&snapshot(&raised)).expect("readable");
     assert_eq!(read.digest(), raised.digest());
-    read.level = before.level;
+    testing::set_level(&mut read, before.level());
     assert!(read == before, "the state has changed");
 }
 
@@ -101,7 +99,7 @@ fn level_8_keeps_the_state_of_level_7() {
 fn the_level_decides_the_version_of_a_section() {
     for (level, version) in [(5, 1), (6, 1), (7, 2), (8, 3)] {
         let mut router = restored(LEVEL_6).expect("readable");
-        router.level = Level(level);
+        testing::set_level(&mut router, Level(level));
         let mut bytes = snapshot(&router).to_vec();
         let tag = b"\x08accounts";
         let at = bytes.windows(tag.len()).rposition(|it| it == tag);
@@ -158,11 +156,10 @@ pub(super) fn section_tags(router: &Router) -> BTreeSet<String> {
         section
     }
 
-    let (bytes, mut texts) = (snapshot(router), Vec::new());
-    snapshot::metadata::write_texts(router, &mut texts).expect("in memory");
+    let bytes = snapshot(router);
     let mut rest = &bytes[1..];
     take_section(&mut rest);
-    rest = &rest[texts.len()..];
+    rest = &rest[testing::snapshot_texts_len(router)..];
 
     let sections = std::iter::repeat_with(|| take_section(&mut rest));
     sections
@@ -173,11 +170,11 @@ pub(super) fn section_tags(router: &Router) -> BTreeSet<String> {
 
 /// Every build must read and write these bytes. If this test fails, a type that the snapshot
 /// contains has changed. If its version is released, the state needs a new version, see
-/// ARCHITECTURE.md.
+/// docs/reference/formats.md.
 #[test]
 fn a_snapshot_keeps_its_bytes() {
     let mut leveled = everything();
-    leveled.level = Level(1);
+    testing::set_level(&mut leveled, Level(1));
     for (version, state) in [
         (5, everything()),
         (6, leveled),
@@ -224,7 +221,7 @@ fn partial_digests_take_turns_until_they_have_covered_every_session() {
     let state = crowd(600);
     for (id, _) in state.sessions().step_by(17) {
         let mut other = state.clone();
-        other.sessions.get_mut(&id).expect("it is there").epoch += 1;
+        testing::session_mut(&mut other, id).epoch += 1;
         let differs = |turn: &u64| state.partial_digest(*turn) != other.partial_digest(*turn);
         assert_eq!((7..10).filter(differs).count(), 1);
     }
@@ -232,86 +229,25 @@ fn partial_digests_take_turns_until_they_have_covered_every_session() {
 
 /// A state with so many further sessions.
 fn crowd(sessions: u128) -> Router {
-    let mut router = everything();
-    let session = router
-        .sessions
-        .values()
-        .next()
-        .expect("it has some")
-        .clone();
-    let further = (0..sessions).map(|number| (SessionId(number + 1000), session.clone()));
-    router.sessions.extend(further);
-    router
+    testing::with_copied_sessions(everything(), sessions)
 }
 
 /// Like [`everything`], with what version 7 adds.
 fn with_rooms_and_devices() -> Router {
-    let (mut router, other) = (everything(), rooms());
-    router.level = Level(2);
-    for (id, session) in &other.sessions {
-        let mut session = session.clone();
-        *Carbons::session_mut(&mut session.slots) = true;
-        *Blocking::session_mut(&mut session.slots) = true;
-        session.detach_seconds = 3600;
-        // The ids of both states overlap.
-        router.sessions.insert(SessionId(id.0 + 1), session);
-    }
-    let own = router.users.iter().chain(other.users.iter());
-    let own: Vec<(Jid, User)> = own
-        .map(|(jid, user)| (jid.to_jid(), user.clone()))
-        .collect();
-    router.users = Users::default();
-    for (jid, mut user) in own {
-        *Blocking::user_mut(&mut user.slots) = Blocklist::from_iter(["spam@example.test"]);
-        let notes = postcard::to_stdvec(&vec![("{urn:notes}notes", "<notes xmlns='urn:notes'/>")])
-            .expect("encodable");
-        *PrivateXml::user_mut(&mut user.slots) = postcard::from_bytes(&notes).expect("a map");
-        router.users.insert(jid.entity().expect("bare"), user);
-    }
-    router.modules = other.modules;
-    restored(&snapshot(&router)).expect("readable")
+    testing::state_of_version_7(everything(), rooms())
 }
 
 /// The same with what version 8 adds.
 fn with_departures() -> Router {
-    let mut router = with_rooms_and_devices();
-    router.level = Level(3);
-    let forms = ["", "<x/>"].map(|content| RoutedStanza::made(Kind::Presence, &[], content));
-    rooms_mut(&mut router)
-        .departed
-        .insert("hall/cat", DeferredLeave(forms));
-    restored(&snapshot(&router)).expect("readable")
+    testing::state_of_version_8(with_rooms_and_devices())
 }
 
 /// The same with what version 9 adds.
 fn with_shared_nick() -> Router {
-    let mut router = with_departures();
-    router.level = Level(5);
-    router.former = vec![("former".to_owned(), 3)];
-    let (nick, first) = router
-        .room("hall")
-        .expect("it is there")
-        .occupants
-        .iter()
-        .next()
-        .expect("it has some");
-    let (nick, mut first) = (nick.clone(), first.clone());
-    first.others.push(Client {
-        address: Jid::parse("ann@example.test/phone").expect("an address"),
-        session: Some(id(77)),
-        presence: first.presence.clone(),
-    });
-    rooms_mut(&mut router).change(BareJid::of(rooms::ROOM).expect("bare"), |room| {
-        room.occupants.insert(&nick, first)
-    });
-    restored(&snapshot(&router)).expect("readable")
+    testing::state_of_version_9(with_departures(), rooms::ROOM)
 }
 
 /// The file of this version, which the command in the module documentation replaces by `now`.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the command must replace what the test reads"
-)]
 fn kept(version: u8, now: &[u8]) -> Vec<u8> {
     let file = format!("{}/testdata/snapshot-{version}", env!("CARGO_MANIFEST_DIR"));
     if UNRELEASED == Some(version) && std::env::var("XMPP_WRITE_FROZEN").is_ok() {

@@ -8,8 +8,8 @@ use super::accounts::jid;
 use super::rooms::{Place, ROOM, session};
 use super::shared_roster::set;
 use super::*;
-use crate::modules::groups::{self, Change};
-use crate::modules::{muc, pep};
+use xmpp_core::modules::groups::{self, Change};
+use xmpp_core::modules::{muc, pep};
 
 const NODE: &str = "urn:xmpp:bookmarks:1";
 const GIVEN: &str =
@@ -147,7 +147,10 @@ fn storage(content: &str) -> String {
 
 fn bookmarks(place: &mut Place, user: &str) -> String {
     let answer = place.answer(user, "get", jid(user).as_str(), &storage(""));
-    let list = crate::tag::parsed(&answer)
+    let result = xmpp_core::stanza::RoutedStanza::made(Kind::Iq, &[], &answer);
+    let list = result
+        .children()
+        .next()
         .and_then(|it| it.child("storage"))
         .expect("a list");
     list.children().map(|it| it.whole).collect()

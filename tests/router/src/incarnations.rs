@@ -3,9 +3,9 @@
 
 use super::rooms::{Place, ROOM, ROOMS, serve, session};
 use super::*;
-use crate::jid::BareJid;
-use crate::modules::store::disabled_chat;
-use crate::modules::{acme, incarnation, muc, shared_certificate, web_accounts};
+use xmpp_core::jid::BareJid;
+use xmpp_core::modules::store::disabled_chat;
+use xmpp_core::modules::{acme, incarnation, muc, shared_certificate, web_accounts};
 
 /// Chat was disabled once, ACME has settings, a web account and a user were removed, and Ann is not
 /// the first of her name.
@@ -37,19 +37,18 @@ pub(super) fn use_administration(place: &mut Place) {
         place.harness.propose(1, &put.into());
     }
 
-    let (router, ann) = (&mut place.harness.router, accounts::jid("ann"));
-    router.restore_user::<incarnation::Incarnations>(&ann, incarnation::Incarnation(1));
+    testing::set_incarnation(&mut place.harness.router, &accounts::jid("ann"), 1);
 }
 
 #[test]
 fn each_user_of_a_name_has_its_own_occupant_id_from_level_6_on() {
     for (level, is_new) in [(Level(5), false), (Level(6), true)] {
         let mut place = Place::with_room(&["ann"]);
-        place.harness.router.level = level;
+        testing::set_level(&mut place.harness.router, level);
         let ids = |place: &Place| {
             let room = BareJid::of(ROOM).expect("a room");
             ["ann@example.test", "bob@example.test"]
-                .map(|it| muc::occupant_id(&place.harness.router, room, it))
+                .map(|it| testing::occupant_id(&place.harness.router, room, it))
         };
         for _ in 0..2 {
             let before = ids(&place);
@@ -78,7 +77,7 @@ fn only_an_administrator_who_ends_a_room_requests_scrubbing() {
     ] {
         for level in [Level(5), Level(6)] {
             let mut place = Place::with_room(&["ann"]);
-            place.harness.router.level = level;
+            testing::set_level(&mut place.harness.router, level);
             let end_session = Command::Detach {
                 session: id(session("ann")),
                 stream: place.streams[0],
@@ -109,7 +108,7 @@ fn a_large_cluster_revokes_grants_in_steps_and_before_the_name_is_used_again() {
     };
     let mut place = contacts::Place::new();
     place.harness.twins = None;
-    place.harness.router.level = Level(6);
+    testing::set_level(&mut place.harness.router, Level(6));
     let names: Vec<String> = (0..1100).map(|it| format!("a{it}")).collect();
     // They are in one entry, because the harness checks all users after each.
     let commands: Vec<_> = names.iter().map(|it| put(it.as_str()).encode()).collect();

@@ -6,9 +6,9 @@ mod revoked_devices;
 use super::any_domain::Clients;
 use super::rooms::Place;
 use super::*;
-use crate::modules::accounts::{self, DisabledBy};
-use crate::modules::invitations::{self, Command as Invite, Kind as Permits, TokenHash};
-use crate::modules::muc::ServicePolicy;
+use xmpp_core::modules::accounts::{self, DisabledBy};
+use xmpp_core::modules::invitations::{self, Command as Invite, Kind as Permits, TokenHash};
+use xmpp_core::modules::muc::ServicePolicy;
 
 const ANN: &str = "ann@example.test";
 const BOB: &str = "bob@example.test";
@@ -115,7 +115,7 @@ fn subscribe(clients: &mut Clients, name: &str, to: &str, token: &str) {
 /// Whether Ann sees a contact, and whether the contact sees her.
 fn subscriptions(clients: &Clients, contact: &str) -> (bool, bool) {
     let ann = clients.harness.router.user("ann").expect("there");
-    let contact = Rosters::user(&ann.slots).get(contact).unwrap_or_default();
+    let contact = testing::contact(ann, contact).unwrap_or_default();
     (contact.to, contact.from)
 }
 

@@ -15,9 +15,9 @@ use serde_json::{Value, json};
 
 use super::any_domain::Clients;
 use super::*;
-use crate::modules::jitsi::rules as jitsi_rules;
-use crate::modules::jitsi::{self, Features, Site};
-use crate::modules::muc::ServicePolicy;
+use xmpp_core::modules::jitsi::rules as jitsi_rules;
+use xmpp_core::modules::jitsi::{self, Features, Site};
+use xmpp_core::modules::muc::ServicePolicy;
 
 const ROOM: &str = "hall@muc.meet.test";
 const FOCUS: &str = "focus@auth.meet.test";
@@ -207,15 +207,15 @@ impl Meet {
     fn refuses(&mut self, name: &str, component: &str, payload: &str) {
         self.forget();
         let before = (
-            self.harness.router.modules.clone(),
-            self.harness.router.ledger.replies,
+            testing::module_states(&self.harness.router),
+            self.harness.router.ledger().replies,
         );
         self.command(name, component, payload);
         assert!(
             before
                 == (
-                    self.harness.router.modules.clone(),
-                    self.harness.router.ledger.replies - 1
+                    testing::module_states(&self.harness.router),
+                    self.harness.router.ledger().replies - 1
                 ),
             "{payload}"
         );

@@ -3,11 +3,11 @@
 use super::accounts::{admit, jid};
 use super::rooms::{Place, session};
 use super::*;
-use crate::hashed_token::Mechanism;
-use crate::modules::accounts::{self, DisabledBy};
-use crate::modules::devices::{self, Login};
-use crate::modules::push;
-use crate::user_agent::{DeviceId, UserAgent};
+use xmpp_core::hashed_token::Mechanism;
+use xmpp_core::modules::accounts::{self, DisabledBy};
+use xmpp_core::modules::devices::{self, Login};
+use xmpp_core::modules::push;
+use xmpp_core::user_agent::{DeviceId, UserAgent};
 
 const ANN: &str = "ann@example.test";
 const HOUR: u64 = 3_600_000;
@@ -176,7 +176,7 @@ fn revoking_a_device_ends_its_tokens_session_and_push_registration_and_nothing_e
         .propose(1, &push::Command::Enable(true).into());
     let enable = "<enable xmlns='urn:xmpp:push:0' jid='a.example.test' node='n'/>";
     assert_eq!(place.answer("ann", "set", ANN, enable), "");
-    assert!(push::is_registered(&place.harness.router, id(phone)));
+    assert!(testing::has_push(&place.harness.router, id(phone)));
     assert!(bind(&mut place, 50, "desk", proved));
     for (device, number) in [(7, phone), (8, 50)] {
         log_in(&mut place, device, None, device);
@@ -194,7 +194,7 @@ fn revoking_a_device_ends_its_tokens_session_and_push_registration_and_nothing_e
 
     let present = generation(&place);
     assert!(bind(&mut place, 53, &resource.expect("a client"), present));
-    assert!(!push::is_registered(&place.harness.router, id(53)));
+    assert!(!testing::has_push(&place.harness.router, id(53)));
 }
 
 #[test]
@@ -279,7 +279,7 @@ fn a_logout_ends_the_session_and_push_but_a_replaced_token_does_not() {
         assert_eq!(has_session(&place, phone), issued.is_some());
         assert!(bind(&mut place, 50, "r", proved));
         assert_eq!(
-            push::is_registered(&place.harness.router, id(50)),
+            testing::has_push(&place.harness.router, id(50)),
             issued.is_some()
         );
     }

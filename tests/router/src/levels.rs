@@ -27,7 +27,7 @@ fn the_level_rises_by_one_step_and_never_sinks() {
     assert_eq!(cluster.router.level(), Level(2));
     let mut router = Router::new();
     assert_eq!(
-        router.raise(Level(2), &mut Context::new(0, 0, Vec::new())),
+        testing::raise(&mut router, Level(2)),
         Err(ConfigureError::LevelSkipped)
     );
     assert_eq!(router.level(), Level(0));
@@ -37,10 +37,7 @@ fn the_level_rises_by_one_step_and_never_sinks() {
 fn the_digest_shows_the_level_from_1_on() {
     let mut router = Harness::new().router;
     let first = router.digest();
-    assert_eq!(
-        router.raise(Level(1), &mut Context::new(0, 0, Vec::new())),
-        Ok(())
-    );
+    assert_eq!(testing::raise(&mut router, Level(1)), Ok(()));
     assert_ne!(router.digest(), first);
 }
 
@@ -49,10 +46,7 @@ fn a_snapshot_has_the_level_and_level_0_keeps_version_5() {
     let mut router = Harness::new().router;
     assert_eq!(snapshot(&router)[0], 5);
     for (level, version) in [(1, 6), (2, 7), (3, 8)] {
-        assert_eq!(
-            router.raise(Level(level), &mut Context::new(0, 0, Vec::new())),
-            Ok(())
-        );
+        assert_eq!(testing::raise(&mut router, Level(level)), Ok(()));
         let bytes = snapshot(&router);
         assert_eq!(bytes[0], version);
         assert_eq!(restored(&bytes).expect("readable"), router);
@@ -67,7 +61,7 @@ fn refusal(command: &[u8]) -> String {
     batch.chunk(header, &[Bytes::copy_from_slice(command)]);
     let batch = batch.finish();
     let refused = cluster.router.apply(99, &batch, &mut Vec::new());
-    let chunk = batch.slice_ref(super::super::entry::open_batch(&batch).expect("a batch").1);
+    let chunk = batch.slice_ref(testing::open_batch(&batch).expect("a batch").1);
     assert_eq!(check_chunk(&chunk).err(), refused.err());
     refused.expect_err("is refused").to_string()
 }
@@ -80,7 +74,7 @@ fn what_a_newer_release_wrote_is_called_that() {
     let mut version = snapshot(&Router::new()).to_vec();
     version[0] = 10;
     let mut level = Router::new();
-    level.level = Level::NEWEST.next();
+    testing::set_level(&mut level, Level::NEWEST.next());
     let raise = Command::Raise {
         to: Level::NEWEST.next(),
     };

@@ -87,9 +87,13 @@ fn a_queue_that_was_long_once_gives_its_room_back() {
     cluster.acknowledge(2, 1, a, 1990);
     let queue = &cluster.session(1).queue;
     assert_eq!(queue.len(), 10);
-    assert!(queue.capacity() <= 44, "{}", queue.capacity());
+    assert!(
+        testing::capacity(queue) <= 44,
+        "{}",
+        testing::capacity(queue)
+    );
     cluster.acknowledge(2, 1, a, 2000);
-    assert!(cluster.session(1).queue.capacity() <= 16);
+    assert!(testing::capacity(&cluster.session(1).queue) <= 16);
 }
 
 #[test]

@@ -2,13 +2,13 @@
 
 use super::rooms::{Place, full, session};
 use super::*;
-use crate::module::Module;
-use crate::modules::accounts::Accounts;
-use crate::modules::accounts::local_accounts::Mark;
-use crate::modules::contact_addresses::{self, Addresses};
-use crate::modules::origins;
-use crate::modules::{abuse, archive, erasure, password, push, sizing::ExpectedUsers, transfer};
-use crate::stanza::{Kind, RoutedStanza};
+use xmpp_core::modules::accounts::local_accounts::Mark;
+use xmpp_core::modules::contact_addresses::{self, Addresses};
+use xmpp_core::modules::origins;
+use xmpp_core::modules::{
+    abuse, archive, erasure, password, push, sizing::ExpectedUsers, transfer,
+};
+use xmpp_core::stanza::{Kind, RoutedStanza};
 
 const ANN: &str = "ann@example.test";
 const LAST: &str = "<query xmlns='jabber:iq:last'/>";
@@ -55,11 +55,12 @@ fn used() -> Place {
     sleep::use_sleep(&mut place.harness);
     use_destroyed_room(&mut place);
     use_abuse(&mut place);
-    let gateway = crate::modules::gateways::Command::Set(format!("b.{DOMAIN}"), true);
+    let gateway = xmpp_core::modules::gateways::Command::Set(format!("b.{DOMAIN}"), true);
     place.harness.propose(1, &gateway.into());
-    place
-        .harness
-        .propose(1, &crate::modules::web_client::Command::Enable(true).into());
+    place.harness.propose(
+        1,
+        &xmpp_core::modules::web_client::Command::Enable(true).into(),
+    );
     known_devices::log_in(&mut place, 7, None, 1);
     use_chat(&mut place);
     use_stored_offline_messages(&mut place);
@@ -69,14 +70,14 @@ fn used() -> Place {
     groups::use_groups(&mut place);
     remote_contacts::use_remote_contacts(&mut place);
     set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
-    let site = crate::modules::jitsi::Site {
+    let site = xmpp_core::modules::jitsi::Site {
         domain: DOMAIN.to_owned(),
         conferences: rooms::ROOMS.to_owned(),
         ..Default::default()
     };
     place.harness.propose(
         1,
-        &crate::modules::jitsi::Command::Set(Some(site.into())).into(),
+        &xmpp_core::modules::jitsi::Command::Set(Some(site.into())).into(),
     );
     place.enter("ann");
     use_jitsi_rules(&mut place);
@@ -84,7 +85,7 @@ fn used() -> Place {
     use_moving_in(&mut place);
     incarnations::use_administration(&mut place);
     invitations::use_invitations(&mut place);
-    let block = crate::modules::federation::Change::Block("spam.test".to_owned(), true);
+    let block = xmpp_core::modules::federation::Change::Block("spam.test".to_owned(), true);
     place.harness.change_federation(vec![block]);
     place.post(&sending::author("ann"), "nobody@example.test", "tea");
     let dan = erasure::Target::User(accounts::jid("dan"));
@@ -92,7 +93,7 @@ fn used() -> Place {
     place.harness.propose(1, &schedule.into());
     // The events of a removal or a rename must name the user, so this application asks for none.
     events::subscribe(&mut place.harness, "events", "message.*", &[]);
-    let trim = crate::modules::store::Command::Trim(u64::MAX);
+    let trim = xmpp_core::modules::store::Command::Trim(u64::MAX);
     place.harness.propose(1, &trim.into());
     // The last of these joins waits.
     for number in 0..5 {
@@ -105,7 +106,7 @@ fn used() -> Place {
 
 /// Jitsi has a rule, and Ann's session has a claim.
 fn use_jitsi_rules(place: &mut Place) {
-    use crate::modules::jitsi::rules::{Command, Rules};
+    use xmpp_core::modules::jitsi::rules::{Command, Rules};
     let rules = Rules {
         token_lobby_bypass: true,
         ..Rules::default()
@@ -134,7 +135,7 @@ fn use_destroyed_room(place: &mut Place) {
         affiliations: Vec::new(),
     };
     let room = "ruin".to_owned();
-    let put = crate::modules::muc::Command::Put { room, change };
+    let put = xmpp_core::modules::muc::Command::Put { room, change };
     for command in [put.into(), Command::DestroyRoom { room: "ruin" }] {
         place.harness.propose(1, &command);
     }
@@ -233,15 +234,13 @@ fn use_moving_in(place: &mut Place) {
     };
 
     // The command that links an account would end Ann's session.
-    change_user(&mut place.harness.router, "ann", |it| {
-        Accounts::user_mut(&mut it.slots).subject = Some("s".into());
-    });
+    testing::set_subject(&mut place.harness.router, "ann", "s");
 
     for command in [
         merge(jid("ann"), origins::List::Blocked(Vec::new())),
         merge(room.clone(), origins::List::Room(data.clone())),
         accounts::mark("ann", Mark::Reserved("s".into())),
-        accounts::import("eve", Some(crate::scram::Hash::Sha256)),
+        accounts::import("eve", Some(xmpp_core::scram::Hash::Sha256)),
         shared_roster::set("ann", &["sales"]),
         shared_roster::set("bob", &["sales"]),
         transfer::Command::Add(jid("ann"), transfer::Part::Waiting(messages.clone())).into(),
@@ -262,84 +261,26 @@ fn set_contacts(place: &mut Place, purpose: &str, uris: &[&str]) {
 /// A module with state fails here until [`used`] gives it some.
 #[test]
 fn every_module_survives_a_snapshot_counts_its_size_and_forgets_a_removed_user() {
-    fn is_set<S: Stored>(state: &S) -> bool {
-        size_of::<S>() == 0 || *state != S::default() && state.checksum() != 0
-    }
-    fn holds<M: Listed>(router: &Router, without_ann: &Router) {
-        let (name, entry) = (M::NAME, M::entry(&router.modules));
-        let ann = &router.user("ann").expect("there").slots;
-        let client = &router.session(id(session("ann"))).expect("there").slots;
-        assert!(
-            is_set(&entry.state) && is_set(M::user(ann)) && is_set(M::session(client)),
-            "{name} is not used"
-        );
-
-        let again = restored(&snapshot(router)).expect("whole");
-        assert_eq!(M::entry(&again.modules), entry, "{name}");
-        assert_eq!(
-            M::user(&again.user("ann").expect("there").slots),
-            M::user(ann),
-            "{name}"
-        );
-        assert_eq!(
-            M::session(&again.session(id(session("ann"))).expect("a session").slots),
-            M::session(client),
-            "{name}"
-        );
-
-        // Only records count in the store, and a removal adds some. `archive::bounds` tests their
-        // size.
-        let is_charged = M::HAS_BUDGET && name != "store";
-        assert_eq!(
-            (entry.used, entry.used > 0),
-            (router.count::<M>(), is_charged),
-            "{name}"
-        );
-
-        let left = M::entry(&without_ann.modules);
-        assert_eq!(left.used, without_ann.count::<M>(), "{name}");
-        assert!(left.used < entry.used || !is_charged, "{name}");
-        let stored = postcard::to_stdvec(&left.state).expect("encodable");
-        // A room that stays keeps its creator, so that administrators can find it.
-        let is_creator = name == "shares" && !without_ann.rooms_created_by(ANN).is_empty();
-        let remembers = String::from_utf8_lossy(&stored).contains(ANN);
-        assert!(!remembers || is_creator, "{name} remembers the user");
-    }
     let mut place = used();
     let before = place.harness.router.clone();
     place
         .harness
         .propose(1, &Command::RemoveUser { name: "ann" });
-    each_module!(M => holds::<M>(&before, &place.harness.router));
+    testing::check_snapshot_size_and_removal(
+        &before,
+        &place.harness.router,
+        ANN,
+        id(session("ann")),
+    );
 }
 
 /// A module that names users in its state fails here until it implements `user_renamed`, or handles
 /// `Event::Renamed`.
 #[test]
 fn no_module_keeps_the_old_jid_of_a_renamed_user_or_loses_its_state() {
-    fn names_ann(state: &impl Serialize) -> bool {
-        String::from_utf8_lossy(&postcard::to_stdvec(state).expect("encodable")).contains(ANN)
-    }
-    fn follows<M: Listed>(router: &Router) {
-        assert!(
-            !names_ann(&M::entry(&router.modules).state),
-            "{} has the old JID",
-            M::NAME
-        );
-        for (name, user) in router.users() {
-            assert!(
-                !names_ann(M::user(&user.slots)),
-                "{} has the old JID for {name}",
-                M::NAME
-            );
-        }
-        let own = M::user(&router.user("annabel").expect("there").slots);
-        let is_kept = size_of::<M::User>() == 0 || *own != M::User::default();
-        assert_eq!(is_kept, M::NAME != "push", "{} has lost its state", M::NAME);
-    }
     let mut place = used();
     renames::rename(&mut place, "ann", "annabel");
-    each_module!(M => follows::<M>(&place.harness.router));
+    testing::check_rename(&place.harness.router, ANN, "annabel");
 }
 
 #[test]
@@ -359,9 +300,15 @@ fn no_module_acts_or_is_announced_below_its_level() {
         DOMAIN,
         &format!("<query xmlns='{}'/>", ns::DISCO_INFO),
     );
-    each_module!(M => for feature in M::FEATURES {
-        assert_eq!(info.contains(&format!("'{feature}'")), M::SINCE <= Level::CONFORMANCE, "{feature}");
-    });
+    for (since, features) in testing::features_of_modules() {
+        for feature in features {
+            assert_eq!(
+                info.contains(&format!("'{feature}'")),
+                since <= Level::CONFORMANCE,
+                "{feature}"
+            );
+        }
+    }
 }
 
 #[test]

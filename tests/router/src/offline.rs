@@ -7,10 +7,10 @@ use std::ops::Range;
 
 use super::rooms::{Place, client, full, session};
 use super::*;
-use crate::modules::abuse::{self, Object};
-use crate::modules::store::{self, Model};
-use crate::modules::transfer::{self, Part};
-use crate::modules::{archive, offline, offload};
+use xmpp_core::modules::abuse::{self, Object};
+use xmpp_core::modules::store::{self, Model};
+use xmpp_core::modules::transfer::{self, Part};
+use xmpp_core::modules::{archive, offline, offload};
 
 const DAN: &str = "dan@example.test";
 

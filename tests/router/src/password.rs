@@ -2,7 +2,7 @@
 
 use super::rooms::{Place, client, full, session};
 use super::*;
-use crate::modules::password;
+use xmpp_core::modules::password;
 
 fn request(content: &str) -> String {
     format!("<query xmlns='{}'>{content}</query>", ns::REGISTER)

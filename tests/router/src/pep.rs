@@ -16,9 +16,9 @@ use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use super::rooms::{Place, full, session};
 use super::*;
-use crate::modules::pep;
-use crate::modules::store::{self, Model};
-use crate::stanza::RoutedStanza;
+use xmpp_core::modules::pep;
+use xmpp_core::modules::store::{self, Model};
+use xmpp_core::stanza::RoutedStanza;
 
 const ANN: &str = "ann@example.test";
 const NOBODY: &str = "nobody@example.test";
@@ -52,7 +52,7 @@ impl Drop for World {
             let router = &self.harness.router;
             assert_eq!(&restored(&snapshot(router)).expect("whole"), router);
             assert_eq!(router.unaccounted(), 0);
-            each_module!(M => assert_eq!(M::entry(&router.modules).used, router.count::<M>(), "{}", M::NAME));
+            testing::check_sizes(router);
         }
     }
 }

@@ -8,10 +8,8 @@ mod refusals;
 
 use super::rooms::{Place, ROOM, client, full, session};
 use super::*;
-use crate::module::{Listed, Module};
-use crate::modules::accounts::{self, DisabledBy};
-use crate::modules::push::Push;
-use crate::modules::{abuse, push};
+use xmpp_core::modules::accounts::{self, DisabledBy};
+use xmpp_core::modules::{abuse, push};
 
 const BOB: &str = "bob@example.test";
 const SERVER: &str = "a.example.test";
@@ -90,7 +88,7 @@ fn notified(place: &mut Place) -> Vec<String> {
         place.harness.propose(1, &Command::Tick);
     }
     assert_eq!(
-        Push::deadline(&Push::entry(&place.harness.router.modules).state),
+        testing::module_summary(&place.harness.router, "push").deadline,
         None
     );
     sent(place)

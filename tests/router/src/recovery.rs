@@ -156,5 +156,9 @@ fn a_waiting_stanza_keeps_its_id_through_any_number_of_restores() {
     let router = restored(&snapshot(&router)).expect("whole");
     assert_eq!(ids(&router), before);
     assert_eq!(router.stanza_id(2001, 0), "third-2001-0");
-    assert_eq!(router.former.len(), 1, "nothing of the second one waits");
+    assert_eq!(
+        testing::former_clusters(&router),
+        1,
+        "nothing of the second one waits"
+    );
 }

@@ -1,7 +1,7 @@
 //! Lets a test act as other servers, and as the nodes that have links to them.
 
 use super::*;
-use crate::modules::federation::{self, Change, Mode};
+use xmpp_core::modules::federation::{self, Change, Mode};
 
 /// A remote domain.
 pub(super) const REMOTE: &str = "remote.test";

@@ -12,7 +12,7 @@ mod subscriptions;
 use super::remote::REMOTE;
 use super::rooms::{Place, full, session};
 use super::*;
-use crate::modules::federation::Change;
+use xmpp_core::modules::federation::Change;
 
 const ANN: &str = "ann@example.test";
 const FAR: &str = "ann@remote.test";
@@ -103,7 +103,7 @@ fn answers(place: &mut Place, kind: &str, from: &str, to: &str, rest: &str) -> S
 /// The subscription of Ann's contact.
 fn subscription(place: &Place, jid: &str) -> &'static str {
     let ann = place.harness.router.user("ann").expect("there");
-    let contact = Rosters::user(&ann.slots).get(jid);
+    let contact = testing::contact(ann, jid);
     contact.map_or("absent", |it| it.subscription())
 }
 

@@ -8,9 +8,9 @@ mod sweep;
 use super::accounts::jid;
 use super::rooms::{Place, ROOM, ROOMS, session};
 use super::*;
-use crate::modules::incarnation::{self, RenameObstacle};
-use crate::modules::invitations::{self, TokenHash};
-use crate::modules::{erasure, jitsi, muc, pep};
+use xmpp_core::modules::incarnation::{self, RenameObstacle};
+use xmpp_core::modules::invitations::{self, TokenHash};
+use xmpp_core::modules::{erasure, jitsi, pep};
 
 const ANN: &str = "ann@example.test";
 const BOB: &str = "bob@example.test";
@@ -110,8 +110,7 @@ fn queue(place: &Place, user: &str) -> String {
 }
 
 fn contacts(place: &Place, user: &str) -> Vec<String> {
-    let roster = Rosters::user(&place.harness.router.user(user).expect("a user").slots);
-    roster.iter().map(|(jid, it)| it.item(jid).into()).collect()
+    testing::roster_items(place.harness.router.user(user).expect("a user"))
 }
 
 fn labelled(contact: &str, subscription: &str) -> String {
@@ -325,7 +324,7 @@ fn the_generation_and_the_occupant_id_of_each_name_are_new() {
     let state = |place: &Place| {
         let (router, room) = (&place.harness.router, BareJid::of(ROOM).expect("a room"));
         let generation = router.user("ann").expect("a user").generation();
-        (generation, muc::occupant_id(router, room, ANN))
+        (generation, testing::occupant_id(router, room, ANN))
     };
     let before = state(&place);
     rename(&mut place, "ann", "dan");
@@ -362,7 +361,8 @@ fn each_obstacle_refuses_the_rename_and_changes_nothing() {
     ] {
         place.harness.propose(1, &command);
     }
-    let (free, users) = ("free@example.test", place.harness.router.users.clone());
+    let free = "free@example.test";
+    let users = testing::user_states(&place.harness.router);
     for (old, new, obstacle) in [
         ("nobody", free, RenameObstacle::Unknown),
         ("ann", "ann@other.test", RenameObstacle::OtherDomain),
@@ -381,7 +381,10 @@ fn each_obstacle_refuses_the_rename_and_changes_nothing() {
             Some(obstacle)
         );
         let command = command(router, old, new);
-        assert!(run(&mut place, command).is_err() && place.harness.router.users == users);
+        assert!(
+            run(&mut place, command).is_err()
+                && testing::user_states(&place.harness.router) == users
+        );
     }
 
     // The command has the credentials from before a change of the password.

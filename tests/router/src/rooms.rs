@@ -29,8 +29,8 @@ mod space;
 pub(super) mod state;
 
 use super::*;
-use crate::jid::Jid;
-use crate::stanza::RoutedStanza;
+use xmpp_core::jid::Jid;
+use xmpp_core::stanza::RoutedStanza;
 
 /// The domain of the rooms.
 pub(super) const ROOMS: &str = "conference.example.test";
@@ -95,7 +95,7 @@ impl Place {
         let mut harness = Harness::with_limits(limits);
         raise(&mut harness, 2);
         // Further entries would move the places in the log, which the frozen snapshots contain.
-        harness.router.level = Level::NEWEST;
+        testing::set_level(&mut harness.router, Level::NEWEST);
         harness.propose(1, &serve(ROOMS));
         let bridge = harness.bind(1, BRIDGE, "a", true);
         let mut streams = Vec::new();
@@ -149,7 +149,7 @@ impl Place {
 
     /// The same place under the rules of an earlier level.
     pub(super) fn at_level(mut self, level: Level) -> Self {
-        self.harness.router.level = level;
+        testing::set_level(&mut self.harness.router, level);
         self
     }
 

@@ -11,7 +11,7 @@ mod state;
 use super::remote::REMOTE;
 use super::rooms::{Place, ROOMS, full, session};
 use super::*;
-use crate::modules::federation::{self, Access, Change, Mode};
+use xmpp_core::modules::federation::{self, Access, Change, Mode};
 
 const BOB: &str = "bob@remote.test";
 const PING: &str = "<ping xmlns='urn:xmpp:ping'/>";
@@ -124,12 +124,11 @@ fn a_module_cannot_put_a_stanza_on_the_link_of_another_pair() {
     let open_rooms = Change::Service(ROOMS.to_owned(), true);
     place.harness.change_federation(vec![open_rooms]);
     place.harness.receive(&[&chat(BOB, &full("ann"), "1")]);
-    let mut context = Context::new(1000, 0, Vec::new());
+    let mut context = testing::EntryContext::new(1000, 0);
     let mut send = |from: &str, to: &str| {
         let attributes = [("from", from), ("to", to)];
-        let stanza = crate::stanza::RoutedStanza::made(Kind::Message, &attributes, "");
-        let mut cx = place.harness.router.effects(&mut context);
-        cx.send(route_id(), stanza)
+        let stanza = xmpp_core::stanza::RoutedStanza::made(Kind::Message, &attributes, "");
+        context.send(&mut place.harness.router, route_id(), stanza)
     };
     assert!(send(ROOMS, BOB));
     assert!(!send("a.example.test", BOB), "the bridge does not federate");

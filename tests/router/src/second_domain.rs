@@ -91,10 +91,8 @@ impl Twins {
             }
             let name = namesake.map(|it| named(it, OTHER));
             if let Some(name) = &name {
-                let (session, generation) = (
-                    SessionId(u128::MAX - count as u128),
-                    router.removed_generation + 1,
-                );
+                let session = SessionId(u128::MAX - count as u128);
+                let generation = testing::next_generation(router);
                 more.push(Command::PutUser {
                     name,
                     expected: 0,
@@ -156,12 +154,18 @@ impl Twins {
 
     fn compare(&self, command: &Command<'_>) {
         let [one, other] = &self.routers;
-        assert_eq!(one.ledger, other.ledger, "{command:?} in a second domain");
+        let users = testing::all_users(one);
+        let other_users = testing::all_users(other);
         assert_eq!(
-            (one.sessions.len(), one.users.len()),
-            (other.sessions.len(), other.users.len())
+            one.ledger(),
+            other.ledger(),
+            "{command:?} in a second domain"
         );
-        for (one, other) in one.sessions.values().zip(other.sessions.values()) {
+        assert_eq!(
+            (one.sessions().len(), users.len()),
+            (other.sessions().len(), other_users.len())
+        );
+        for ((_, one), (_, other)) in one.sessions().zip(other.sessions()) {
             let last = |it: &Session| {
                 it.queue
                     .after(it.queue.end().saturating_sub(1))
@@ -169,20 +173,30 @@ impl Twins {
                     .next()
             };
             assert_eq!(
-                (&one.name, one.queue.checksum(), last(one)),
-                (&other.name, other.queue.checksum(), last(other)),
+                (&one.name, testing::queue_checksum(&one.queue), last(one)),
+                (
+                    &other.name,
+                    testing::queue_checksum(&other.queue),
+                    last(other)
+                ),
                 "in a second domain"
             );
-            assert!(one.slots == other.slots, "{} in a second domain", one.name);
+            assert!(
+                testing::same_session_slots(one, other),
+                "{} in a second domain",
+                one.name
+            );
             assert!(
                 other.name.domain() != OTHER || other.queue.end() == 0,
                 "{} is only a namesake",
                 other.name
             );
         }
-        for ((jid, one), other) in one.users.iter().zip(other.users.values()) {
+        for ((jid, one), (_, other)) in users.into_iter().zip(other_users) {
             assert!(
-                (&one.slots, one.offline.checksum()) == (&other.slots, other.offline.checksum()),
+                testing::same_user_slots(one, other)
+                    && testing::queue_checksum(&one.offline)
+                        == testing::queue_checksum(&other.offline),
                 "{jid} in a second domain"
             );
             assert!(

@@ -2,10 +2,10 @@
 
 use super::rooms::{Place, ROOM, ROOMS};
 use super::*;
-use crate::error::StreamError;
-use crate::modules::applications::TokenHash;
-use crate::modules::sending::{self, Draft, Key, Verdict};
-use crate::modules::store::Data;
+use xmpp_core::error::StreamError;
+use xmpp_core::modules::applications::TokenHash;
+use xmpp_core::modules::sending::{self, Draft, Key, Verdict};
+use xmpp_core::modules::store::Data;
 
 const BOB: &str = "bob@example.test";
 
@@ -94,7 +94,7 @@ fn compose(
         text,
         xml,
     };
-    draft.compose(attempt, crate::framer::Limits::default())
+    draft.compose(attempt, xmpp_core::framer::Limits::default())
 }
 
 fn jid(text: &str) -> Jid {
@@ -122,13 +122,12 @@ fn a_key_has_one_effect_for_a_day_and_belongs_to_its_caller() {
 
     place.post(&author("cat"), ROOM, "without a key");
     place.harness.wait(25 * 3600);
-    let state = &sending::Sending::entry(&place.harness.router.modules).state;
-    assert_eq!(*state, sending::State::default());
+    assert!(testing::module_summary(&place.harness.router, "sending").is_default);
 }
 
 #[test]
 fn both_users_must_exist_and_the_author_must_be_enabled() {
-    use crate::modules::accounts::{Command, DisabledBy};
+    use xmpp_core::modules::accounts::{Command, DisabledBy};
 
     let mut place = Place::new();
     let disable = Command::Disable(author("dan").jid, DisabledBy::Administrator);

@@ -3,7 +3,7 @@
 use super::accounts::{admit, jid};
 use super::any_domain::Clients;
 use super::*;
-use crate::modules::shared_roster::{self, MEMBERS, Membership};
+use xmpp_core::modules::shared_roster::{self, MEMBERS, Membership};
 
 pub(super) fn set(name: &str, groups: &[&str]) -> Command<'static> {
     let membership = Membership::new(

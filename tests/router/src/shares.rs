@@ -6,30 +6,10 @@ mod storage;
 
 use super::rooms::{ROOM, ROOMS, raise, serve};
 use super::*;
-use crate::modules::{archive, pep, store, upload};
+use xmpp_core::modules::{archive, pep, store, upload};
 
 const OTHER: &str = "other.test";
 const X: &str = "<x xmlns='http://jabber.org/protocol/muc'/>";
-
-/// Checks that the counts of holders follow from the state, and that no lease outlives what it is
-/// for.
-pub(super) fn check_holders(router: &Router) {
-    each_module!(M => assert_eq!(M::entry(&router.modules).holders, router.count_holders::<M>(), "{}", M::NAME));
-    let (usage, journal) = (router.usage(), store::journal(router));
-    assert!(usage.journal.keys().all(|it| it > journal.trimmed()));
-    assert!(usage.lookups.keys().len() <= journal.lookups().len());
-    if router.has_leases() {
-        let sessions = router.sessions.values().map(|it| &it.queue);
-        let items = sessions
-            .chain(router.users.values().map(|it| &*it.offline))
-            .flat_map(Queue::items);
-        let waiting: BTreeSet<_> = items
-            .filter(|it| it.original)
-            .map(|it| (it.index, it.offset))
-            .collect();
-        assert!(usage.queued.keys().all(|it| waiting.contains(&it)));
-    }
-}
 
 pub(super) fn set_budget(harness: &mut Harness, name: &str, bytes: u64) {
     let budgets = vec![(name.to_owned(), Some(bytes))];
@@ -255,7 +235,7 @@ fn the_focus_may_use_most_of_the_rooms() {
     let mut cluster = Cluster::with_budget("muc", 60_000);
     let [ann, focus] = ["ann", "focus"].map(|it| cluster.user(it));
     cluster.exhaust("one bridge or service", |it, _| it.create(focus));
-    assert!(Muc::entry(&cluster.0.router.modules).used > 52_000);
+    assert!(testing::module_summary(&cluster.0.router, "muc").used > 52_000);
     assert_eq!(cluster.create(ann), None);
 }
 
@@ -264,11 +244,7 @@ fn the_number_of_rooms_has_shares() {
     let mut cluster = Cluster::new(6, Limits::default());
     let [ann, eve] = ["ann", "eve"].map(|it| cluster.user(it));
     let router = &mut cluster.0.router;
-    let party = router.party_of(&router.jid_of(id(eve.0)).expect("bound"));
-    let mut context = Context::new(0, 0, Vec::new());
-    router
-        .effects(&mut context)
-        .change_usage(|it| it.rooms.change(&party, (0, 2500)));
+    testing::charge_room_count(router, id(eve.0), 2500);
     assert_eq!(
         cluster.exhaust("one user in the budget `rooms`", |it, _| it.create(eve)),
         1

@@ -54,17 +54,13 @@ impl Drop for Announce {
         if std::thread::panicking() {
             let seed = self.0;
             eprintln!(
-                "seed {seed} failed; repeat: XMPP_SIM_SEED={seed} XMPP_SIM_SEEDS=1 cargo test -p xmpp-core simulation"
+                "seed {seed} failed; repeat: XMPP_SIM_SEED={seed} XMPP_SIM_SEEDS=1 cargo test -p xmpp-router-tests simulation"
             );
         }
     }
 }
 
 #[test]
-#[expect(
-    clippy::disallowed_methods,
-    reason = "whoever runs it chooses the seeds"
-)]
 fn simulation_keeps_every_invariant() {
     let number = |name| {
         std::env::var(name)

@@ -4,8 +4,8 @@ mod crowd;
 
 use super::rooms::{Place, ROOM, client, full, session};
 use super::*;
-use crate::modules::sleep::{self, DEFAULT_DETACH_SECONDS, DEFAULT_TIMEOUT};
-use crate::modules::{archive, push};
+use xmpp_core::modules::sleep::{self, DEFAULT_DETACH_SECONDS, DEFAULT_TIMEOUT};
+use xmpp_core::modules::{archive, push};
 
 const BOB: &str = "bob@example.test";
 const APP_SERVER: u128 = 99;
@@ -189,7 +189,7 @@ fn a_configured_resumption_timeout_holds_unless_the_push_timeout_is_set() {
         let mut phone = Phone::new();
         let set = sleep::Command::SetTimeout(timeout).into();
         phone.0.harness.propose(1, &set);
-        phone.0.harness.router.level = level;
+        testing::set_level(&mut phone.0.harness.router, level);
         phone.detach(seconds);
         assert_eq!(phone.is_asleep(), sleeps, "{level} {timeout:?} {seconds}");
         if timeout == Some(900) && sleeps {

@@ -88,9 +88,7 @@ fn a_clone_shares_users_and_sessions_and_keeps_its_state() {
     }));
     drop(sessions);
     place.presence(0, "x@c.example.test/r", "");
-    change_user(&mut place.harness.router, "u", |user| {
-        drop(user.sessions.pop_first())
-    });
+    change_user(&mut place.harness.router, "u", testing::drop_first_resource);
     let is_shared = |name| {
         let [one, other] = [&place.harness.router, &clone].map(|it| it.user(name).expect("a user"));
         std::ptr::eq(one, other)
@@ -102,7 +100,7 @@ fn a_clone_shares_users_and_sessions_and_keeps_its_state() {
 #[test]
 fn the_totals_are_the_sums_over_all_users() {
     let mut router = richer();
-    change_user(&mut router, "v", |user| drop(user.offline.pop()));
+    change_user(&mut router, "v", testing::drop_offline_message);
     let sum = |of: fn(&User) -> usize| router.users().map(|(_, it)| of(it)).sum::<usize>();
     let totals = router.user_totals();
     assert_eq!(
@@ -164,31 +162,5 @@ fn richer() -> Router {
 
 /// Like [`richer`], with what only [`rich`] has.
 pub(super) fn everything() -> Router {
-    let mut router = richer();
-    let other = rich().router;
-    router.removed_nodes = other.removed_nodes;
-    let newcomer = other.sessions.values().find_map(|session| session.newcomer);
-    for session in router.sessions.values_mut() {
-        session.newcomer = newcomer;
-        session.counter_base = CounterBase {
-            accepted: 1,
-            written: 2,
-        };
-        session.unconfirmed = true;
-    }
-    router.contested = router.sessions().map(|(id, _)| id).collect();
-    for bridge in router.bridges.values_mut() {
-        bridge.limits.queue_stanzas = 300;
-    }
-    change_user(&mut router, "u", |user| {
-        let jid = "everything@example.test";
-        let contact = Contact {
-            name: "name".to_owned(),
-            groups: vec!["group".to_owned()],
-            request: Some((1, b"<presence/>".to_vec())),
-            ..Contact::default()
-        };
-        Rosters::user_mut(&mut user.slots).insert(jid, contact);
-    });
-    restored(&snapshot(&router)).expect("readable")
+    testing::state_of_version_5(richer(), rich().router)
 }

@@ -14,7 +14,7 @@ use ring::digest::{Context, SHA256};
 
 use super::frozen::{MERGED, section_tags};
 use super::*;
-use crate::modules::store::Model;
+use xmpp_core::modules::store::Model;
 
 const USERS: [&str; 4] = ["ann", "bob", "cat", "dan"];
 const ROOMS: &str = "conference.example.test";

@@ -7,8 +7,8 @@ mod lifetime;
 use super::any_domain::Clients;
 use super::rooms::{Place, session};
 use super::*;
-use crate::modules::store::{Data, Model};
-use crate::modules::upload::{
+use xmpp_core::modules::store::{Data, Model};
+use xmpp_core::modules::upload::{
     self, Deletion, FileId, Keys, PART_BYTES, Settings, Uploads, uploads,
 };
 
@@ -319,7 +319,7 @@ fn limits_are_updated_only_from_level_7_and_for_the_same_settings() {
         (7, "sealed", Ok(())),
     ] {
         files.place.harness.twins = None;
-        files.place.harness.router.level = Level(level);
+        testing::set_level(&mut files.place.harness.router, Level(level));
         let update = upload::Command::UpdateLimits(sealed.into(), new);
         assert_eq!(files.run(update), expected);
 

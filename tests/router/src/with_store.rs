@@ -1,9 +1,9 @@
 //! A store in memory beside the router of a test.
 
 use super::*;
-use crate::modules::store::{self, Answer, Completion, Deferred, Model, Query};
-use crate::modules::{offline, retraction, transfer};
-use crate::stanza::RoutedStanza;
+use xmpp_core::modules::store::{self, Answer, Completion, Deferred, Model, Query};
+use xmpp_core::modules::{offline, retraction, transfer};
+use xmpp_core::stanza::RoutedStanza;
 
 impl Harness {
     /// Switches the store on.

@@ -33,6 +33,7 @@
 //! | `merged` | the sections, digests and commands of six modules of release 0.4 that are now parts of others |
 //! | `checksum`, `digest` | how nodes compare their states |
 //! | `legacy` | the snapshots, digests, quotas and commands of releases 0.1 and 0.2, which name modules |
+//! | `testing` | access to private state for `tests/router`, only with the Cargo feature of that name |
 //!
 //! # Invariants
 //! 1. A command takes effect once. The commands of a node carry consecutive request numbers, and
@@ -70,8 +71,9 @@ mod sessions;
 mod shares;
 mod snapshot;
 mod steps;
-#[cfg(test)]
-pub(crate) mod tests;
+#[cfg(feature = "testing")]
+#[doc(hidden)]
+pub mod testing;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};

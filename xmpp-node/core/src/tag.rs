@@ -16,7 +16,8 @@ use crate::framer::FrameError;
 use crate::ns;
 use crate::text::{self, CLASS, PLAIN, is_space, qualified_name, unescape_attribute};
 
-pub(crate) use self::children::{Child, Children, parsed};
+pub(crate) use self::children::parsed;
+pub use self::children::{Child, Children};
 pub(crate) use self::content::{Piece, Pieces, text_at};
 
 /// A name as written.

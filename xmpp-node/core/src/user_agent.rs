@@ -26,7 +26,7 @@ pub struct UserAgent {
 /// A keyed hash of a user and the id that its client has chosen. It can be part of a resource,
 /// since it does not reveal that id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DeviceId(pub(crate) u64);
+pub struct DeviceId(pub u64);
 
 impl DeviceId {
     pub(crate) fn derive(key: &[u8], user: &str, chosen: &str) -> Self {

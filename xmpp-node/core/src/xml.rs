@@ -8,7 +8,7 @@
 use std::fmt::{self, Display, Write as _};
 use std::ops::{Add, AddAssign, Deref};
 
-use crate::tag::Child;
+pub use crate::tag::{Child, Children};
 use crate::text::escape;
 
 /// A well-formed sequence of elements, which may be empty.

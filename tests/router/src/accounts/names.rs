@@ -1,9 +1,9 @@
 //! What comes with a name, and which names can exist together.
 
 use super::*;
-use crate::modules::contact_addresses::{self, Addresses};
-use crate::modules::incarnation;
-use crate::modules::invitations::{self, TokenHash};
+use xmpp_core::modules::contact_addresses::{self, Addresses};
+use xmpp_core::modules::incarnation;
+use xmpp_core::modules::invitations::{self, TokenHash};
 
 fn add(name: &str) -> Command<'_> {
     Command::PutUser {

@@ -1,9 +1,9 @@
 //! The reasons for a disabled account, and what lifts each.
 
 use super::*;
-use crate::modules::abuse;
-use crate::modules::accounts::DisabledBy::{Administrator, Directory, Erasure, Import};
-use crate::modules::erasure::{self, Target};
+use xmpp_core::modules::abuse;
+use xmpp_core::modules::accounts::DisabledBy::{Administrator, Directory, Erasure, Import};
+use xmpp_core::modules::erasure::{self, Target};
 
 fn schedule() -> Command<'static> {
     erasure::Command::Schedule(Target::User(jid("ann")), 1_000_000).into()

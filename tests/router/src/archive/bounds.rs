@@ -4,11 +4,11 @@ use super::*;
 
 #[test]
 fn from_level_6_on_a_full_journal_tells_the_sender_why() {
-    use crate::router::Level;
+    use xmpp_core::router::Level;
 
     for (level, has_text) in [(Level(5), false), (Level(6), true)] {
         let mut chat = Chat::new();
-        chat.harness.router.level = level;
+        testing::set_level(&mut chat.harness.router, level);
         let change = LimitChange {
             budgets: vec![("store".to_owned(), Some(1))],
             ..LimitChange::default()

@@ -3,10 +3,10 @@
 use super::super::accounts::jid;
 use super::super::rooms::{ROOMS, serve};
 use super::*;
-use crate::modules::accounts::{self, DisabledBy};
-use crate::modules::erasure::{self, Target};
-use crate::modules::muc;
-use crate::modules::store::Content;
+use xmpp_core::modules::accounts::{self, DisabledBy};
+use xmpp_core::modules::erasure::{self, Target};
+use xmpp_core::modules::muc;
+use xmpp_core::modules::store::Content;
 
 /// Each entry of a test takes a second.
 const DAY: u64 = 86_400;

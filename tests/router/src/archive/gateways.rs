@@ -2,7 +2,7 @@
 
 use super::sending::{limit_daily_bytes, with_carbons};
 use super::*;
-use crate::modules::{accounts, gateways, pep};
+use xmpp_core::modules::{accounts, gateways, pep};
 
 const GATEWAY: &str = "a.example.test";
 const FRIEND: &str = "111@a.example.test";

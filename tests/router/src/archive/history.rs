@@ -1,8 +1,8 @@
 //! The history of idle rooms, which only the archive has.
 
 use super::*;
-use crate::modules::transfer::{self, Part};
-use crate::router::tests::rooms::ROOMS;
+use crate::rooms::ROOMS;
+use xmpp_core::modules::transfer::{self, Part};
 
 impl Chat {
     fn with_idle_room() -> Self {
@@ -26,7 +26,7 @@ impl Chat {
     }
 
     fn in_memory(&self) -> usize {
-        self.room().history.iter().count()
+        testing::history_len(self.room())
     }
 
     fn join(&mut self, user: &str, history: &str) {
@@ -162,7 +162,7 @@ fn a_retracted_or_lost_message_is_left_out() {
 #[test]
 fn histories_migrate_at_level_6_and_end_with_their_room() {
     let mut chat = Chat::new();
-    chat.harness.router.level = Level(5);
+    testing::set_level(&mut chat.harness.router, Level(5));
     chat.chat("ann", "one");
     chat.idle();
     assert_eq!(chat.in_memory(), 1);
@@ -174,9 +174,11 @@ fn histories_migrate_at_level_6_and_end_with_their_room() {
         .into_iter()
         .for_each(|it| chat.leave(it));
     chat.serve();
-    let state = &Muc::entry(&chat.harness.router.modules).state.histories;
     assert_eq!(
-        (state.checksum(), chat.harness.router.deadline()),
+        (
+            testing::histories_checksum(&chat.harness.router),
+            chat.harness.router.deadline()
+        ),
         (0, None)
     );
 }
@@ -207,12 +209,7 @@ fn an_imported_history_is_read_from_the_archive() {
     ] {
         chat.harness.propose(1, &command.into());
     }
-    let in_memory = |chat: &Chat| {
-        chat.harness
-            .router
-            .room("old")
-            .map(|it| it.history.iter().count())
-    };
+    let in_memory = |chat: &Chat| chat.harness.router.room("old").map(testing::history_len);
     assert_eq!(in_memory(&chat), Some(2));
     chat.harness.wait(0);
     assert_eq!(in_memory(&chat), Some(0));

@@ -4,10 +4,10 @@ mod merges;
 mod repeats;
 
 use super::*;
-use crate::jid::{BareJid, Jid};
-use crate::modules::muc::{Affiliation, RoomSettings};
-use crate::modules::pep;
-use crate::modules::transfer::{
+use xmpp_core::jid::{BareJid, Jid};
+use xmpp_core::modules::muc::{Affiliation, RoomSettings};
+use xmpp_core::modules::pep;
+use xmpp_core::modules::transfer::{
     self, Command as Import, Contact, Message, NewUser, Part, PepNode, Progress, RoomData,
 };
 
@@ -141,7 +141,7 @@ fn a_waiting_message_is_accepted_and_delivered_once() {
     let mut chat = Chat::new();
     chat.say("cat", "presence", ">");
     chat.take("cat");
-    let before = chat.harness.router.ledger.accepted;
+    let before = chat.harness.router.ledger().accepted;
     let twins = vec![stored("", 5, BOB, "<body>again</body>"); 2];
     for delivered in [2, 0] {
         chat.import(Import::Add(
@@ -150,7 +150,7 @@ fn a_waiting_message_is_accepted_and_delivered_once() {
         ));
         assert_eq!(
             (
-                chat.harness.router.ledger.accepted - before,
+                chat.harness.router.ledger().accepted - before,
                 chat.take("cat").len()
             ),
             (2, delivered)

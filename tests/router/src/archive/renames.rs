@@ -1,8 +1,8 @@
 //! The archive and the offline messages of a renamed user.
 
 use super::*;
-use crate::modules::transfer::{self, Part};
-use crate::router::tests::renames::{log_in, remove, rename};
+use crate::renames::{log_in, remove, rename};
+use xmpp_core::modules::transfer::{self, Part};
 
 const DAN: &str = "dan@example.test";
 

@@ -4,7 +4,7 @@ mod files;
 mod remains;
 
 use super::*;
-use crate::modules::retraction::Search;
+use xmpp_core::modules::retraction::Search;
 
 const RETRACTED: &str = "<retracted xmlns='urn:xmpp:message-retract:1' id='r' stamp=";
 
@@ -119,7 +119,7 @@ fn only_its_author_retracts_a_message_of_a_room_also_an_idle_one() {
         assert_eq!(chat.is_archived("<body>secret<"), has_archive);
 
         chat.harness.wait(idle_seconds);
-        assert_eq!(chat.room().history.iter().count() == 0, idle_seconds > 0);
+        assert_eq!(testing::history_len(chat.room()) == 0, idle_seconds > 0);
         chat.post("bob", ROOM, "r", &retract(&id));
         assert!(!chat.is_archived("<body>secret"));
         let history = chat.history();
@@ -169,7 +169,7 @@ fn too_many_pending_retractions_are_refused_only_to_their_sender() {
 #[test]
 fn below_level_6_a_retraction_changes_no_archive() {
     let mut chat = Chat::new();
-    chat.harness.router.level = Level(5);
+    testing::set_level(&mut chat.harness.router, Level(5));
     chat.post("ann", BOB, "m", "<body>secret</body>");
     chat.post("ann", BOB, "r", &retract("m"));
     assert!(chat.is_archived("secret"));
@@ -197,7 +197,7 @@ fn a_client_gets_no_second_id_on_a_message_that_has_that_of_its_archive() {
         (6, BOB, "chat", ANN, None),
         (5, BOB, "chat", ANN, Some(DOMAIN)),
     ] {
-        chat.harness.router.level = Level(level);
+        testing::set_level(&mut chat.harness.router, Level(level));
         let message = RoutedStanza::made(Kind::Message, &[("from", from), ("type", kind)], &id(by));
         let (router, client) = (&chat.harness.router, chat.harness.session(session("ann")));
         let issuer = archive::issuer(router, client, &message);

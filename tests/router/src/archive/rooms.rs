@@ -47,7 +47,7 @@ fn a_room_stores_nothing_while_its_archive_is_off() {
         );
 
         assert_eq!(chat.query("cat", ROOM, &[], "").bodies, stored);
-        assert_eq!(chat.room().history.iter().count(), stored.len());
+        assert_eq!(testing::history_len(chat.room()), stored.len());
         let features = chat.answer("ann", "get", ROOM, &info);
         assert_eq!(features.contains("urn:xmpp:mam:2"), value == "1");
     }
@@ -60,7 +60,7 @@ fn a_mistake_in_the_senders_erases_no_archive_of_a_temporary_room() {
     for senders in [vec!["exmaple.test".to_owned()], Vec::new()] {
         chat.set_service(
             &[],
-            crate::modules::muc::ServicePolicy {
+            xmpp_core::modules::muc::ServicePolicy {
                 senders,
                 ..Default::default()
             },

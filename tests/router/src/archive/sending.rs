@@ -1,8 +1,8 @@
 //! A message without a session is archived, copied, blocked and charged like a client's.
 
 use super::*;
-use crate::modules::sending::{Receipt, Verdict, origin_id};
-use crate::router::tests::sending::{administrator, author, shown};
+use crate::sending::{administrator, author, shown};
+use xmpp_core::modules::sending::{Receipt, Verdict, origin_id};
 
 /// Ann gets carbons, and Bob is available.
 pub(super) fn with_carbons() -> Chat {

@@ -259,13 +259,10 @@ fn of_requests_that_are_never_answered_the_oldest_are_forgotten() {
             &number.to_string(),
         )
     };
-    let texts: Vec<String> = (0..crate::router::bridges::shared::MAX_REQUESTS + 2)
-        .map(ask)
-        .collect();
+    let texts: Vec<String> = (0..testing::MAX_REQUESTS + 2).map(ask).collect();
     let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
     cluster.send(3, 2, asker, &texts);
-    let full = crate::router::bridges::shared::MAX_REQUESTS as u64
-        * crate::router::bridges::shared::REQUEST_COST;
+    let full = testing::MAX_REQUESTS as u64 * testing::REQUEST_COST;
     assert_eq!(cluster.router.persistent_bytes(), full);
     let stream = cluster.session(100).stream;
     let answer = |number: usize| {
@@ -284,7 +281,7 @@ fn of_requests_that_are_never_answered_the_oldest_are_forgotten() {
     assert_eq!(cluster.waiting(2), ["5", "2", "1"]);
     assert_eq!(
         cluster.router.persistent_bytes(),
-        full - 2 * crate::router::bridges::shared::REQUEST_COST
+        full - 2 * testing::REQUEST_COST
     );
 }
 

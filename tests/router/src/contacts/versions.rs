@@ -1,7 +1,7 @@
 //! Versions of contact lists, as clients request and get them.
 
 use super::*;
-use crate::modules::roster::versions::PUSHES;
+use xmpp_core::router::testing::PUSHES;
 
 impl Place {
     /// The answer to a client that requests the list with a version. Returns the `ver` of the

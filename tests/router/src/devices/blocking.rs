@@ -1,7 +1,7 @@
 //! Blocked addresses (XEP-0191).
 
 use super::*;
-use crate::modules::blocking::BLOCKED;
+use xmpp_core::router::testing::BLOCKED;
 
 fn request(name: &str, addresses: &[&str]) -> String {
     let items = addresses.iter().map(|jid| format!("<item jid='{jid}'/>"));

@@ -128,7 +128,7 @@ fn xep_0280_10_1_copies_are_switched_on_and_off_as_often_as_a_client_likes() {
     let h = place.harness.session(phone.session).queue.end();
     place.resume(&mut phone, h as u32);
     assert!(
-        *Carbons::session(&place.harness.session(phone.session).slots),
+        testing::has_carbons(place.harness.session(phone.session)),
         "a resumed session is the same"
     );
 }
@@ -173,15 +173,12 @@ fn copies_and_chat_states_leave_half_of_a_queue_to_messages() {
     for (level, expected) in [(Level::GUARDS, 8), (Level::CONFORMANCE, 4)] {
         for (to, content) in [("phone", state.as_str()), ("desk", "<body>b</body>")] {
             let mut place = Place::new();
-            place.harness.router.level = level;
+            testing::set_level(&mut place.harness.router, level);
             let [phone, _, friend] = [("u", "phone"), ("u", "desk"), ("v", "r")]
                 .map(|(user, resource)| place.client(user, resource));
-            let session = place.harness.router.sessions.get_mut(&id(phone.session));
-            let session = session.expect("bound");
-            (
-                session.limits.queue_stanzas,
-                *Carbons::session_mut(&mut session.slots),
-            ) = (8, true);
+            let session = testing::session_mut(&mut place.harness.router, id(phone.session));
+            session.limits.queue_stanzas = 8;
+            testing::enable_carbons(session);
             let message = format!("<message to='u@{DOMAIN}/{to}' type='chat'>{content}</message>");
             (0..8).for_each(|_| place.send(friend, &message));
             let waiting = place.harness.queue(phone.session).len();
@@ -194,7 +191,7 @@ fn copies_and_chat_states_leave_half_of_a_queue_to_messages() {
 fn only_levels_2_to_4_remove_private_from_a_message_that_waits() {
     for (level, stays) in [(0, true), (2, false), (4, false), (5, true)] {
         let mut place = Place::at_level_0();
-        place.harness.router.level = Level(level);
+        testing::set_level(&mut place.harness.router, Level(level));
         let friend = place.client("v", "r");
         let content = format!("<body>b</body><private xmlns='{}'/>", ns::CARBONS);
         place.send(

@@ -1,7 +1,7 @@
 //! What causes which event.
 
 use super::*;
-use crate::modules::erasure;
+use xmpp_core::modules::erasure;
 
 #[test]
 fn each_accepted_message_is_reported_once_and_refers_to_an_archive() {

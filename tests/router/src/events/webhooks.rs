@@ -1,7 +1,7 @@
 //! The progress of a webhook.
 
 use super::*;
-use crate::modules::events::{self, Delivery, Report};
+use xmpp_core::modules::events::{self, Delivery, Report};
 
 /// Three events wait, a minute apart. Returns their IDs.
 fn behind() -> (Harness, [RowId; 3]) {

@@ -1,9 +1,9 @@
 //! The group of all users.
 
 use super::*;
-use crate::modules::accounts::{Command as Account, DisabledBy};
-use crate::modules::shared_roster::{MEMBERS, members_of};
-use crate::router::tests::accounts::admit;
+use crate::accounts::admit;
+use xmpp_core::modules::accounts::{Command as Account, DisabledBy};
+use xmpp_core::modules::shared_roster::{MEMBERS, members_of};
 
 fn everyone(name: &str, is_on: bool) -> groups::Command {
     groups::Command::Put(Change {

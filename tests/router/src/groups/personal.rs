@@ -1,8 +1,8 @@
 //! Rooms that an administrator or an invitation gives to single users.
 
 use super::*;
-use crate::modules::invitations::{Command as Invite, TokenHash};
-use crate::modules::shared_roster::{Membership, membership};
+use xmpp_core::modules::invitations::{Command as Invite, TokenHash};
+use xmpp_core::modules::shared_roster::{Membership, membership};
 
 fn set_bookmark(
     place: &mut Place,

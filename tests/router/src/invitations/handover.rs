@@ -1,7 +1,7 @@
 //! What ends when an account is linked to a person of a directory.
 
 use super::*;
-use crate::router::tests::accounts::admit;
+use crate::accounts::admit;
 
 #[test]
 fn sessions_and_links_end_only_if_the_account_changes_hands() {
@@ -17,7 +17,7 @@ fn sessions_and_links_end_only_if_the_account_changes_hands() {
     ] {
         // At level 6, the session survives the first link.
         let mut clients = ann_and_bob();
-        clients.harness.router.level = Level(6);
+        testing::set_level(&mut clients.harness.router, Level(6));
         assert_eq!(clients.configure(&admit("ann", None, "a")), Ok(()));
         clients.harness.raise();
         assert_eq!(clients.configure(&create("reset", ANN, true)), Ok(()));

@@ -1,8 +1,8 @@
 //! What the revocation of a device does to the invitations of its user.
 
 use super::*;
-use crate::modules::devices;
-use crate::user_agent::{DeviceId, UserAgent};
+use xmpp_core::modules::devices;
+use xmpp_core::user_agent::{DeviceId, UserAgent};
 
 #[test]
 fn revoking_a_device_keeps_a_valid_reset_and_ends_what_the_device_could_have_created() {

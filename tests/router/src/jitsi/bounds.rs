@@ -86,7 +86,7 @@ fn conferences_go_on_in_the_reserve_of_the_rooms() {
     let mut meet = Meet::with(&[]);
     let pad = format!("<status>{}</status>", "s".repeat(3000));
     (0..30).for_each(|it| meet.enter("focus", &format!("r{it}@muc.meet.test"), &pad));
-    let used = Muc::entry(&meet.harness.router.modules).used;
+    let used = testing::module_summary(&meet.harness.router, "muc").used;
     shares::set_budget(&mut meet.harness, "muc", used + used / 18);
     meet.enter("focus", "other@muc.meet.test", "");
     meet.connect("bob@meet.test", true);

@@ -172,9 +172,7 @@ fn the_main_room_stays_while_anybody_is_in_a_breakout_room() {
     assert_eq!(
         (
             meet.harness.router.rooms().count(),
-            jitsi::Jitsi::entry(&meet.harness.router.modules)
-                .state
-                .size()
+            testing::module_summary(&meet.harness.router, "jitsi").size
         ),
         (0, 0)
     );
@@ -186,7 +184,7 @@ fn breakout_rooms_end_with_their_feature() {
     add(&mut meet);
     let mut site = jitsi::site(&meet.harness.router).expect("set up").clone();
     site.features.breakout_rooms = false;
-    meet.configure(&crate::modules::muc::Command::RemoveService(site.breakout_rooms()).into())
+    meet.configure(&xmpp_core::modules::muc::Command::RemoveService(site.breakout_rooms()).into())
         .expect("there");
     meet.configure(&jitsi::Command::Set(Some(site.into())).into())
         .expect("changed");
@@ -224,7 +222,7 @@ fn a_large_conference_is_told_in_steps_and_again_if_it_changes_meanwhile() {
 
 #[test]
 fn events_name_the_conference_of_a_breakout_room_and_omit_lobby_and_focus() {
-    use crate::modules::events::Subject;
+    use xmpp_core::modules::events::Subject;
 
     let mut meet = Meet::with(&["bob"]);
     let mut shop = events::Shop::new(&mut meet.harness, "*");

@@ -2,7 +2,7 @@
 
 use super::lobby::{LOBBY, admit, knock};
 use super::*;
-use crate::modules::jitsi::rules::Rules;
+use xmpp_core::modules::jitsi::rules::Rules;
 
 /// An installation whose conference was created under these rules.
 fn ruled(change: impl FnOnce(&mut Rules)) -> Meet {
@@ -201,7 +201,9 @@ fn a_token_fixes_the_display_name_by_its_claim_or_by_the_rule() {
         let mut meet = ruled(|it| it.token_names = by_rule);
         let names = |meet: &Meet| -> Vec<String> {
             let bob = &meet.harness.router.room(ROOM).expect("there").occupants["bob"];
-            let nicks = bob.presence.children().filter(|it| it.name == "nick");
+            let nicks = testing::occupant_presence(bob)
+                .children()
+                .filter(|it| it.name == "nick");
             nicks.map(|it| it.text()).collect()
         };
         let token = TokenClaims {

@@ -190,9 +190,7 @@ fn the_password_passes_the_lobby_which_ends_with_its_setting_or_its_conference()
     assert_eq!(
         (
             meet.harness.router.rooms().count(),
-            jitsi::Jitsi::entry(&meet.harness.router.modules)
-                .state
-                .size()
+            testing::module_summary(&meet.harness.router, "jitsi").size
         ),
         (0, 0)
     );

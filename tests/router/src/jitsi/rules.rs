@@ -136,9 +136,7 @@ fn a_conference_has_an_id_that_only_occupants_see_and_ends_without_a_trace() {
         &format!("Room creation is restricted</text><room-does-not-exist xmlns='{NS}'/>"),
     );
     assert_eq!(
-        jitsi::Jitsi::entry(&meet.harness.router.modules)
-            .state
-            .size(),
+        testing::module_summary(&meet.harness.router, "jitsi").size,
         0
     );
 }

@@ -3,7 +3,7 @@
 use super::super::rooms::raise;
 use super::super::shares::set_budget;
 use super::*;
-use crate::modules::sizing::ExpectedUsers;
+use xmpp_core::modules::sizing::ExpectedUsers;
 
 fn at_level(level: u16, state_mib: u64) -> Harness {
     let mut harness = Harness::with_limits(Limits {

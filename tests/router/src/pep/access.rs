@@ -1,7 +1,7 @@
 //! Who may read and change nodes, and what strangers learn.
 
 use super::*;
-use crate::modules::erasure;
+use xmpp_core::modules::erasure;
 
 fn affiliate(world: &mut World, node: &str, user: &str, affiliation: &str) {
     let change = format!(

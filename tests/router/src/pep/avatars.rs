@@ -1,7 +1,7 @@
 //! vCards and avatars of users, of rooms and of their occupants.
 
 use super::*;
-use crate::router::tests::rooms::ROOM;
+use crate::rooms::ROOM;
 
 const DATA: &str = "urn:xmpp:avatar:data";
 const METADATA: &str = "urn:xmpp:avatar:metadata";

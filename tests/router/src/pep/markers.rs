@@ -1,7 +1,7 @@
 //! Read markers (XEP-0490) in the store.
 
 use super::*;
-use crate::modules::transfer::{self, Part, PepNode, Text};
+use xmpp_core::modules::transfer::{self, Part, PepNode, Text};
 
 const NODE: &str = "urn:xmpp:mds:displayed:0";
 
@@ -32,7 +32,7 @@ impl World {
     }
 
     fn memory(&self) -> u64 {
-        pep::Pep::entry(&self.harness.router.modules).used
+        testing::module_summary(&self.harness.router, "pep").used
     }
 }
 

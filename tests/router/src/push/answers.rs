@@ -22,7 +22,7 @@ fn asleep() -> (Place, String) {
 }
 
 fn is_registered(place: &Place) -> bool {
-    push::is_registered(&place.harness.router, id(session("bob")))
+    testing::has_push(&place.harness.router, id(session("bob")))
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Silent wake-ups for contact requests, and for alerts that were read on another device.
 
 use super::*;
-use crate::modules::pep;
+use xmpp_core::modules::pep;
 
 const LAPTOP: u128 = 50;
 const ANN: &str = "ann@example.test";

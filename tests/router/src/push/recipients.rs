@@ -1,7 +1,7 @@
 //! Which messages notify which devices.
 
 use super::*;
-use crate::modules::muc::ServicePolicy;
+use xmpp_core::modules::muc::ServicePolicy;
 
 /// Bob is a member of Ann's private group, and his session has ended.
 fn private_group(fields: &[(&str, &str)]) -> Place {
@@ -59,7 +59,7 @@ fn a_member_of_a_private_group_is_notified_once_whether_it_sleeps_or_is_absent()
 
 #[test]
 fn a_message_without_a_session_notifies_sleeping_and_absent_users() {
-    use crate::router::tests::sending::administrator;
+    use crate::sending::administrator;
 
     for (to, closed) in [(ROOM, false), (ROOM, true), (BOB, false), (BOB, true)] {
         let mut place = private_group(&[]);

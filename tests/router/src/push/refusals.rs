@@ -1,8 +1,8 @@
 //! The record of app servers that cannot be reached.
 
 use super::*;
-use crate::modules::federation::{self, Change, Mode};
-use crate::modules::push::Obstacle;
+use xmpp_core::modules::federation::{self, Change, Mode};
+use xmpp_core::modules::push::Obstacle;
 
 const REMOTE: &str = "push.away.test";
 

@@ -1,8 +1,8 @@
 //! Strangers use up a limit, and contacts are still served.
 
 use super::*;
-use crate::modules::archive;
-use crate::modules::shares::spent_quotas;
+use xmpp_core::modules::archive;
+use xmpp_core::modules::shares::spent_quotas;
 
 const FULL: &str = "resource-constraint";
 const ASKS: &str = "type='subscribe'>";

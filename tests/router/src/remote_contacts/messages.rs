@@ -1,8 +1,8 @@
 //! Messages and calls, and the services that only local senders get.
 
 use super::*;
-use crate::modules::store::{self, Change as Record};
-use crate::modules::{archive, password};
+use xmpp_core::modules::store::{self, Change as Record};
+use xmpp_core::modules::{archive, password};
 
 /// Ann also has a second client with carbons, whose session is this.
 const LAPTOP: u128 = 50;
@@ -135,7 +135,7 @@ fn a_remote_namesake_gets_no_service_of_the_local_user() {
     upload::use_upload(&mut place);
     for command in [
         password::Command::Enable(true).into(),
-        crate::modules::push::Command::Enable(true).into(),
+        xmpp_core::modules::push::Command::Enable(true).into(),
     ] {
         place.harness.propose(1, &command);
     }
@@ -208,7 +208,7 @@ fn a_remote_namesake_gets_no_service_of_the_local_user() {
     assert_eq!(got(&mut place, "ann"), [""; 0]);
 
     let slots = |place: &Place| {
-        crate::modules::upload::uploads(&place.harness.router)
+        xmpp_core::modules::upload::uploads(&place.harness.router)
             .slots()
             .len()
     };
@@ -273,7 +273,7 @@ fn a_block_covers_the_other_spellings_of_a_remote_user_from_level_7() {
     ] {
         let mut place = federated();
         block(&mut place, "block", &format!("{blocked}@{REMOTE}"));
-        place.harness.router.level = level;
+        testing::set_level(&mut place.harness.router, level);
         let from = format!("{sender}@{REMOTE}/r");
         assert_eq!(answers(&mut place, "message", &from, ANN, BODY), answer);
     }

@@ -1,9 +1,7 @@
 //! What clients see of contacts at a server that is unreachable or blocked.
 
 use super::*;
-use crate::module::Module;
-use crate::modules::federation::Mode;
-use crate::modules::remote_presence::RemotePresence;
+use xmpp_core::modules::federation::Mode;
 
 const NOTHING: [&str; 0] = [];
 
@@ -64,7 +62,7 @@ fn contacts_are_unavailable_while_the_policy_closes_their_pair() {
         assert_eq!(seen(&mut place).len(), 3);
         let roster = |place: &Place| {
             let ann = place.harness.router.user("ann").expect("there");
-            Rosters::user(&ann.slots).clone()
+            testing::roster(ann)
         };
         let before = roster(&place);
 
@@ -161,7 +159,7 @@ fn the_bare_jid_stands_for_the_resources_of_a_contact_beyond_sixteen() {
 #[test]
 fn presence_is_delivered_also_if_the_budget_is_used_up_and_a_logout_frees_all() {
     let mut place = with_contact();
-    let entry = |place: &Place| RemotePresence::entry(&place.harness.router.modules).clone();
+    let entry = |place: &Place| testing::module_summary(&place.harness.router, "remote_presence");
     let used = entry(&place).used;
     place
         .harness
@@ -173,8 +171,8 @@ fn presence_is_delivered_also_if_the_budget_is_used_up_and_a_logout_frees_all() 
     let stream = place.streams[0];
     place.harness.detach(2, session("ann"), stream, true);
     let left = entry(&place);
-    assert_eq!((left.used, left.state.checksum()), (0, 0));
-    assert_eq!(RemotePresence::deadline(&left.state), None);
+    assert_eq!((left.used, left.checksum), (0, 0));
+    assert_eq!(left.deadline, None);
 }
 
 #[test]

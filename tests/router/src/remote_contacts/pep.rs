@@ -5,8 +5,7 @@ use base64::prelude::BASE64_STANDARD;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use super::*;
-use crate::modules::caps::Capabilities;
-use crate::modules::store::{self, Model};
+use xmpp_core::modules::store::{self, Model};
 
 const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
 const DEVICES: &str = "urn:xmpp:omemo:2:devices";
@@ -14,7 +13,7 @@ const DEVICES: &str = "urn:xmpp:omemo:2:devices";
 fn with_pep() -> Place {
     let mut place = federated();
     place.harness.start_store();
-    let enable = crate::modules::pep::Command::Enable(true);
+    let enable = xmpp_core::modules::pep::Command::Enable(true);
     place.harness.propose(1, &enable.into());
     place
 }
@@ -128,7 +127,7 @@ fn events_need_a_subscription_and_access() {
     );
     assert_eq!(place.answer("ann", "set", ANN, &remove), "");
     let ann = place.harness.router.user("ann").expect("there");
-    assert_eq!(Capabilities::user(&ann.slots).size(), 0);
+    assert_eq!(testing::caps_size(ann), 0);
 }
 
 #[test]
@@ -207,7 +206,7 @@ fn a_stranger_reads_vcards_and_open_nodes_also_from_the_store() {
 fn a_request_whose_answer_exceeds_the_share_of_its_owner_gets_an_error() {
     let mut place = with_pep();
     publish(&mut place, "n", "open", &"x".repeat(1500));
-    place.harness.router.limits.queue_bytes = 16 << 10;
+    testing::limits_mut(&mut place.harness.router).queue_bytes = 16 << 10;
     let get = format!("type='get' id='g'><pubsub xmlns='{PUBSUB}'><items node='n'/></pubsub>");
     for _ in 0..7 {
         receive(&mut place, "iq", FAR_PHONE, ANN, &get);
@@ -321,7 +320,7 @@ fn remote_clients_leave_a_quarter_of_the_capabilities_to_local_ones() {
 }
 
 fn caps_bytes(place: &Place) -> u64 {
-    Capabilities::entry(&place.harness.router.modules).used
+    testing::module_summary(&place.harness.router, "caps").used
 }
 
 #[test]

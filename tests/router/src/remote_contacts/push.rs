@@ -1,8 +1,8 @@
 //! Push through an app server at another domain, and sleeping phones.
 
 use super::*;
-use crate::modules::federation::Mode;
-use crate::modules::{push, sleep};
+use xmpp_core::modules::federation::Mode;
+use xmpp_core::modules::{push, sleep};
 
 const DEN: &str = "den@rooms.other.test";
 
@@ -78,7 +78,7 @@ fn only_the_app_server_ends_a_registration_also_in_the_mode_push() {
         for (from, stays) in [("other.test", true), (REMOTE, false)] {
             receive(&mut place, "iq", from, DOMAIN, &error);
             assert_eq!(
-                push::is_registered(&place.harness.router, id(session("ann"))),
+                testing::has_push(&place.harness.router, id(session("ann"))),
                 stays
             );
         }

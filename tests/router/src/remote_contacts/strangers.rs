@@ -1,7 +1,7 @@
 //! The limits of strangers, and spam reports.
 
 use super::*;
-use crate::modules::spam_reports::{self, Reason, reports};
+use xmpp_core::modules::spam_reports::{self, Reason, reports};
 
 const EVE: &str = "eve@remote.test";
 const FULL: &str = "resource-constraint";

@@ -1,8 +1,8 @@
 //! Subscriptions and presence (RFC 6121, 3 and 4).
 
 use super::*;
-use crate::modules::accounts::{self, DisabledBy};
-use crate::modules::transfer;
+use xmpp_core::modules::accounts::{self, DisabledBy};
+use xmpp_core::modules::transfer;
 
 const SUBSCRIBE: &str = "type='subscribe'>";
 const PROBE: &str = "type='probe'>";
@@ -146,12 +146,13 @@ fn a_renamed_user_subscribes_again_and_approves_its_former_subscribers() {
 #[test]
 fn imported_contacts_work_without_a_new_request() {
     let mut place = federated();
-    let contact = |to, pending_out| Contact {
-        listed: true,
-        to,
-        from: to,
-        pending_out,
-        ..Contact::default()
+    let contact = |to, pending_out| {
+        let mut contact = Contact::default();
+        contact.listed = true;
+        contact.to = to;
+        contact.from = to;
+        contact.pending_out = pending_out;
+        contact
     };
     let contacts = vec![
         (FAR.to_owned(), contact(true, false)),
@@ -234,7 +235,7 @@ fn xep_0191_a_blocked_domain_gets_no_presence_and_reaches_nothing() {
 #[test]
 fn xep_0379_a_token_from_another_server_approves_its_sender_once() {
     let mut place = federated();
-    let hash = crate::modules::invitations::TokenHash::of("t").0;
+    let hash = xmpp_core::modules::invitations::TokenHash::of("t").0;
     let command = format!(
         "<command xmlns='{}' node='urn:xmpp:invite#invite'><ticket nonce='1' hash='{hash}' registration='false'/></command>",
         ns::COMMANDS

@@ -30,8 +30,10 @@ fn large_cluster() -> Place {
 
 fn assert_lists_name(place: &Place, owner: &str, user: &str) {
     let router = &place.harness.router;
-    let blocked = Blocking::user(&router.user(owner).expect("a user").slots);
-    assert_eq!(*blocked, Blocklist::from_iter([user]));
+    assert!(testing::blocks_only(
+        router.user(owner).expect("a user"),
+        user
+    ));
     assert!(contacts(place, owner)[0].contains(&format!("jid='{user}'")));
 }
 

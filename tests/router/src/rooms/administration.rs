@@ -23,7 +23,7 @@ fn put(
     place.harness.take_events();
     place.harness.propose(
         1,
-        &crate::modules::muc::Command::Put {
+        &xmpp_core::modules::muc::Command::Put {
             room: "hall".to_owned(),
             change: *change,
         }
@@ -95,11 +95,11 @@ fn a_refused_change_changes_nothing() {
             ConfigureError::LevelTooLow,
         ),
     ] {
-        let before = place.harness.router.modules.clone();
+        let before = testing::module_states(&place.harness.router);
         assert_eq!(
             put(&mut place, expected, &[("bob", Affiliation::Owner)]),
             Err(error)
         );
-        assert!(place.harness.router.modules == before);
+        assert!(testing::module_states(&place.harness.router) == before);
     }
 }

@@ -7,7 +7,7 @@ use super::*;
 fn before_and_after<T>(case: impl Fn(&mut Place) -> T) -> [T; 2] {
     [Level::GUARDS, Level::CONFORMANCE].map(|level| {
         let mut place = Place::with_room(&["ann", "bob"]);
-        place.harness.router.level = level;
+        testing::set_level(&mut place.harness.router, level);
         case(&mut place)
     })
 }
@@ -130,7 +130,7 @@ fn xep_0359_an_account_says_that_it_gives_ids() {
 #[test]
 fn histories_leave_space_for_newcomers() {
     let entered = before_and_after(|place| {
-        place.harness.router.limits.state_bytes = 128 << 10;
+        testing::limits_mut(&mut place.harness.router).state_bytes = 128 << 10;
         for _ in 0..40 {
             place.chat("ann", &"x".repeat(600));
             place.forget();

@@ -128,7 +128,7 @@ fn a_request_of_a_newcomer_never_comes_before_its_first_presence() {
         "<call xmlns='urn:x'/>",
     );
     place.presence("bob", &format!("{ROOM}/bob"), "");
-    place.harness.router.condense(id(session("ann")), 0);
+    testing::condense(&mut place.harness.router, id(session("ann")));
     assert_eq!(place.heard("ann")[1], "bob set");
 }
 

@@ -88,10 +88,7 @@ fn departures_are_in_the_digest_and_end_with_their_room() {
     let mut place = crowded(3);
     ban_guests(&mut place);
     let mut other = place.harness.router.clone();
-    rooms_mut(&mut other)
-        .departed
-        .remove("hall/guest9")
-        .expect("put off");
+    testing::remove_deferred_leave(&mut other, "hall/guest9");
     assert_ne!(other.digest(), place.harness.router.digest());
     let destroy = Command::DestroyRoom { room: "hall" };
     place.harness.propose(1, &destroy);

@@ -4,7 +4,7 @@ mod gaps;
 mod requests;
 
 use super::*;
-use crate::modules::federation::Change;
+use xmpp_core::modules::federation::Change;
 
 const SERVICE: &str = "rooms.remote.test";
 const DEN: &str = "den@rooms.remote.test";

@@ -6,7 +6,7 @@ use super::*;
 fn before_and_after<T>(case: impl Fn(&mut Place) -> T) -> [T; 2] {
     [Level::ROOMS, Level::GUARDS].map(|level| {
         let mut place = Place::with_room(&["ann", "bob"]);
-        place.harness.router.level = level;
+        testing::set_level(&mut place.harness.router, level);
         case(&mut place)
     })
 }
@@ -16,8 +16,7 @@ fn item(user: &str, affiliation: &str) -> String {
 }
 
 fn own_all(place: &mut Place, user: &str) {
-    let service = rooms_mut(&mut place.harness.router).service.as_mut();
-    service.expect("on").owners = vec![format!("{user}@{DOMAIN}")];
+    *testing::service_owners_mut(&mut place.harness.router) = vec![format!("{user}@{DOMAIN}")];
 }
 
 fn tell_room(place: &mut Place, user: &str, content: &str) {
@@ -93,8 +92,8 @@ fn an_invitation_does_not_lift_the_ban_of_a_domain() {
 #[test]
 fn outsiders_get_their_part_of_a_queue_that_has_a_limit_of_its_own() {
     let heard = before_and_after(|place| {
-        let bob = place.harness.router.sessions.get_mut(&id(session("bob")));
-        bob.expect("bound").limits.queue_stanzas = 32;
+        let bob = testing::session_mut(&mut place.harness.router, id(session("bob")));
+        bob.limits.queue_stanzas = 32;
         (0..9).for_each(|_| tell_room(place, "dan", &format!("<decline to='{ROOM}/bob'/>")));
         place.heard("bob").len()
     });
@@ -107,7 +106,7 @@ fn outsiders_cannot_flood_an_occupant_by_declining() {
         let reason = "x".repeat(bytes);
         let decline = format!("<decline to='{ROOM}/bob'><reason>{reason}</reason></decline>");
         let heard = before_and_after(|place| {
-            place.harness.router.limits.queue_stanzas = 32;
+            testing::limits_mut(&mut place.harness.router).queue_stanzas = 32;
             place.administrate("ann", &item("dan", affiliation));
             (0..9).for_each(|_| tell_room(place, "dan", &decline));
             place.heard("bob").len()
@@ -209,7 +208,7 @@ fn discovery_names_self_pings_and_occupant_ids() {
 #[test]
 fn an_occupant_whose_queue_others_have_filled_stays() {
     let occupants = before_and_after(|place| {
-        place.harness.router.limits.queue_stanzas = 8;
+        testing::limits_mut(&mut place.harness.router).queue_stanzas = 8;
         (0..9).for_each(|_| place.say("dan", "message", &format!("to='{}'>", full("bob"))));
         place.chat("ann", "hi");
         place.room().occupants.len()
@@ -224,7 +223,7 @@ fn a_look_for_outdated_presences_ends_at_long_start_tags() {
         place.presence("ann", &format!("{ROOM}/ann"), "");
         (0..3).for_each(|_| place.say("dan", "message", &long));
         (0..3).for_each(|_| place.presence("ann", &format!("{ROOM}/ann"), ""));
-        place.harness.router.condense(id(session("bob")), 0);
+        testing::condense(&mut place.harness.router, id(session("bob")));
         place.heard("bob").len()
     });
     assert_eq!(heard, [4, 5]);

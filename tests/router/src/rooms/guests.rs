@@ -1,7 +1,7 @@
 //! Anonymous users in rooms.
 
 use super::*;
-use crate::modules::muc::ROOMS_OF_ANONYMOUS;
+use xmpp_core::router::testing::ROOMS_OF_ANONYMOUS;
 
 /// A client without a password.
 struct Guest {

@@ -2,7 +2,7 @@
 
 use super::registration::register;
 use super::*;
-use crate::modules::muc::{self, RoomService, ServicePolicy};
+use xmpp_core::modules::muc::{self, RoomService, ServicePolicy};
 
 fn submit(place: &mut Place, var: &str, value: &str) -> String {
     let form = format!(

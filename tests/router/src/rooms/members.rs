@@ -1,7 +1,7 @@
 //! What apps need to keep their lists of members and of groups.
 
 use super::*;
-use crate::modules::muc::{self, Affiliation, RoomChange};
+use xmpp_core::modules::muc::{self, Affiliation, RoomChange};
 
 const DAN: &str = "dan@example.test";
 

@@ -4,10 +4,10 @@ mod closing;
 mod moderation;
 
 use super::*;
-use crate::modules::archive;
-use crate::modules::federation::Change;
-use crate::modules::store::{Completion, Deferred, Model};
-use crate::router::tests::remote::REMOTE;
+use crate::remote::REMOTE;
+use xmpp_core::modules::archive;
+use xmpp_core::modules::federation::Change;
+use xmpp_core::modules::store::{Completion, Deferred, Model};
 
 const EVE: &str = "eve@remote.test/phone";
 const LAPTOP: &str = "eve@remote.test/laptop";

@@ -2,8 +2,8 @@
 
 use super::super::any_domain::Clients;
 use super::*;
-use crate::modules::erasure;
-use crate::modules::muc::{self, RoomService, ServicePolicy};
+use xmpp_core::modules::erasure;
+use xmpp_core::modules::muc::{self, RoomService, ServicePolicy};
 
 const ANN: &str = "ann@example.test";
 const BOB: &str = "bob@example.test";
@@ -18,7 +18,7 @@ fn senders(all: &[&str]) -> ServicePolicy {
 
 impl Place {
     /// Replaces the rules of the service. Its owners are also its creators.
-    pub(in crate::router::tests) fn set_service(&mut self, owners: &[&str], policy: ServicePolicy) {
+    pub(crate) fn set_service(&mut self, owners: &[&str], policy: ServicePolicy) {
         let service = RoomService::new(ROOMS, 7, owners, owners);
         self.harness
             .propose(1, &muc::Command::PutService(service.into(), policy).into());

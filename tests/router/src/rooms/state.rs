@@ -1,10 +1,10 @@
 //! Rooms in snapshots and digests.
 
 use super::*;
-use crate::modules::muc::ROOMS as MOST_ROOMS;
+use xmpp_core::modules::muc::ROOMS as MOST_ROOMS;
 
 /// A room in which every field has a value.
-pub(in crate::router::tests) fn everything() -> Router {
+pub(crate) fn everything() -> Router {
     // The frozen snapshots contain the counters of queues, and later levels send more stanzas.
     let mut place = Place::with_room_at(Level(5), &["ann", "bob"]);
     place.configure(
@@ -35,92 +35,21 @@ fn a_snapshot_has_the_rooms() {
 
 #[test]
 fn the_digest_shows_every_difference_of_a_room() {
-    fn occupant(room: &mut Room, change: impl FnOnce(&mut Occupant)) {
-        let mut one = room.occupants.remove("bob").expect("there");
-        change(&mut one);
-        room.occupants.insert("bob", one);
-    }
-    let changes: &[fn(&mut Room)] = &[
-        |room| room.settings.name.push('x'),
-        |room| room.settings.description.push('x'),
-        |room| room.settings.password.push('x'),
-        |room| room.settings.most_occupants -= 1,
-        |room| room.settings.persistent ^= true,
-        |room| room.settings.members_only ^= true,
-        |room| room.settings.moderated ^= true,
-        |room| room.settings.public ^= true,
-        |room| room.settings.shows_addresses ^= true,
-        |room| room.settings.open_subject ^= true,
-        |room| room.settings.open_invitations ^= true,
-        |room| room.settings.logged ^= true,
-        |room| room.settings.private_messages = None,
-        |room| room.settings.silent_roles.push(Role::Visitor),
-        |room| room.settings.silent_roles.push(Role::Participant),
-        |room| room.locked ^= true,
-        |room| room.created += 1,
-        |room| room.subject = None,
-        |room| room.subject.as_mut().expect("set").stamp += 1,
-        |room| room.subject.as_mut().expect("set").place.1 += 1,
-        |room| {
-            let last = room.history.iter().last().expect("some").clone();
-            room.history.push(last);
-        },
-        |room| {
-            room.affiliations
-                .insert("cat@example.test", Affiliation::Admin)
-        },
-        |room| assert!(room.affiliations.remove("cat@example.test").is_some()),
-        |room| assert!(room.reserved_nicks.remove("b").is_some()),
-        |room| {
-            room.reserved_nicks
-                .insert("b", "cat@example.test".to_owned())
-        },
-        |room| occupant(room, |one| one.role = Role::Visitor),
-        |room| occupant(room, |one| one.shown = false),
-        |room| occupant(room, |one| one.introduction.place.1 += 1),
-        |room| {
-            occupant(room, |one| {
-                one.introduction.affiliation = Affiliation::Owner
-            })
-        },
-        |room| occupant(room, |one| one.session = None),
-        |room| {
-            occupant(room, |one| {
-                one.address = "bob@example.test/x".parse().expect("one")
-            })
-        },
-        |room| {
-            occupant(room, |one| {
-                let mut presence = RoutedStanza::clone(&one.presence);
-                presence.bytes = presence.bytes.to_ascii_uppercase().into();
-                one.presence = presence.into();
-            });
-        },
-        |room| {
-            let one = room.occupants.remove("bob").expect("there");
-            room.occupants.insert("rob", one);
-        },
-    ];
     let base = everything();
     let hall = BareJid::of(ROOM).expect("bare");
     let mut seen = BTreeSet::from([base.digest()]);
-    for (number, change) in changes.iter().enumerate() {
+    for (number, change) in testing::room_changes().iter().enumerate() {
         let mut router = base.clone();
-        rooms_mut(&mut router).change(hall, change).expect("there");
+        testing::change_room(&mut router, hall, *change);
         assert!(seen.insert(router.digest()), "change {number}");
     }
     let mut router = base.clone();
     let room = router.room("hall").expect("there").clone();
-    rooms_mut(&mut router).remove(hall);
+    testing::remove_room(&mut router, hall);
     assert!(seen.insert(router.digest()));
-    rooms_mut(&mut router).insert(BareJid::of(&ROOM[1..]).expect("bare"), room);
+    testing::insert_room(&mut router, BareJid::of(&ROOM[1..]).expect("bare"), room);
     assert!(seen.insert(router.digest()));
-    rooms_mut(&mut router)
-        .service
-        .as_mut()
-        .expect("on")
-        .owners
-        .clear();
+    testing::service_owners_mut(&mut router).clear();
     assert!(seen.insert(router.digest()));
     assert_ne!(router.configuration_digest(), base.configuration_digest());
 }
@@ -145,8 +74,9 @@ fn there_is_a_most_of_rooms_and_of_rooms_of_one_address() {
         ..Room::default()
     };
     for number in router.rooms().count()..MOST_ROOMS {
-        router.charge::<Muc>((0, room.bytes()));
-        rooms_mut(router).insert(
+        testing::charge_room(router, &room);
+        testing::insert_room(
+            router,
             BareJid::of(&format!("x{number}@{ROOMS}")).expect("bare"),
             room.clone(),
         );

@@ -1,8 +1,8 @@
 //! Errors for senders who have left.
 
 use super::*;
-use crate::modules::push;
-use crate::modules::store::Model;
+use xmpp_core::modules::push;
+use xmpp_core::modules::store::Model;
 
 const FAILED: &str = "1!remote-server-not-found";
 const ANN: &str = "ann@example.test";
@@ -48,7 +48,7 @@ fn the_error_for_a_message_waits_for_the_next_login() {
     assert_eq!(place.harness.waiting(50), expected);
     let queue = &place.harness.session(50).queue;
     let errors = queue.items().filter(|it| it.stanza.kind == Kind::Message);
-    let positions: BTreeSet<_> = errors.map(Item::position).collect();
+    let positions: BTreeSet<_> = errors.map(|it| (it.index, it.offset)).collect();
     assert_eq!(positions.len(), 2, "each has its own id");
 }
 

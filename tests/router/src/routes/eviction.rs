@@ -6,12 +6,12 @@ use super::*;
 fn fill(place: &mut Place, count: usize) {
     let harness = &mut place.harness;
     let (at, now) = (harness.at(1), harness.stopped.expect("a time"));
-    let mut context = Context::new(harness.index, now, Vec::new());
+    let mut context = testing::EntryContext::new(harness.index, now);
     for number in harness.router.route_count()..count {
         let (local, remote) = (DOMAIN.to_owned(), format!("server{number}.test"));
         let id = SessionId::of_route(&local, &remote);
         let trial = RouteStep::Trial { local, remote };
-        harness.router.route_step(id, (at, 0), &trial, &mut context);
+        context.route_step(&mut harness.router, id, at, &trial);
     }
     assert_eq!(harness.router.route_count(), count);
 }

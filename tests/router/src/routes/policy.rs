@@ -23,7 +23,7 @@ fn without_federation_nothing_changes() {
     let router = &place.harness.router;
     assert_eq!(router.configuration_digest(), digest);
     assert_eq!((router.route_count(), router.deadline()), (0, None));
-    assert!(router.stored_routes().is_none());
+    assert!(!testing::has_stored_routes(router));
 }
 
 #[test]

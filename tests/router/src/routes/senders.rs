@@ -1,7 +1,7 @@
 //! Senders take turns on a link, and none takes the space of another.
 
 use super::*;
-use crate::stanza::RoutedStanza;
+use xmpp_core::stanza::RoutedStanza;
 
 /// A user sends messages with these ids. Each takes a turn.
 fn burst(place: &mut Place, user: &str, ids: &[&str]) {
@@ -29,9 +29,8 @@ fn emit(place: &mut Place, kind: Kind, (from, id): (&str, &str), bytes: usize) -
     ];
     let stanza = RoutedStanza::made(kind, &attributes, "b".repeat(bytes).as_str());
     harness.index += 1;
-    let mut context = Context::new(harness.index, 0, Vec::new());
-    let mut cx = harness.router.effects(&mut context);
-    cx.send(route_id(), stanza)
+    let mut context = testing::EntryContext::new(harness.index, 0);
+    context.send(&mut harness.router, route_id(), stanza)
 }
 
 /// Limits under which the budget of routes, the bytes of the queue, or its length run out first.
@@ -91,14 +90,13 @@ fn the_items_of_a_deferred_reply_stay_together() {
     burst(&mut place, "bob", &["b1", "b2"]);
     let harness = &mut place.harness;
     harness.index += 1;
-    let mut context = Context::new(harness.index, 0, Vec::new());
+    let mut context = testing::EntryContext::new(harness.index, 0);
     for (from, lookup) in [("cat@example.test", "7"), ("dan@example.test", "8")] {
         let attributes = [("from", from), ("to", BOB), ("id", lookup)];
         let iq = RoutedStanza::made(Kind::Iq, &attributes, "b".repeat(4096).as_str());
         let bytes = Bytes::from([&iq.bytes[..], lookup.as_bytes()].concat());
         let deferred = RoutedStanza { bytes, ..iq };
-        let mut cx = harness.router.effects(&mut context);
-        assert!((0..3).all(|_| cx.send(route_id(), deferred.clone())));
+        assert!((0..3).all(|_| context.send(&mut harness.router, route_id(), deferred.clone())));
     }
     let stream = place.harness.claim_route(1, route_id());
     assert_eq!(turns(&mut place, stream, 0), "b1 7 7 7 8 8 8 b2");

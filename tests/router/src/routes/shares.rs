@@ -1,7 +1,7 @@
 //! Neither another server nor a local user takes what others need.
 
 use super::*;
-use crate::modules::archive;
+use xmpp_core::modules::archive;
 
 /// Routes have 1 MiB together.
 fn small() -> Place {
@@ -83,7 +83,7 @@ fn one_user_cannot_fill_the_queue_of_a_route() {
     write(&mut place, BOB, "a");
     assert_eq!(returned(&mut place), NONE);
     place.harness.take_routed(DOMAIN, REMOTE);
-    assert!(!place.harness.router.has_leases());
+    assert!(!testing::has_leases(&place.harness.router));
 }
 
 #[test]
@@ -126,14 +126,14 @@ fn the_subdomains_of_one_domain_get_a_part_of_all_routes() {
 fn with_all_routes_in_use_new_pairs_are_refused_and_admitted_ones_lose_nothing() {
     let mut place = open();
     let (at, now) = (place.harness.at(1), place.harness.stopped);
-    let mut context = Context::new(place.harness.index, now.expect("a time"), Vec::new());
+    let mut context = testing::EntryContext::new(place.harness.index, now.expect("a time"));
     let router = &mut place.harness.router;
     assert_eq!(router.admits_remote(DOMAIN, REMOTE), Ok(()));
     for number in 0..=MAX_ROUTES {
         let (local, remote) = (DOMAIN.to_owned(), format!("server{number}.test"));
         let id = SessionId::of_route(&local, &remote);
         let trial = RouteStep::Trial { local, remote };
-        router.route_step(id, (at, 0), &trial, &mut context);
+        context.route_step(router, id, at, &trial);
     }
     assert_eq!(router.route_count(), MAX_ROUTES);
     let refused = router.admits_remote(DOMAIN, "new.test");

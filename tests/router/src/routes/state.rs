@@ -26,8 +26,8 @@ fn routes_survive_a_snapshot_and_count_in_the_digest() {
     assert_eq!(again, router);
     assert_eq!(again.digest(), router.digest());
     let mut other = router.clone();
-    let session = other.sessions.get_mut(&route_id()).expect("a route");
-    session.route.as_mut().expect("a route").failure = None;
+    let session = testing::session_mut(&mut other, route_id());
+    testing::route_mut(session).failure = None;
     assert_ne!(other.digest(), router.digest());
 }
 

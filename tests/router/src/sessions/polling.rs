@@ -1,7 +1,7 @@
 //! Sessions of clients that poll by HTTP: what the log records of their requests and responses.
 
 use super::*;
-use crate::router::{OnConflict, Poll};
+use xmpp_core::router::{OnConflict, Poll};
 
 /// A client at node 2 whose request 10 is recorded, and for which five messages wait. Returns its
 /// stream.

@@ -130,10 +130,9 @@ fn a_peer_that_claims_more_than_it_was_sent_is_refused_and_one_that_forgot_start
 #[test]
 fn h_wraps_at_2_to_the_32() {
     let (mut cluster, _) = with_waiting(5);
-    let session = cluster.router.sessions.get_mut(&id(1)).expect("bound");
-    let items = session.queue.take();
+    let session = testing::session_mut(&mut cluster.router, id(1));
     let base = u64::from(u32::MAX) - 1;
-    session.queue = Queue::restore(base, items);
+    testing::set_confirmed(&mut session.queue, base);
     session.accepted = base;
     for (h, refusal) in [
         (4, Some(Refusal::HandledTooHigh { h: 4, sent: 3 })),

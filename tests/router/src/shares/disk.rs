@@ -1,7 +1,7 @@
 //! Shares of the disks, over several days.
 
 use super::*;
-use crate::modules::shares::{Disk, disk_report};
+use xmpp_core::modules::shares::{Disk, disk_report};
 
 const DAY: u64 = 86_400_000;
 const QUOTA: u64 = 5000;

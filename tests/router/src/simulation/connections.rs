@@ -7,8 +7,8 @@ use super::super::*;
 use super::Rng;
 use super::nodes::Node;
 use super::peers::Peer;
-use crate::stream::client_state::{ClientState, Next};
-use crate::stream::confirmation::{Confirmation, Mode};
+use xmpp_core::stream::client_state::{ClientState, Next};
+use xmpp_core::stream::confirmation::{Confirmation, Mode};
 
 /// An element on its way to the peer.
 pub(super) enum ToPeer {

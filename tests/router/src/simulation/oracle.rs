@@ -5,10 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::*;
-use crate::router::entry::command::next_command;
-use crate::router::entry::open_batch;
-use crate::router::entry::packing::next_stanza;
-use crate::stanza::Kind;
+use xmpp_core::router::testing::next_command;
+use xmpp_core::router::testing::next_stanza;
+use xmpp_core::router::testing::open_batch;
+use xmpp_core::stanza::Kind;
 
 /// The outcome of one accepted stanza.
 #[derive(Debug, Default)]
@@ -164,7 +164,7 @@ impl Oracle {
     /// Checks the effect of one command.
     fn effect(&mut self, before: &Router, header: ChunkHeader, command: &Command<'_>, own: &Bytes) {
         let skipped =
-            before.ledger() == self.single.ledger() && before.sessions == self.single.sessions;
+            before.ledger() == self.single.ledger() && testing::same_sessions(before, &self.single);
         self.sums.skipped += u64::from(skipped);
         if let Command::Stanzas {
             session, stream, ..
@@ -335,7 +335,7 @@ impl Oracle {
         let mut bytes = &own[..];
         let (_, mut packed) = next_command(&mut bytes).expect("readable");
         for _ in 0..count {
-            let stanza = next_stanza(own, &mut packed).expect("readable").stanza;
+            let stanza = next_stanza(own, &mut packed).expect("readable");
             let id = stanza.id().unwrap_or_default().into_owned();
             let number: u64 = id.parse().expect("a number");
             let mut outcome = Outcome::default();

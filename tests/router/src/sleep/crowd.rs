@@ -179,7 +179,7 @@ impl Crowd {
     fn is_asleep(&self, phone: usize) -> bool {
         let router = &self.harness.router;
         sleep::is_asleep(router, session_of(phone))
-            && !sleep::has_overflowed(router, session_of(phone))
+            && !testing::has_overflowed(router, session_of(phone))
     }
 }
 

@@ -3,10 +3,10 @@
 //! retentions end.
 
 use super::*;
-use crate::modules::accounts::{Command as Account, DisabledBy};
-use crate::modules::muc::{self, RoomService, ServicePolicy};
-use crate::modules::store::{Data, Model};
-use crate::modules::{archive, pep, push, upload};
+use xmpp_core::modules::accounts::{Command as Account, DisabledBy};
+use xmpp_core::modules::muc::{self, RoomService, ServicePolicy};
+use xmpp_core::modules::store::{Data, Model};
+use xmpp_core::modules::{archive, pep, push, upload};
 
 /// In the form of [`STANZAS`].
 const CHAT: &[&str] = &[

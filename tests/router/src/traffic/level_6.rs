@@ -1,10 +1,10 @@
 //! Random commands for the six sections that only level 6 has.
 
 use super::*;
-use crate::modules::accounts::local_accounts::Mark;
-use crate::modules::jitsi::rules::{self, Rules};
-use crate::modules::store::disabled_chat::Selection;
-use crate::modules::{jitsi, muc};
+use xmpp_core::modules::accounts::local_accounts::Mark;
+use xmpp_core::modules::jitsi::rules::{self, Rules};
+use xmpp_core::modules::store::disabled_chat::Selection;
+use xmpp_core::modules::{jitsi, muc};
 
 /// The seconds after which the history of a room moves to the store.
 const IDLE: u64 = 901;

@@ -5,10 +5,10 @@ use super::super::accounts::jid;
 use super::super::events::subscribe;
 use super::super::sending::{administrator, author, command as send};
 use super::*;
-use crate::modules::accounts::{Command as Account, DisabledBy};
-use crate::modules::federation::{self, Change, Mode};
-use crate::modules::jitsi::rules;
-use crate::modules::{
+use xmpp_core::modules::accounts::{Command as Account, DisabledBy};
+use xmpp_core::modules::federation::{self, Change, Mode};
+use xmpp_core::modules::jitsi::rules;
+use xmpp_core::modules::{
     applications, gateways, groups, invitations, muc, remote_presence, roster, sending,
     shared_certificate, web_client,
 };
@@ -93,7 +93,7 @@ impl Traffic {
                 hash: invitations::TokenHash(self.random.into()),
                 address: jid("new"),
                 seconds: 86_400,
-                membership: crate::modules::shared_roster::Membership::default(),
+                membership: xmpp_core::modules::shared_roster::Membership::default(),
                 rooms: vec![room_jid],
             }
             .into(),

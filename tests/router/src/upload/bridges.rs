@@ -1,9 +1,9 @@
 //! Bridges upload in their own names.
 
 use super::*;
-use crate::jid::Jid;
-use crate::modules::abuse::{self, Object};
-use crate::modules::store::Owners;
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::abuse::{self, Object};
+use xmpp_core::modules::store::Owners;
 
 const BRIDGE: u128 = 99;
 const NAME: &str = "a.example.test";

@@ -1,8 +1,8 @@
 //! An administrator deletes one file, or ends a user's access.
 
 use super::*;
-use crate::modules::abuse::{self, Object};
-use crate::modules::erasure::{self, Target};
+use xmpp_core::modules::abuse::{self, Object};
+use xmpp_core::modules::erasure::{self, Target};
 
 #[test]
 fn two_requests_for_one_file_erase_its_rows_and_return_its_bytes_once() {

@@ -98,7 +98,7 @@ fn the_state_does_not_grow_with_files_and_a_user_has_only_so_many_slots() {
             .run(upload::Command::Begin(file, 1))
             .and_then(|()| files.part(file, 1, 0, 1))
             .expect("whole");
-        sizes.insert(files.state().size());
+        sizes.insert(testing::module_summary(&files.place.harness.router, "upload").size);
     }
     assert_eq!((sizes.len(), files.rows()), (1, 40));
     let granted = (0..200)
@@ -224,8 +224,8 @@ fn objects_are_deleted_with_their_user_and_their_day_and_then_the_bucket_is_forg
 
 #[test]
 fn files_beyond_a_pending_retention_are_hidden_and_kept_until_the_deadline() {
-    use crate::modules::erasure::{self, Target};
-    use crate::modules::store::Content;
+    use xmpp_core::modules::erasure::{self, Target};
+    use xmpp_core::modules::store::Content;
 
     let kept = |days| Settings { days, ..settings() };
     for (days, is_reverted) in [(100, true), (2, false)] {

@@ -226,11 +226,7 @@ fn xep_0175_3_it_has_no_lasting_relations() {
     let subscribe = format!("<presence from='{USER}@{DOMAIN}/r' type='subscribe' to='{own}'/>");
     guests.harness.send(2, 9, client, &[&subscribe]);
     let user = guests.harness.router.user(USER).expect("there");
-    assert!(
-        !Rosters::user(&user.slots)
-            .get(&own)
-            .is_some_and(|contact| contact.pending_out)
-    );
+    assert!(!testing::contact(user, &own).is_some_and(|contact| contact.pending_out));
 }
 
 #[test]

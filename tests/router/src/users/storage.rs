@@ -66,8 +66,7 @@ fn what_cannot_be_stored_as_it_is_changes_nothing() {
     );
     let own = format!("ann@{DOMAIN}");
     assert_eq!(place.answer("ann", "set", &own, &prefix), "bad-request");
-    let user =
-        |router: &Router| PrivateXml::user(&router.user("ann").expect("there").slots).clone();
+    let user = |router: &Router| testing::private_xml(router.user("ann").expect("there"));
     assert_eq!(user(&place.harness.router), user(&before));
 }
 

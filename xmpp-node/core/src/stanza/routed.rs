@@ -49,7 +49,7 @@ impl RoutedStanza {
     }
 
     /// The sender and the recipient.
-    pub(crate) fn parties(&self) -> Option<(Jid, Jid)> {
+    pub fn parties(&self) -> Option<(Jid, Jid)> {
         let from = Jid::from_normalized(&self.from()?).ok()?;
         Some((from, Jid::from_normalized(&self.to()?).ok()?))
     }
@@ -134,7 +134,7 @@ impl RoutedStanza {
     }
 
     /// The child elements, in order.
-    pub(crate) fn children(&self) -> Children<'_> {
+    pub fn children(&self) -> Children<'_> {
         Children::new(self.start_tag(), checked(self.parts().1))
     }
 
@@ -190,7 +190,7 @@ impl RoutedStanza {
     }
 
     /// A stanza that a module has stored as the length of its start tag and all of its bytes.
-    pub(crate) fn restored(kind: Kind, tag_len: u32, bytes: Vec<u8>) -> Self {
+    pub fn restored(kind: Kind, tag_len: u32, bytes: Vec<u8>) -> Self {
         Self {
             kind,
             answerable: true,
@@ -200,7 +200,7 @@ impl RoutedStanza {
     }
 
     /// A stanza of the server's own. `payload` is XML of child elements.
-    pub(crate) fn made(kind: Kind, attributes: &[(&str, &str)], payload: &str) -> Self {
+    pub fn made(kind: Kind, attributes: &[(&str, &str)], payload: &str) -> Self {
         let mut out = BytesMut::with_capacity(128 + payload.len());
         out.put_u8(b'<');
         out.put_slice(kind.as_str().as_bytes());

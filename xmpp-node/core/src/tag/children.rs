@@ -19,23 +19,23 @@ const MANY_PIECES: u32 = 32;
 
 /// A child element of a checked element.
 #[derive(Debug, Clone)]
-pub(crate) struct Child<'a> {
+pub struct Child<'a> {
     /// The name without its prefix.
-    pub(crate) name: &'a str,
+    pub name: &'a str,
     /// `None` if neither the child nor its parent declares the namespace.
     namespace: Option<Rc<str>>,
     tag: &'a str,
     /// Everything after the start tag, end tag included; empty for an empty element.
     content: &'a str,
     /// The element as it was sent.
-    pub(crate) whole: &'a str,
+    pub whole: &'a str,
     /// The position in the content of the parent.
     pub(crate) at: Range<usize>,
 }
 
 impl<'a> Child<'a> {
     /// Whether the child has this name and this namespace.
-    pub(crate) fn is(&self, name: &str, namespace: &str) -> bool {
+    pub fn is(&self, name: &str, namespace: &str) -> bool {
         self.name == name && self.namespace() == Some(namespace)
     }
 
@@ -63,7 +63,7 @@ impl<'a> Child<'a> {
     }
 
     /// The value of an attribute without prefix, unescaped.
-    pub(crate) fn value(&self, name: &str) -> Option<Cow<'a, str>> {
+    pub fn value(&self, name: &str) -> Option<Cow<'a, str>> {
         self.attribute(name).map(|found| found.value())
     }
 
@@ -74,17 +74,17 @@ impl<'a> Child<'a> {
     }
 
     /// The character data directly inside the child.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         text_at(self.whole, &[]).unwrap_or_default().into_owned()
     }
 
     /// The first element of this name inside the child.
-    pub(crate) fn child(&self, name: &str) -> Option<Self> {
+    pub fn child(&self, name: &str) -> Option<Self> {
         self.children().find(|child| child.name == name)
     }
 
     /// The text of the first element of this name inside the child.
-    pub(crate) fn text_of(&self, name: &str) -> Option<String> {
+    pub fn text_of(&self, name: &str) -> Option<String> {
         self.child(name).map(|child| child.text())
     }
 
@@ -94,14 +94,14 @@ impl<'a> Child<'a> {
     }
 
     /// The child elements of this child.
-    pub(crate) fn children(&self) -> Children<'a> {
+    pub fn children(&self) -> Children<'a> {
         Children::new(self.tag, self.content)
     }
 }
 
 /// The child elements of a checked element, in order.
 #[derive(Debug, Clone)]
-pub(crate) struct Children<'a> {
+pub struct Children<'a> {
     /// The namespaces that the parent declares, by prefix. A long tag must not be read again for
     /// each of many children.
     declared: BTreeMap<&'a str, Rc<str>>,

@@ -3,8 +3,8 @@
 mod withdrawn;
 
 use super::*;
-use crate::modules::accounts::{self, DisabledBy};
-use crate::modules::origins::{self, List, Merge, Verdict};
+use xmpp_core::modules::accounts::{self, DisabledBy};
+use xmpp_core::modules::origins::{self, List, Merge, Verdict};
 
 const CAT: &str = "cat@example.test";
 const DAN: &str = "dan@example.test";
@@ -109,11 +109,9 @@ fn cellar(password: &str, others: &[(&str, Affiliation)]) -> List {
 /// Each contact, and whether it may see the user's presence.
 fn contacts(all: &[(&str, bool)]) -> List {
     let contact = |(jid, from): &(&str, bool)| {
-        let contact = Contact {
-            listed: true,
-            from: *from,
-            ..Contact::default()
-        };
+        let mut contact = Contact::default();
+        contact.listed = true;
+        contact.from = *from;
         ((*jid).to_owned(), contact)
     };
     List::Contacts(all.iter().map(contact).collect())

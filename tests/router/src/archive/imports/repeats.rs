@@ -1,7 +1,7 @@
 //! What a further import replaces, merges and keeps.
 
 use super::*;
-use crate::modules::shared_roster::{self, MEMBERS, Membership};
+use xmpp_core::modules::shared_roster::{self, MEMBERS, Membership};
 
 #[test]
 fn an_import_replaces_its_own_until_the_user_binds_a_resource() {

@@ -2,8 +2,8 @@
 
 use super::remains::{By, WAYS};
 use super::*;
-use crate::modules::upload::{self, Keys, uploads};
-use crate::router::tests::upload::settings;
+use crate::upload::settings;
+use xmpp_core::modules::upload::{self, Keys, uploads};
 
 impl Chat {
     fn with_uploads() -> Self {

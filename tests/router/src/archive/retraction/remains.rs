@@ -1,11 +1,11 @@
 //! Whoever removes a message, all of it goes and nothing else does.
 
 use super::*;
-use crate::jid::Jid;
-use crate::modules::abuse::{self, Object};
-use crate::modules::archive::FoundMessage;
-use crate::modules::store::Query;
-use crate::modules::transfer;
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::abuse::{self, Object};
+use xmpp_core::modules::archive::FoundMessage;
+use xmpp_core::modules::store::Query;
+use xmpp_core::modules::transfer;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum By {
@@ -250,7 +250,8 @@ fn all_versions_leave_the_offline_messages() {
 #[test]
 fn level_6_leaves_queues_and_moderated_corrections() {
     let mut chat = Chat::new();
-    (chat.harness.router.level, chat.harness.twins) = (Level(6), None);
+    testing::set_level(&mut chat.harness.router, Level(6));
+    chat.harness.twins = None;
     chat.post("bob", ROOM, "m", "<body>secret one</body>");
     chat.post("bob", ROOM, "c", &correct("m", "secret two"));
     chat.remove((By::Moderator, ROOM), "m", "one");

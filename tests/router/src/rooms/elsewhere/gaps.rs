@@ -1,7 +1,7 @@
 //! After a gap, a client is still in its remote rooms, or is told.
 
 use super::*;
-use crate::modules::remote_presence;
+use xmpp_core::modules::remote_presence;
 
 const LOST: &str =
     "-ann none none 'The room has lost this client while its server was unreachable' 110 333";

@@ -133,7 +133,7 @@ fn a_client_that_does_not_read_delays_no_other_and_its_answers_do_not_count_agai
     join(&mut place, "ann", 0..15, SERVICE);
     assert_eq!(read_slowly(&mut place, &[SERVICE.to_owned()], 30), 15 * 32);
     assert_eq!(place.harness.session(session("bob")).queue.len(), 4 * 32);
-    assert!(!place.harness.router.has_leases());
+    assert!(!testing::has_leases(&place.harness.router));
 }
 
 #[test]

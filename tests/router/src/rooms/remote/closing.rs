@@ -1,7 +1,7 @@
 //! What remote occupants are told when their room service is closed to them.
 
 use super::*;
-use crate::modules::federation::Mode;
+use xmpp_core::modules::federation::Mode;
 
 #[test]
 fn each_client_gets_its_last_presence_and_nothing_else_passes() {
@@ -34,7 +34,7 @@ fn each_client_gets_its_last_presence_and_nothing_else_passes() {
 #[test]
 fn the_occupants_of_a_removed_service_are_told_of_its_shutdown() {
     let mut place = Place::with_remote(&[EVE]);
-    let remove = crate::modules::muc::Command::RemoveService(ROOMS.to_owned());
+    let remove = xmpp_core::modules::muc::Command::RemoveService(ROOMS.to_owned());
     place.harness.propose(1, &remove.into());
     let sent = place.routed(REMOTE);
     assert!(

@@ -188,11 +188,11 @@ fn nicks_stay_as_they_are_in_a_closed_service_and_at_level_6() {
     for (is_open, level) in [(false, Level::NEWEST), (true, Level::FEDERATION)] {
         let mut place = Place::open(Limits::default());
         place.set_open(is_open);
-        place.harness.router.level = level;
+        testing::set_level(&mut place.harness.router, level);
         place.presence("bob", &format!("{ROOM}/🐎"), X);
         assert_eq!(place.nicks(), ["ann", "🐎"]);
 
-        place.harness.router.level = Level::NEWEST;
+        testing::set_level(&mut place.harness.router, Level::NEWEST);
         place.set_open(true);
         place.presence("bob", &format!("{ROOM}/🐎"), "<show>away</show>");
         assert!(!place.texts("bob").contains(ERROR));

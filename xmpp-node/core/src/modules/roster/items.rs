@@ -354,7 +354,8 @@ impl Contact {
         (self.item(jid).len() + reserve) as u64
     }
 
-    pub(crate) fn subscription(&self) -> &'static str {
+    /// The attribute `subscription` of its roster item.
+    pub fn subscription(&self) -> &'static str {
         match (self.to, self.from) {
             (true, true) => "both",
             (true, false) => "to",

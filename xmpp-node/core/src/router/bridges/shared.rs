@@ -93,7 +93,7 @@ pub(crate) struct SharedSession {
 }
 
 impl SharedSession {
-    #[cfg(test)]
+    #[cfg(feature = "testing")]
     pub(crate) fn conversations(&self) -> impl Iterator<Item = (u64, Conversation)> {
         self.conversations.iter().copied()
     }

@@ -354,7 +354,7 @@ impl Router {
     }
 
     /// The index as it follows from the sessions.
-    #[cfg(test)]
+    #[cfg(feature = "testing")]
     pub(in crate::router) fn count_routes(&self) -> Routes {
         let mut routes = Routes {
             history: self.routes.history.clone(),

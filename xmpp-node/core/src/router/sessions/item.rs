@@ -63,8 +63,8 @@ impl Item {
     /// Like [`Self::new`] for what everybody in a room gets. It does not read the start tag again
     /// for each of them.
     pub(crate) fn for_all(stanza: RoutedStanza, (index, offset): (u64, u32), stamp: u64) -> Self {
-        #[cfg(test)]
-        assert_eq!(stanza.to(), None);
+        #[cfg(feature = "testing")]
+        debug_assert_eq!(stanza.to(), None);
         Self {
             stanza,
             index,

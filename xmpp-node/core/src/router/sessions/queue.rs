@@ -159,18 +159,19 @@ impl Queue {
         self.items.range(skip.min(self.items.len())..)
     }
 
-    #[cfg(test)]
+    #[cfg(feature = "testing")]
     pub(crate) fn capacity(&self) -> usize {
         self.items.capacity()
     }
 
     /// The same queue, rebuilt from its items.
-    #[cfg(test)]
+    #[cfg(feature = "testing")]
     pub(crate) fn again(&self) -> Self {
         Self::restore(self.confirmed, (*self.items).clone())
     }
 
-    pub(crate) fn items(&self) -> impl Iterator<Item = &Item> {
+    /// All items, oldest first.
+    pub fn items(&self) -> impl Iterator<Item = &Item> {
         self.items.iter()
     }
 

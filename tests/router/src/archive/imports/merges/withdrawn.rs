@@ -1,9 +1,9 @@
 //! An import gives no access back without a confirmation.
 
 use super::*;
-use crate::modules::muc::RoomExtras;
-use crate::modules::origins::Details;
-use crate::modules::shared_roster::Membership;
+use xmpp_core::modules::muc::RoomExtras;
+use xmpp_core::modules::origins::Details;
+use xmpp_core::modules::shared_roster::Membership;
 
 const UNCONFIRMED: Details = Details {
     keeps_withdrawn: true,

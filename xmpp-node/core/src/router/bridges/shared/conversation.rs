@@ -103,7 +103,27 @@ fn hash(purpose: u64, parts: &[&str]) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::router::tests::stanza;
+    use crate::framer::{Frame, Framer, Limits};
+    use crate::ns;
+    use crate::stanza::Stanza;
+
+    fn stanza(text: &str) -> Stanza {
+        let mut framer = Framer::new(Limits::default());
+        let header = "<stream:stream xmlns='jabber:component:accept' xmlns:stream='http://etherx.jabber.org/streams'>";
+        framer
+            .buffer()
+            .extend_from_slice(format!("{header}{text}").as_bytes());
+        let mut last = None;
+        while let Some(frame) = framer.next_frame().expect("well-formed") {
+            last = Some(frame);
+        }
+        let Some(Frame::Element(element)) = last else {
+            panic!("no element: {text}");
+        };
+        Stanza::parse(&element, None, ns::COMPONENT_ACCEPT, "example.test")
+            .expect("a stanza")
+            .expect("a stanza")
+    }
 
     fn routed(text: &str) -> RoutedStanza {
         let stanza = stanza(text);
