@@ -245,9 +245,10 @@ impl Harness {
         self.router
             .apply(self.index, batch, &mut self.events)
             .expect("readable");
-        match self.has_empty_rooms {
-            true => check_consistency(&self.router),
-            false => check(&self.router),
+        if self.has_empty_rooms {
+            check_consistency(&self.router)
+        } else {
+            check(&self.router)
         }
     }
 

@@ -18,7 +18,8 @@ mod tests {
 
     #[test]
     fn the_delay_doubles_up_to_the_longest_without_overflow() {
-        let (first, longest) = (Duration::from_secs(1), Duration::from_secs(30));
+        let first = Duration::from_secs(1);
+        let longest = Duration::from_secs(30);
         let seconds = [0, 1, 4, 5, 32, u32::MAX].map(|it| delay(first, longest, it).as_secs());
         assert_eq!(seconds, [1, 2, 16, 30, 30, 30]);
 

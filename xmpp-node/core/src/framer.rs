@@ -182,22 +182,26 @@ impl Framer {
             self.stage = Stage::Ended;
             return Ok(Some(Frame::Close));
         }
+
         loop {
             if self.checker.depth() == 0 && self.scanner.at() == 0 {
                 self.skip_between()?;
             }
+
             let place = match self.checker.depth() {
                 0 if matches!(self.stage, Stage::Beginning | Stage::Again) => Place::Beginning,
                 0 => Place::Between,
                 _ => Place::Inside,
             };
             let limit = self.limit();
+            // Beyond the limit, the error is always the length, however many bytes have arrived.
             let token = match self.scanner.next(&self.buffer, place) {
                 Ok(Some(token)) if token.end <= limit => token,
                 Ok(None) if self.buffer.len() <= limit => return Ok(None),
                 Err(error) if self.scanner.at() <= limit => return Err(error),
                 _ => return Err(self.too_long()),
             };
+
             if let Some(frame) = self.take(token)? {
                 return Ok(Some(frame));
             }
@@ -217,6 +221,7 @@ impl Framer {
                 self.stage = Stage::Prolog;
             }
         }
+
         match (self.buffer.first(), self.stage) {
             (None, _) => Ok(()),
             (Some(b'<'), Stage::Beginning | Stage::Again | Stage::Prolog | Stage::Open) => Ok(()),
@@ -282,9 +287,11 @@ impl Framer {
                 return Err(FrameError::NotWellFormed("end tag without its start tag"));
             }
         };
+
         if !completed {
             return Ok(None);
         }
+
         let outline = self.checker.take_outline();
         let bytes = self.cut(token.end).freeze();
         Ok(Some(Frame::Element(Element::new(bytes, outline))))

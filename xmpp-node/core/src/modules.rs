@@ -2,13 +2,19 @@
 //! digests, budgets and the removal of users all follow from the list in this file.
 //!
 //! Hooks run in the order of the list, so the order is a rule that all nodes must share. A module
-//! that only answers IQs can go anywhere. Among the others, `erasure` must come first,
-//! `spam_reports` before `blocking`, `remote_requests` directly after `blocking`, `blocking` and
-//! `strangers` before all that deliver, `retraction` before `archive`, `archive` before `carbons`,
-//! `invitations` before `roster` and `disco`, `remote_presence` and `gateways` before `roster`,
-//! `pep` before `caps`, `jitsi` and `private_xml`, `jitsi` before `muc`, `muc` and `shared_roster`
-//! before `groups`, and all that ask whether a leaving client was available must come before
-//! `presence`.
+//! that only answers IQs can go anywhere. The others follow these rules:
+//!
+//! - `erasure` comes first.
+//! - `spam_reports` comes before `blocking`.
+//! - `remote_requests` comes directly after `blocking`.
+//! - `blocking` and `strangers` come before all modules that deliver stanzas.
+//! - `retraction` comes before `archive`, and `archive` before `carbons`.
+//! - `invitations` comes before `roster` and `disco`.
+//! - `remote_presence` and `gateways` come before `roster`.
+//! - `pep` comes before `caps`, `jitsi` and `private_xml`.
+//! - `jitsi` comes before `muc`.
+//! - `muc` and `shared_roster` come before `groups`.
+//! - A module that asks whether a leaving client was available comes before `presence`.
 
 use crate::module::{Entry, Listed, Module, modules};
 use crate::router::Level;

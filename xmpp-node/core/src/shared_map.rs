@@ -186,7 +186,8 @@ impl<'a, K, V> Iterator for Iter<'a, K, V> {
         while skipped >= self.current.len() {
             skipped -= std::mem::take(&mut self.current).len();
             let (next, later) = self.later.split_first()?;
-            (self.current, self.later) = (next.entries.iter(), later);
+            self.current = next.entries.iter();
+            self.later = later;
         }
         self.current.nth(skipped)
     }
@@ -316,7 +317,8 @@ mod tests {
                     prop_assert_eq!(map.get(&key), model.get(&key));
                     prop_assert!(map.after(&key).eq(model.range(key + 1..)));
                     prop_assert_eq!(map.count_after(&key), model.range(key + 1..).count());
-                    let (mut ours, mut theirs) = (map.iter(), model.iter());
+                    let mut ours = map.iter();
+                    let mut theirs = model.iter();
                     prop_assert_eq!(ours.nth(key.into()), theirs.nth(key.into()));
                     prop_assert_eq!(ours.len(), theirs.len());
                     prop_assert!(ours.eq(theirs));
@@ -327,9 +329,11 @@ mod tests {
 
     #[test]
     fn a_change_after_a_clone_copies_one_shard() {
-        let (mut map, value) = (SharedMap::default(), Arc::new(()));
+        let mut map = SharedMap::default();
+        let value = Arc::new(());
         map.extend((0..10_000).map(|key| (key, Arc::clone(&value))));
-        let (before, _clone) = (Arc::strong_count(&value), map.clone());
+        let before = Arc::strong_count(&value);
+        let _clone = map.clone();
         assert_eq!(Arc::strong_count(&value), before);
         map.get_mut(&5000);
         assert!((before + 1..=before + SHARD).contains(&Arc::strong_count(&value)));

@@ -146,6 +146,7 @@ impl Stanza {
             }
             (Some(kind), true) => kind,
         };
+
         let tag = element.bytes().slice(..element.start_tag().len());
         let mut stanza = Self {
             kind,
@@ -162,6 +163,7 @@ impl Stanza {
             children: element.child_count(),
             content: element.content(),
         };
+
         stanza.read_attributes(element.start_tag())?;
         if stanza.content.is_empty() {
             stanza.content = Bytes::from_static(kind.end_tag());
@@ -199,14 +201,16 @@ impl Stanza {
     /// Reads `from` again, as the address of another server.
     pub fn read_foreign_sender(&mut self) {
         if let Some(jid) = self.foreign("from", (&self.from, self.from_fault), |_| false) {
-            (self.from, self.from_fault) = (Some(jid), None);
+            self.from = Some(jid);
+            self.from_fault = None;
         }
     }
 
     /// Reads `to` again, as the address of another server unless `is_own` accepts its domain.
     pub fn read_foreign_recipient(&mut self, is_own: impl Fn(&str) -> bool) {
         if let Some(jid) = self.foreign("to", (&self.to, self.to_fault), is_own) {
-            (self.to, self.to_fault) = (Some(jid), None);
+            self.to = Some(jid);
+            self.to_fault = None;
         }
     }
 
@@ -328,6 +332,7 @@ impl Stanza {
                 claimed == by || Jid::parse(&claimed).is_ok_and(|claimed| claimed.domain() == by)
             })
         };
+
         let mut content = BytesMut::with_capacity(self.content.len());
         let mut kept_from = Span::new(self.tag.len(), element.bytes().len());
         for span in element.stanza_ids().iter().filter(claims) {
@@ -341,6 +346,7 @@ impl Stanza {
             kept_from.start = span.end;
             self.children = self.children.saturating_sub(1);
         }
+
         content.put_slice(kept_from.of(element.bytes()));
         self.content = content.freeze();
     }

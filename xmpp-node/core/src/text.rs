@@ -185,9 +185,10 @@ fn numbered(number: &str) -> Result<char, FrameError> {
         None => (number, 10),
     };
     // `from_str_radix` would accept a sign.
-    let value = match digits.starts_with('+') {
-        true => None,
-        false => u32::from_str_radix(digits, radix).ok(),
+    let value = if digits.starts_with('+') {
+        None
+    } else {
+        u32::from_str_radix(digits, radix).ok()
     };
     value
         .and_then(char::from_u32)

@@ -52,6 +52,7 @@ pub(super) fn read(
     if local != "stream" {
         return Err(FrameError::BadFormat);
     }
+
     let mut header = StreamHeader::default();
     let mut others = Vec::new();
     let mut dialback = None;
@@ -80,6 +81,7 @@ pub(super) fn read(
             _ => {}
         }
     }
+
     let default = Arc::from(header.content_ns.as_str());
     Ok((
         header,
@@ -104,6 +106,7 @@ pub(super) fn check_declaration(bytes: &[u8]) -> Result<(), FrameError> {
         .strip_prefix("<?xml")
         .and_then(|rest| rest.strip_suffix("?>"))
         .ok_or(MALFORMED)?;
+
     let mut seen = 0;
     while let Some((name, value, after)) = pseudo_attribute(rest) {
         // The version is required, and the order is fixed (XML 1.0, 2.8).
@@ -120,6 +123,7 @@ pub(super) fn check_declaration(bytes: &[u8]) -> Result<(), FrameError> {
         seen = position;
         rest = after;
     }
+
     if seen == 0 || !rest.bytes().all(is_space) {
         return Err(MALFORMED);
     }

@@ -67,8 +67,11 @@ fn compare_content(element: &Element) -> Result<(), TestCaseError> {
     let text = HEADER.to_owned() + checked(element.bytes());
     // rxml expects normalised line ends (XML 1.0, 2.11).
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    let (mut parser, mut rest) = (rxml::Parser::new(), text.as_bytes());
-    let (mut depth, mut content, mut children) = (0, String::new(), Vec::new());
+    let mut parser = rxml::Parser::new();
+    let mut rest = text.as_bytes();
+    let mut depth = 0;
+    let mut content = String::new();
+    let mut children = Vec::new();
     while let Ok(Some(event)) = parser.parse(&mut rest, false) {
         match event {
             Event::StartElement(_, (namespace, name), attributes) => {

@@ -60,9 +60,10 @@ fn prepared(part: Part, text: &str) -> Option<String> {
     let kept = text
         .chars()
         .filter(|it| !tables::commonly_mapped_to_nothing(*it));
-    let mapped: String = match is_local {
-        true => kept.flat_map(tables::case_fold_for_nfkc).collect(),
-        false => kept.collect(),
+    let mapped: String = if is_local {
+        kept.flat_map(tables::case_fold_for_nfkc).collect()
+    } else {
+        kept.collect()
     };
 
     // Unicode 3.2 leaves newer characters alone. Today's tables would make `bob` of `ᵇob`, who is

@@ -35,9 +35,10 @@ pub(super) fn username(text: &str) -> Option<String> {
 pub(super) fn opaque(text: &str) -> Option<String> {
     let chosen = |c: &char| !matches!(*c, '\u{fe00}'..='\u{fe0f}');
     let plain: String = text.chars().filter(chosen).collect();
-    let plain = match plain.contains(JOINER) && !allows(&plain, Class::Freeform) {
-        true => Cow::Owned(plain.replace(JOINER, "")),
-        false => Cow::Borrowed(&*plain),
+    let plain = if plain.contains(JOINER) && !allows(&plain, Class::Freeform) {
+        Cow::Owned(plain.replace(JOINER, ""))
+    } else {
+        Cow::Borrowed(&*plain)
     };
     allows(&plain, Class::Freeform).then_some(())?;
     let is_space = |c| category(c) == GeneralCategory::SpaceSeparator;

@@ -46,7 +46,7 @@ pub enum Refusal {
     },
 }
 
-/// A change that an entry brought for a stream, or a decision that a node waits for.
+/// A change that concerns a stream, or a decision that a node waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ApplyEvent {
     /// Something changed for the stream of this session: its queue, the number of stanzas accepted
@@ -83,7 +83,7 @@ pub enum ApplyEvent {
     },
 }
 
-/// The place of the current stanza in the log, and the events that the entry brings.
+/// The place of the current stanza in the log, and the events that the entry has caused.
 pub(crate) struct Context {
     pub(super) index: u64,
     pub(super) offset: u32,
@@ -180,21 +180,26 @@ impl Router {
                 node: header.node,
                 run: header.run,
             };
-            let Some(seen) = self.last_request_of(at, context, observer) else {
+            let Some(last_applied) = self.last_request_of(at, context, observer) else {
                 continue;
             };
+
             // After a change of leader, nodes send commands again that were applied already. A gap
             // means that earlier commands were lost and will be sent again first.
             let last = header.last();
-            if header.first > seen.saturating_add(1) || last <= seen {
+            if header.first > last_applied.saturating_add(1) || last <= last_applied {
                 continue;
             }
+
             for request in header.first..=last {
                 let before = commands.len();
                 let (command, raw) = next_command(&mut commands)?;
-                if request <= seen || !self.is_current(at) {
+                // A skipped command is decoded too, because only that shows where the next begins.
+                // An earlier `ForgetNode` in this chunk may have ended the run.
+                if request <= last_applied || !self.is_current(at) {
                     continue;
                 }
+
                 context.traffic = Traffic {
                     read_bytes: (before - commands.len()) as u64,
                     ..Traffic::default()
@@ -209,6 +214,7 @@ impl Router {
                 }
                 observer.end(self, context.traffic);
             }
+
             if !commands.is_empty() {
                 return Err(Malformed("chunk has trailing bytes").into());
             }
@@ -257,6 +263,7 @@ impl Router {
         }
     }
 
+    /// Executes one command. `stanzas` is the batch, and the part of it that follows the command.
     fn command(
         &mut self,
         at: NodeRun,
@@ -274,6 +281,7 @@ impl Router {
                 result,
             });
         };
+
         let names = command.may_change_names().then(|| self.local_names());
         match *command {
             Command::Remote {
@@ -291,6 +299,7 @@ impl Router {
                 count,
                 ..
             } => self.accept(session, (at, stream), count, stanzas, context, observer)?,
+
             Command::Bind {
                 session,
                 domain,
@@ -439,6 +448,7 @@ impl Router {
                 }
             }
 
+            // `apply_chunks` has already recorded the run.
             Command::NodeUp => {}
             Command::NodeDown { node, run } => self.detach_node(NodeRun { node, run }, context),
             Command::ForgetNode { node } => {
@@ -451,6 +461,7 @@ impl Router {
                     self.detach_node(gone, context);
                 }
             }
+
             Command::Configure {
                 cluster,
                 domain,
@@ -517,6 +528,8 @@ impl Router {
             Command::Module(ref command) => {
                 configured(self.module_command(command, context), context)
             }
+
+            // Commands of earlier releases that name a module.
             Command::ServeRooms {
                 domain,
                 salt,
@@ -537,12 +550,14 @@ impl Router {
                 legacy::broadcast_deferred_leaves(&mut self.effects(context))
             }
         }
+
         if let Some(Some(before)) = names {
             self.follow_local_names(before, context);
         }
         Ok(())
     }
 
+    /// Counts the stanzas of a stream as accepted, and routes each.
     fn accept(
         &mut self,
         session: SessionId,
@@ -557,9 +572,11 @@ impl Router {
             // stanzas only.
             return Ok(());
         };
+
         sender.accepted += u64::from(count);
         context.from_shared = sender.shared.is_some();
         self.ledger.accepted += u64::from(count);
+
         for _ in 0..count {
             let stanza = next_stanza(batch, &mut packed)?;
             if observer.begin(self, Step::Stanza(&stanza.stanza.bytes)) {
@@ -573,6 +590,7 @@ impl Router {
         if !packed.is_empty() {
             return Err(Malformed("stanzas have trailing bytes"));
         }
+
         context.events.push(ApplyEvent::Session(session));
         Ok(())
     }
@@ -591,6 +609,7 @@ impl Router {
         if self.has_leases() && self.served(session, at, stream).is_some() {
             self.end_leases(session, upto);
         }
+
         let Some(found) = self.served(session, at, stream) else {
             return;
         };
@@ -598,6 +617,7 @@ impl Router {
         let shared = found.shared.is_some();
         self.ledger.delivered += gone.originals;
         self.release(&gone);
+
         if shared {
             self.forget_confirmed(session);
         }

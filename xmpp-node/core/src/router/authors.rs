@@ -49,9 +49,10 @@ impl Bounce {
         let mut conditions = StanzaCondition::ALL.iter().copied();
         let condition = conditions.find(|it| details().any(|child| child.name == it.as_str()));
 
-        let text = match details().any(|it| it.is("blocked", ns::BLOCKING_ERRORS)) {
-            true => Some("The sender has blocked this address".to_owned()),
-            false => details().find(|it| it.name == "text").map(|it| it.text()),
+        let text = if details().any(|it| it.is("blocked", ns::BLOCKING_ERRORS)) {
+            Some("The sender has blocked this address".to_owned())
+        } else {
+            details().find(|it| it.name == "text").map(|it| it.text())
         };
         Self::new(
             condition.unwrap_or(StanzaCondition::UndefinedCondition),

@@ -107,9 +107,10 @@ impl<T> DerefMut for Merged<T> {
 
 impl<T: Serialize + Default + PartialEq> Serialize for Merged<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match Added::<MERGED, T>::is_left_out() {
-            true => serializer.serialize_unit(),
-            false => self.0.serialize(serializer),
+        if Added::<MERGED, T>::is_left_out() {
+            serializer.serialize_unit()
+        } else {
+            self.0.serialize(serializer)
         }
     }
 }

@@ -43,9 +43,10 @@ impl Level {
     /// # Errors
     /// [`Newer`] if only a newer build does.
     pub fn supported(self) -> Result<Self, Newer> {
-        match self <= Self::NEWEST {
-            true => Ok(self),
-            false => Err(Newer::new("level", self.0)),
+        if self <= Self::NEWEST {
+            Ok(self)
+        } else {
+            Err(Newer::new("level", self.0))
         }
     }
 }

@@ -82,9 +82,10 @@ impl Router {
     /// The size from which the default limits and budgets follow.
     #[must_use]
     pub fn size(&self) -> Size {
-        match self.level >= Level::SIZING {
-            true => Size::new(sizing::expected_users(self)),
-            false => Size::MINIMUM,
+        if self.level >= Level::SIZING {
+            Size::new(sizing::expected_users(self))
+        } else {
+            Size::MINIMUM
         }
     }
 
@@ -216,9 +217,10 @@ impl Router {
         place: Position,
     ) -> bool {
         let cost = cost_of(stanza);
-        let new = match self.copies.contain(place) {
-            true => cost - stanza.bytes.len() as u64,
-            false => cost,
+        let new = if self.copies.contain(place) {
+            cost - stanza.bytes.len() as u64
+        } else {
+            cost
         };
         if self.level < Level::ROOM_QUOTAS {
             return legacy::quota::has_space_for_broadcast(self, to, cost, new);
@@ -281,9 +283,10 @@ impl Router {
         }
         let once = self.limits.state_bytes;
         let waits = self.personal_bytes() + cost;
-        let fits = match original {
-            true => waits <= once,
-            false => self.queued_bytes + cost <= once.saturating_mul(2),
+        let fits = if original {
+            waits <= once
+        } else {
+            self.queued_bytes + cost <= once.saturating_mul(2)
         };
         // All queues together hold no more than one user may have, so the user need not be looked
         // up.

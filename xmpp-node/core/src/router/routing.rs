@@ -48,12 +48,14 @@ impl Router {
             to_service: self.is_service(to),
             stanza: &stanza,
         };
+
         let outer = std::mem::replace(&mut context.cause, self.cause(sender, envelope.origin));
         let outcome = match reject {
             Some(condition) => first!(self, M => M::reject(self, &envelope, condition))
                 .unwrap_or(Outcome::Error(condition)),
             None => self.decide(&envelope, context),
         };
+
         if stanza.kind == Kind::Message && matches!(outcome, Outcome::Queued) {
             each!(self, M => M::message_sent(&mut self.effects(context), &stanza));
         }
@@ -105,6 +107,7 @@ impl Router {
         {
             return outcome;
         }
+
         let unavailable = Outcome::Error(StanzaCondition::ServiceUnavailable);
         let kind = stanza
             .stanza_type()
@@ -112,12 +115,14 @@ impl Router {
         let Some(kind @ ("get" | "set")) = kind.as_deref() else {
             return unavailable;
         };
+
         let own = self.sessions.get(&sender).and_then(|it| it.name.entity());
         let target = match to.entity() {
             None => Target::Server,
             Some(user) if own == Some(user) => Target::Own(user),
             Some(user) => Target::Other(user),
         };
+
         let (name, namespace) = stanza.payload().unwrap_or_default();
         let request = (kind, name, namespace.as_deref().unwrap_or_default());
         let iq = Iq {
@@ -223,7 +228,7 @@ impl Router {
         self.bounce_explained(item, condition, "not confirmed by its recipient", context);
     }
 
-    /// The same with another text.
+    /// Answers a queued stanza by an error with this text, and counts its outcome in the ledger.
     pub(super) fn bounce_explained(
         &mut self,
         item: &Item,
@@ -240,6 +245,7 @@ impl Router {
             self.ledger.discarded += 1;
             return;
         };
+
         self.ledger.expired += 1;
         let from = item
             .stanza
@@ -256,6 +262,7 @@ impl Router {
             }
             return;
         }
+
         let (sender, reply) = match from {
             Some(from) => match self.session_of(&from, &reply, context) {
                 Some(sender) => (Some(sender), reply),
@@ -265,10 +272,12 @@ impl Router {
             },
             None => (None, reply),
         };
+
         // The error for a chat state is of no use later.
         if !item.stanza.is_chat_state() && self.accept_error(sender, &reply, context) {
             return;
         }
+
         match sender {
             Some(sender) => {
                 self.reply(sender, reply, context);
@@ -331,24 +340,29 @@ impl Router {
         if session.route.is_some() {
             return self.enqueue_routed(to, item, context);
         }
+
         let cost = item.cost();
         if !fits(session, &limits, self.level, &item) {
             return Err(item);
         }
+
         // A phone may sleep for hours, while its contacts come and go.
         let condense = self.level >= Level::DEVICES
             && session.attached.is_none()
             && item.stanza.kind == Kind::Presence
-            && is_turn(session, to, &item)
-            // Who leaves a room replaces nothing, and hundreds may leave at once.
+            && is_due_for_condensing(session, to, &item)
+            // The presence of an occupant who leaves replaces no other, and hundreds may leave at once.
             && item.stanza.coalescing() != Coalescing::NeedsPrevious;
         let is_detached = session.attached.is_none();
         let is_request = item.is_request();
-        let known = self.copies.add(&item);
+
+        // A text that several queues share counts only once.
+        let already_counted = self.copies.add(&item);
         session.queue.push(item);
         context.traffic.queued += 1;
         context.traffic.queued_bytes += cost;
-        self.queued_bytes += cost - known;
+        self.queued_bytes += cost - already_counted;
+
         if session.attached.is_some() && context.events.last() != Some(&ApplyEvent::Session(to)) {
             context.events.push(ApplyEvent::Session(to));
         }
@@ -367,8 +381,8 @@ impl Router {
 ///
 /// Everybody in a room gets the same presence at the same place in the log. So the time also
 /// depends on the session, or one presence would make the router read the queues of all. The longer
-/// a queue is, the more seldom it is read.
-fn is_turn(session: &Session, id: SessionId, item: &Item) -> bool {
+/// a queue is, the less often it is read.
+fn is_due_for_condensing(session: &Session, id: SessionId, item: &Item) -> bool {
     let every = PRESENCES.max(session.queue.len() as u64 / 2);
     let number = checksum_numbers([item.index, u64::from(item.offset), id.0 as u64]);
     number.is_multiple_of(every)

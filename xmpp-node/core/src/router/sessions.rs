@@ -248,6 +248,7 @@ impl Session {
         if upto <= sent {
             return Ok(base + upto);
         }
+
         // Until the counter wraps around, `h` can be compared directly. After that, queues are far
         // shorter than half of its range, so the shorter distance tells whether `h` is behind.
         let behind = match u32::try_from(sent) {

@@ -148,7 +148,9 @@ impl Router {
             |it, added| (it.detach_seconds, it.polling) = added,
             |it, anonymous| it.temporary = anonymous,
         )?;
-        (router.level, router.former, router.domains) = (level, former, domains);
+        router.level = level;
+        router.former = former;
+        router.domains = domains;
         let budgets = LimitChange {
             budgets,
             ..LimitChange::default()

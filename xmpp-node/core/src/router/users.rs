@@ -271,9 +271,10 @@ impl Router {
             let Some(bridge) = self.bridges.get(address.domain()) else {
                 return self.route_for(address.as_str(), stanza, context).ok();
             };
-            return match bridge.is_shared() {
-                true => self.shared_session_for(address.domain(), stanza),
-                false => bridge.session,
+            return if bridge.is_shared() {
+                self.shared_session_for(address.domain(), stanza)
+            } else {
+                bridge.session
             };
         }
         let user = self.users.get(address.entity()?)?;

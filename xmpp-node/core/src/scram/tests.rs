@@ -191,7 +191,8 @@ fn rfc_5802_9_a_decoy_is_stable_plausible_and_differs_by_name_and_secret() {
     assert_ne!(one.of(Hash::Sha1).salt, one.of(Hash::Sha256).salt);
     let real = credentials();
     for hash in [Hash::Sha1, Hash::Sha256] {
-        let (one, real) = (one.of(hash), real.of(hash));
+        let one = one.of(hash);
+        let real = real.of(hash);
         assert_eq!(one.salt.len(), real.salt.len());
         assert_eq!(one.stored.len(), real.stored.len());
         assert_eq!(one.iterations, DEFAULT_ITERATIONS);

@@ -79,8 +79,8 @@ impl Stanza {
     /// only for such a request, with the name of the user or bridge that asks.
     pub fn fill_in_relays(&mut self, domain: &str, offers: impl FnOnce(&str) -> Vec<RelayOffer>) {
         let to_domain = self.to.as_ref().is_some_and(|to| to.as_str() == domain);
-        // Most requests need not be taken apart. A prefix may be declared in the start tag, and a
-        // namespace be written with escapes.
+        // This search saves parsing most requests. It includes the start tag, which may declare a
+        // prefix, and any `&`, because a namespace may be written with escapes.
         let name = ns::RELAYS[0].trim_end_matches(|last: char| last.is_ascii_digit());
         let could_name = |text: &[u8]| {
             memchr::memmem::find(text, name.as_bytes()).is_some() || text.contains(&b'&')
@@ -91,6 +91,7 @@ impl Stanza {
         {
             return;
         }
+
         let request = self.to_routed();
         let Some(child) = request.children().next() else {
             return;
@@ -115,6 +116,7 @@ impl Stanza {
                 .as_ref()
                 .is_some_and(|wanted| offer.is_wanted(wanted))
         });
+
         let answer = Element::like(&child).children(offers.map(RelayOffer::to_xml));
         self.content = Bytes::from(String::from(answer) + "</iq>");
         self.children = 1;

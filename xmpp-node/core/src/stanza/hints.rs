@@ -18,7 +18,8 @@ impl RoutedStanza {
         if self.kind != Kind::Message || never {
             return false;
         }
-        let mut talk = message_type.as_deref() == Some("chat");
+
+        let mut is_conversation = message_type.as_deref() == Some("chat");
         for child in self.children() {
             match (child.namespace(), child.name) {
                 // The message is private, or a copy itself.
@@ -29,16 +30,16 @@ impl RoutedStanza {
                     if received && !invites {
                         return false;
                     }
-                    talk |= invites;
+                    is_conversation |= invites;
                 }
                 (None, "body")
                 | (Some(ns::CHAT_STATES | ns::RECEIPTS | ns::CHAT_MARKERS | ns::CONFERENCE), _) => {
-                    talk = true
+                    is_conversation = true
                 }
                 _ => {}
             }
         }
-        talk
+        is_conversation
     }
 
     /// Whether this is a message with nothing but the state of a chat, such as "is writing"
@@ -91,10 +92,13 @@ impl RoutedStanza {
         let room = || self.child("x", ns::ROOM_USER);
         match (self.kind, self.stanza_type().as_deref()) {
             (Kind::Presence, None) => match room() {
-                Some(x) => match x.children().all(|item| item.is_plain("item")) {
-                    true => Coalescing::State,
-                    false => Coalescing::Event,
-                },
+                Some(x) => {
+                    if x.children().all(|item| item.is_plain("item")) {
+                        Coalescing::State
+                    } else {
+                        Coalescing::Event
+                    }
+                }
                 None => Coalescing::State,
             },
             (Kind::Presence, Some("unavailable")) if room().is_none() => Coalescing::State,
@@ -110,13 +114,15 @@ impl RoutedStanza {
     /// megabytes of that, and is judged again and again. In a presence `from_room`, the first
     /// child is the server's own.
     pub(crate) fn quick_coalescing(&self, from_room: bool) -> Coalescing {
-        let needs_previous = match from_room {
-            true => self.kind != Kind::Presence,
-            false => memmem::find(&self.bytes, ns::ROOM_USER.as_bytes()).is_some(),
+        let needs_previous = if from_room {
+            self.kind != Kind::Presence
+        } else {
+            memmem::find(&self.bytes, ns::ROOM_USER.as_bytes()).is_some()
         };
-        match needs_previous {
-            true => Coalescing::NeedsPrevious,
-            false => self.coalescing(),
+        if needs_previous {
+            Coalescing::NeedsPrevious
+        } else {
+            self.coalescing()
         }
     }
 }

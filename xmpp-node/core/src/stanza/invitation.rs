@@ -29,10 +29,12 @@ impl Stanza {
         {
             return;
         }
+
         let request = self.to_routed();
         let Some(command) = request.children().find(|it| it.is("command", ns::COMMANDS)) else {
             return;
         };
+
         let begins = command.value("sessionid").is_none()
             && matches!(
                 command.value("action").as_deref(),
@@ -43,6 +45,7 @@ impl Stanza {
             let ticket = element("ticket").attr("nonce", nonce).attr("hash", hash);
             ticket.attr("registration", registration).empty()
         });
+
         let start = element("command").ns(ns::COMMANDS);
         let command = start
             .attr_if("node", command.value("node"))
@@ -58,6 +61,7 @@ impl Stanza {
         if self.kind == Kind::Message || memmem::find(&self.content, b"preauth").is_none() {
             return;
         }
+
         let stanza = self.to_routed();
         let old = checked(&self.content);
         let mut content = String::new();
@@ -73,6 +77,7 @@ impl Stanza {
                 kept_from = child.at.end;
             }
         }
+
         content.push_str(&old[kept_from..]);
         self.content = Bytes::from(content);
     }

@@ -73,6 +73,7 @@ impl Stanza {
                 .filter(|to| is_service(to.domain()));
             return Ok(());
         }
+
         let to_room = self
             .to
             .as_ref()
@@ -80,11 +81,13 @@ impl Stanza {
         if !to_room || !self.answerable || self.stanza_type().as_deref() == Some("groupchat") {
             return Ok(());
         }
+
         let address = |text: &str| address(text, &is_own);
         let address_or_none = |text: &str| match text {
             "" => Ok(String::new()),
             text => address(text),
         };
+
         let mut edits = Edits::new(&self.content);
         for payload in self.children() {
             if payload.is("x", ns::FORM) {
@@ -109,6 +112,7 @@ impl Stanza {
                 }
             }
         }
+
         if let Some(content) = edits.finish() {
             self.content = content.freeze();
         }

@@ -25,6 +25,7 @@ impl Stanza {
         {
             return None;
         }
+
         let request = self.to_routed();
         let query = request.children().find(|it| it.is("query", ns::REGISTER))?;
         let form = query.child("x").map(|it| DataForm::read(&it));
@@ -33,6 +34,7 @@ impl Stanza {
                 .text_of(name)
                 .or_else(|| Some(form.as_ref()?.value(name)?.to_owned()))
         };
+
         let taken = field("password").map(|password| (ticket(), Password::new(password)));
         // Some clients name the whole JID.
         let name = field("username").map(|it| {
@@ -43,6 +45,7 @@ impl Stanza {
                 .or_else(|| Jid::localpart(&it).ok().map(Into::into))
                 .unwrap_or_default()
         });
+
         let kept = [
             query.child("remove").map(|_| element("remove").empty()),
             name.map(|it| element("username").text(it)),

@@ -241,6 +241,7 @@ impl RoutedStanza {
         if let Some(to) = to {
             put_attribute(out, b" to='", to);
         }
+
         if let Ok(mut reader) = TagReader::new(self.start_tag()) {
             while let Ok(Some(attribute)) = reader.next_attribute() {
                 if attribute.name.is("from") || attribute.name.is("to") {
@@ -256,6 +257,7 @@ impl RoutedStanza {
                 out.put_slice(attribute.quoted.as_bytes());
             }
         }
+
         out.put_u8(b'>');
         u32::try_from(out.len() - before).unwrap_or(u32::MAX)
     }

@@ -41,25 +41,30 @@ impl RoutedStanza {
 /// with `common`; `None` if it has none.
 fn undeclared(content: &[u8], common: &str, namespaces: &[&str]) -> Option<Bytes> {
     memmem::find(content, common.as_bytes())?;
+
     let mut out = BytesMut::new();
     let mut kept_from = 0;
-    // The open elements from the outermost one in another namespace on.
-    let mut foreign = 0_usize;
+    // The depth inside an element of another namespace, where declarations must stay.
+    let mut foreign_depth = 0_usize;
     for piece in Pieces::new(checked(content)) {
         let tag = match piece {
             Piece::Start(tag) => tag,
             Piece::End => {
-                foreign = foreign.saturating_sub(1);
+                foreign_depth = foreign_depth.saturating_sub(1);
                 continue;
             }
             Piece::Text(_) | Piece::CData(_) => continue,
         };
+
         let opens = usize::from(!is_empty_tag(tag.as_bytes()));
-        let reader = (foreign == 0).then(|| TagReader::new(tag).ok()).flatten();
+        let reader = (foreign_depth == 0)
+            .then(|| TagReader::new(tag).ok())
+            .flatten();
         let Some(reader) = reader.filter(|it| it.name().prefix.is_empty()) else {
-            foreign += opens;
+            foreign_depth += opens;
             continue;
         };
+
         match reader.find(|name| name.is("xmlns")) {
             Some(declaration) if namespaces.contains(&&*declaration.value()) => {
                 let at = tag.as_ptr().addr() - content.as_ptr().addr();
@@ -67,10 +72,11 @@ fn undeclared(content: &[u8], common: &str, namespaces: &[&str]) -> Option<Bytes
                 out.put_slice(&content[kept_from..at + declaration.start - 1]);
                 kept_from = at + declaration.end;
             }
-            Some(_) => foreign += opens,
+            Some(_) => foreign_depth += opens,
             None => {}
         }
     }
+
     (kept_from > 0).then(|| {
         out.put_slice(&content[kept_from..]);
         out.freeze()

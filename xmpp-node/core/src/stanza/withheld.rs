@@ -61,7 +61,8 @@ impl Stanza {
         let start = element(self.kind.as_str()).attr_if("id", id);
         let tag = start.attr("type", "error").start_tag();
 
-        (self.kept, self.id) = (Vec::new(), None);
+        self.kept = Vec::new();
+        self.id = None;
         self.read_attributes(&tag)
             .expect("the writer makes well-formed tags");
         self.tag = tag.into();

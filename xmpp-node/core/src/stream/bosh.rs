@@ -194,9 +194,10 @@ fn wrap(start: xml::Element<'_>, written: &[u8]) -> Result<String, FrameError> {
             payload += &websocket::from_stream(&frame);
         }
     }
-    Ok(match payload.is_empty() {
-        true => start.empty().into(),
-        false => start.child(Xml::checked(&payload)).into(),
+    Ok(if payload.is_empty() {
+        start.empty().into()
+    } else {
+        start.child(Xml::checked(&payload)).into()
     })
 }
 

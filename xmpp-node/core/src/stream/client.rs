@@ -188,7 +188,7 @@ pub struct ClientStream {
     failures: u32,
     /// The client has tried to log in as a user. If that fails, it must not become an anonymous
     /// user unnoticed.
-    is_somebody: bool,
+    has_tried_login: bool,
     /// Why the client was not admitted as an anonymous user, until the caller has taken it.
     refusal: Option<String>,
     binds: u32,
@@ -200,7 +200,7 @@ impl ClientStream {
     /// A stream whose header has not arrived.
     ///
     /// `entropy` must be random and secret, because stream ids and nonces are derived from it.
-    /// `channel` is what the TLS channel can be bound by.
+    /// `channel` has the channel bindings of the TLS connection.
     /// `certified` are the addresses in a client certificate that the caller has verified (RFC
     /// 6120, 13.7.1.4).
     #[must_use]
@@ -223,7 +223,7 @@ impl ClientStream {
             sasl2: None,
             device_key: Password::new(String::new()),
             failures: 0,
-            is_somebody: false,
+            has_tried_login: false,
             refusal: None,
             binds: 0,
             error: None,
@@ -235,13 +235,12 @@ impl ClientStream {
     pub fn set_host(&mut self, host: Host) {
         if matches!(self.state, State::AwaitHeader) {
             self.is_first_domain &= host.domain == self.server.domain;
-            (self.passwords, self.lacks, self.directory) =
-                (host.passwords, host.lacks, host.directory);
-            (
-                self.server.domain,
-                self.server.anonymous,
-                self.server.capabilities,
-            ) = (host.domain, host.anonymous, host.capabilities);
+            self.passwords = host.passwords;
+            self.lacks = host.lacks;
+            self.directory = host.directory;
+            self.server.domain = host.domain;
+            self.server.anonymous = host.anonymous;
+            self.server.capabilities = host.capabilities;
         }
     }
 
@@ -310,8 +309,10 @@ impl ClientStream {
                 self.finish(false, out);
                 Ok(State::Closed)
             }
+
             (State::AwaitHeader, Input::Frame(Frame::Open(header))) => {
-                (self.from, self.lang) = (self.open(&header, out)?, header.lang.clone());
+                self.from = self.open(&header, out)?;
+                self.lang = header.lang.clone();
                 let text = features::mechanisms(
                     &self.server,
                     &self.offers(),
@@ -321,6 +322,7 @@ impl ClientStream {
                 out.push(Action::Write(text));
                 Ok(State::AwaitAuth)
             }
+
             (State::AwaitAuth, Input::Frame(Frame::Element(element)))
                 if self.is_registration(&element) =>
             {
@@ -374,6 +376,7 @@ impl ClientStream {
             (State::AwaitRestart { user }, Input::Frame(Frame::Open(header))) => {
                 self.restart(user, &header, out)
             }
+
             (State::AwaitBind { user }, Input::Frame(Frame::Element(element))) => {
                 self.bind(user, &element, out)
             }
@@ -400,6 +403,7 @@ impl ClientStream {
             (State::Binding { user, requested }, Input::Refused(refusal)) => {
                 self.refused(user, &requested, refusal, out)
             }
+
             (state @ State::Established(_), Input::Frame(Frame::Element(element)))
                 if self.is_unmanaged && element.is("enable", ns::SM) =>
             {
@@ -429,13 +433,13 @@ impl ClientStream {
                 established.counting().answer(out);
                 Ok(State::Established(established))
             }
+
             // A header in the wrong place, or another element before the header.
             (_, Input::Frame(Frame::Open(_))) => Err(StreamError::new(StreamCondition::BadFormat)),
             (_, Input::Frame(Frame::Element(_))) => {
                 Err(StreamError::new(StreamCondition::NotAuthorized))
             }
-            // These are answers to questions of an earlier state. They come late and change
-            // nothing.
+            // Late results of actions from an earlier state change nothing.
             (
                 state,
                 Input::Verified(_)
@@ -502,7 +506,8 @@ impl ClientStream {
     }
 
     fn write_header(&mut self, to: Option<&Jid>, out: &mut Vec<Action>) {
-        (self.header_sent, self.owes_header) = (true, false);
+        self.header_sent = true;
+        self.owes_header = false;
         let id = self.entropy.draw();
         out.push(Action::Write(header::write(&self.server.domain, &id, to)));
     }

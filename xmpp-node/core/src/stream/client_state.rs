@@ -99,7 +99,8 @@ mod tests {
 
     #[test]
     fn an_active_client_gets_everything_at_once() {
-        let (mut state, mut queue) = (ClientState::default(), Queue::default());
+        let mut state = ClientState::default();
+        let mut queue = Queue::default();
         for cursor in 0..3 {
             push(&mut queue, Kind::Presence, "a");
             assert_eq!(state.next(&queue, cursor), Next::Write);
@@ -109,7 +110,8 @@ mod tests {
     #[test]
     fn xep_0352_3_2_presences_wait_for_what_matters_and_only_the_newest_is_left() {
         for ends in ["message", "active"] {
-            let (mut state, mut queue) = (ClientState::default(), Queue::default());
+            let mut state = ClientState::default();
+            let mut queue = Queue::default();
             push(&mut queue, Kind::Message, "first");
             assert_eq!(state.next(&queue, 0), Next::Write);
             state.set_active(false);
@@ -134,7 +136,8 @@ mod tests {
 
     #[test]
     fn only_what_has_waited_counts_as_held() {
-        let (mut state, mut queue) = (ClientState::default(), Queue::default());
+        let mut state = ClientState::default();
+        let mut queue = Queue::default();
         let presence = RoutedStanza::made(Kind::Presence, &[], "");
         let [old, new] = [1, 2].map(|time| Item::new(presence.clone(), (time, 0), time, false));
         state.set_active(false);
@@ -146,9 +149,11 @@ mod tests {
 
     #[test]
     fn no_more_is_held_back_than_may_be() {
-        let (mut state, mut queue) = (ClientState::default(), Queue::default());
+        let mut state = ClientState::default();
+        let mut queue = Queue::default();
         state.set_active(false);
-        let (mut cursor, mut commands) = (0, 0);
+        let mut cursor = 0;
+        let mut commands = 0;
         for number in 0..10_000 {
             push(&mut queue, Kind::Presence, &format!("{}", number % 200));
             loop {
@@ -166,7 +171,8 @@ mod tests {
         }
         assert!(commands <= 10_000 / (MOST / 2), "{commands}");
         // Contacts that fit never wake the client.
-        let (mut state, mut queue) = (ClientState::default(), Queue::default());
+        let mut state = ClientState::default();
+        let mut queue = Queue::default();
         state.set_active(false);
         for number in 0..10_000 {
             push(&mut queue, Kind::Presence, &format!("{}", number % 100));

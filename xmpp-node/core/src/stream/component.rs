@@ -168,6 +168,7 @@ impl ComponentStream {
                 self.finish(false, out);
                 Ok(State::Closed)
             }
+
             (State::AwaitHeader, Input::Frame(Frame::Open(header))) => self.open(&header, out),
             (State::AwaitHandshake { peer }, Input::Frame(Frame::Element(element))) => {
                 handshake(peer, &element, out)
@@ -175,6 +176,7 @@ impl ComponentStream {
             (State::Verifying { peer }, Input::Verified(generation)) => {
                 verified(peer, generation, out)
             }
+
             (
                 State::AwaitManagement { peer, generation },
                 Input::Frame(Frame::Element(element)),
@@ -206,13 +208,13 @@ impl ComponentStream {
                 established.counting().answer(out);
                 Ok(State::Established(established))
             }
+
             // A second header, or another element before the header.
             (_, Input::Frame(Frame::Open(_))) => Err(StreamError::new(StreamCondition::BadFormat)),
             (_, Input::Frame(Frame::Element(_))) => {
                 Err(StreamError::new(StreamCondition::NotAuthorized))
             }
-            // These are answers to questions of an earlier state. They come late and change
-            // nothing.
+            // Late results of actions from an earlier state change nothing.
             (
                 state,
                 Input::Verified(_)
@@ -239,6 +241,7 @@ impl ComponentStream {
             return Err(StreamError::new(StreamCondition::BadNamespacePrefix)
                 .with_text("namespace prefixes used in a stanza must be declared in that stanza"));
         }
+
         let domain = header
             .to
             .as_deref()
@@ -246,6 +249,7 @@ impl ComponentStream {
         let Some(domain) = domain else {
             return Err(StreamError::new(StreamCondition::HostUnknown));
         };
+
         let peer = Peer {
             domain,
             managed: header.management,

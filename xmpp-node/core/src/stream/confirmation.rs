@@ -313,13 +313,17 @@ impl Confirmation {
         if self.mode != Mode::Plain || self.unconfirmed {
             return Verdict::Fine;
         }
+
         // Something that arrived shortly after the question proves little, as it may have been sent
         // before.
         let hangs = self.answers && now >= self.heard + silence / 2;
+        // Such a peer may not have read the ping, so its silence does not show that it ignores
+        // pings. The wait begins again.
         if stalled || hangs {
             *sent = now;
             return Verdict::Fine;
         }
+
         self.unconfirmed = true;
         Verdict::Unconfirmed
     }

@@ -137,7 +137,8 @@ mod tests {
         let mut machine = StartTls::new("example.test".to_owned(), "id".to_owned());
         let mut framer = Framer::new(Limits::default());
         framer.buffer().extend_from_slice(text.as_bytes());
-        let (mut out, mut step) = (String::new(), Step::Continue);
+        let mut out = String::new();
+        let mut step = Step::Continue;
         while step == Step::Continue
             && let Some(frame) = framer.next_frame().expect("well-formed")
         {

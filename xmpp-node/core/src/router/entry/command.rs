@@ -403,6 +403,7 @@ pub(crate) fn next_command<'a>(
 ) -> Result<(Command<'a>, &'a [u8]), Unreadable> {
     let read = postcard::take_from_bytes::<Command<'a>>(commands);
     let (command, rest) = read.map_err(|_| unknown(commands))?;
+
     let len = match command {
         Command::Stanzas { len, .. } | Command::Remote { len, .. } => len as usize,
         Command::Raise { to } => {
@@ -415,6 +416,7 @@ pub(crate) fn next_command<'a>(
         }
         _ => 0,
     };
+
     let (raw, rest) = rest
         .split_at_checked(len)
         .ok_or(Malformed("stanzas cut short"))?;

@@ -112,6 +112,7 @@ pub(crate) fn next_stanza<'a>(
         .ok_or(Malformed("truncated stanza header"))?;
     let len = read_u32(head, 0) as usize;
     let to_len = u16::from_le_bytes([head[10], head[11]]) as usize;
+
     let (to, rest) = rest
         .split_at_checked(to_len)
         .ok_or(Malformed("truncated stanza address"))?;
@@ -119,7 +120,9 @@ pub(crate) fn next_stanza<'a>(
         .split_at_checked(len)
         .ok_or(Malformed("truncated stanza"))?;
     *packed = rest;
+
     let tag_len = read_u32(head, 4);
+    // Bits 0 and 1 are the kind, bit 2 is `answerable`, and bit 3 marks a rejected stanza.
     let flags = head[8];
     let kind = Kind::from_code(flags & 3).ok_or(Malformed("unknown kind of stanza"))?;
     if tag_len as usize > len {
@@ -130,6 +133,7 @@ pub(crate) fn next_stanza<'a>(
         _ => Some(StanzaCondition::from_code(head[9]).ok_or(Malformed("unknown stanza error"))?),
     };
     let to = std::str::from_utf8(to).map_err(|_| Malformed("address is not UTF-8"))?;
+
     let stanza = RoutedStanza {
         kind,
         answerable: flags & 4 != 0,

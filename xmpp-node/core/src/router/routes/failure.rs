@@ -162,12 +162,14 @@ impl Route {
         let cause_since = same.map_or(now, |it| it.cause_since);
         let (wait, tries) = cause.patience();
         let seen = self.reached.max(self.heard);
-        let has_given_up = match seen.is_some_and(|it| since < it + REMEMBERED) {
-            true => now >= since + HOUR || now >= cause_since + wait,
-            false => attempts >= tries,
+        let has_given_up = if seen.is_some_and(|it| since < it + REMEMBERED) {
+            now >= since + HOUR || now >= cause_since + wait
+        } else {
+            attempts >= tries
         };
         if has_given_up {
-            (self.reached, self.heard) = (None, None);
+            self.reached = None;
+            self.heard = None;
         }
         let backoff = match attempts {
             1 => 0,

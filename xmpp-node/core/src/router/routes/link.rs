@@ -118,7 +118,8 @@ impl Router {
                 if !serves(stream) => {}
             RouteStep::Established { .. } => {
                 if let Some(route) = self.route_mut(id) {
-                    (route.is_connected, route.reached) = (true, Some(context.stamp));
+                    route.is_connected = true;
+                    route.reached = Some(context.stamp);
                 }
                 context.events.push(ApplyEvent::Session(id));
             }
@@ -154,7 +155,8 @@ impl Router {
         let session = self.sessions.get_mut(&id);
         if let Some(session) = session.filter(|it| it.epoch == epoch && it.wants_link().is_some()) {
             session.epoch = epoch.wrapping_add(1);
-            (session.attached, session.stream) = (Some(at), request);
+            session.attached = Some(at);
+            session.stream = request;
             session.since = context.stamp;
         }
         // Also a node that has lost is woken.
@@ -182,7 +184,8 @@ impl Router {
         };
         let is_first = route.failure.take().is_some() || route.sent == 0;
         route.sent += count;
-        (route.used, route.reached) = (context.stamp, Some(context.stamp));
+        route.used = context.stamp;
+        route.reached = Some(context.stamp);
         if let Some(local) = is_first.then(|| route.local.clone())
             && let Some(remote) = self.jid_of(id)
         {
@@ -198,10 +201,12 @@ impl Router {
         let Some(session) = session.filter(|it| it.attached.is_some()) else {
             return;
         };
-        (session.attached, session.unconfirmed) = (None, false);
+        session.attached = None;
+        session.unconfirmed = false;
         session.since = context.stamp;
         if let Some(route) = &mut session.route {
-            (route.is_connected, route.used) = (false, context.stamp);
+            route.is_connected = false;
+            route.used = context.stamp;
         }
         context.events.push(ApplyEvent::Session(id));
         if !session.queue.is_empty() {

@@ -110,9 +110,10 @@ impl Router {
             }
             context.offset += 1;
         }
-        match packed.is_empty() {
-            true => Ok(()),
-            false => Err(Malformed("stanzas have trailing bytes")),
+        if packed.is_empty() {
+            Ok(())
+        } else {
+            Err(Malformed("stanzas have trailing bytes"))
         }
     }
 
@@ -125,7 +126,8 @@ impl Router {
             return false;
         };
         session.accepted += u64::from(count);
-        (route.heard, route.used) = (Some(context.stamp), context.stamp);
+        route.heard = Some(context.stamp);
+        route.used = context.stamp;
         route.receiver = Some(at);
         // Only a new stream shortens the back-off. It costs the remote server as much as an attempt
         // costs us.

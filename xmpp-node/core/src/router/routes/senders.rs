@@ -180,9 +180,10 @@ fn margin((own, more): (u64, u64), used: u64, limit: u64) -> u64 {
 fn sender_of(item: &Item) -> u64 {
     let from = item.stanza.from().unwrap_or_default();
     let bare = from.split('/').next().unwrap_or_default();
-    let registration = match item.original || bare.contains('@') {
-        true => None,
-        false => push::registration_of(&item.stanza),
+    let registration = if item.original || bare.contains('@') {
+        None
+    } else {
+        push::registration_of(&item.stanza)
     };
     sender(bare, registration.unwrap_or(0))
 }

@@ -123,9 +123,10 @@ impl Router {
     /// Whether so many more bytes may wait for the remote domain of a route.
     pub(in crate::router) fn has_space_in_routes(&self, id: SessionId, cost: u64) -> bool {
         let held = self.held_for(id);
-        let Budget { used, limit } = match held < SHORT_QUEUES {
-            true => self.route_budget(),
-            false => self.unreserved_route_budget(),
+        let Budget { used, limit } = if held < SHORT_QUEUES {
+            self.route_budget()
+        } else {
+            self.unreserved_route_budget()
         };
         used + cost + held <= limit
             && self.queued_bytes + cost <= self.limits.state_bytes.saturating_mul(2)

@@ -189,7 +189,8 @@ impl Router {
         let most = OPENED[usize::from(self.route_count() > MAX_ROUTES / 2)];
         let history = &mut self.routes.history;
         if history.hour < hour {
-            (history.hour, history.opened) = (hour, Tally::default());
+            history.hour = hour;
+            history.opened = Tally::default();
         }
         if history.opened.named(payer.name()) >= most {
             return Err("You have contacted too many new servers. Try again in an hour");

@@ -27,15 +27,18 @@ impl Router {
             context.refuse(newcomer, Refusal::NotAuthorized);
             return;
         };
+
         // Session ids are random, so a duplicate means that a node chose a bad one. The existing
-        // session must not suffer.
+        // session stays as it is.
         if self.sessions.contains_key(&newcomer.session) {
             context.refuse(newcomer, Refusal::Conflict);
             return;
         }
+
         if bridge.is_shared() {
             return self.bind_shared(newcomer, domain, context);
         }
+
         let holder = bridge
             .session
             .and_then(|id| Some((id, self.sessions.get_mut(&id)?)));
@@ -84,6 +87,7 @@ impl Router {
         let limits = bridge.map(|bridge| bridge.limits).unwrap_or_default();
         let shared = bridge.is_some_and(Bridge::is_shared);
         let is_bridge = bridge.is_some();
+
         let session = Session {
             name,
             managed: newcomer.managed,
@@ -104,6 +108,7 @@ impl Router {
             shared: shared.then(Box::default),
             route: None,
         };
+
         self.sessions.insert(newcomer.session, session);
         context.events.push(ApplyEvent::Served(newcomer.session));
         if is_bridge {
@@ -140,20 +145,23 @@ impl Router {
                 .and_then(|it| self.users.get(it))
                 .is_some_and(|user| user.generation() == generation),
         };
+
         let decision = match self.sessions.get(&id) {
             _ if !authorized => Err(Refusal::NotAuthorized),
             Some(session) if (temporary || session.name.bare_str() == name) && session.managed => {
-                match sleep::has_overflowed(self, id) {
-                    true => Err(Refusal::Expired {
+                if sleep::has_overflowed(self, id) {
+                    Err(Refusal::Expired {
                         h: session.handled(),
-                    }),
-                    false => session.position(h),
+                    })
+                } else {
+                    session.position(h)
                 }
             }
             _ => Err(BareJid::of(name)
                 .and_then(|user| sleep::handled_by_ended(self, user, id))
                 .map_or(Refusal::ItemNotFound, |h| Refusal::Expired { h })),
         };
+
         let upto = match decision {
             Ok(decided) => decided,
             Err(refusal) => {
@@ -166,11 +174,13 @@ impl Router {
                 return;
             }
         };
+
         self.end_leases(id, upto);
         let Some(session) = self.sessions.get_mut(&id) else {
             return;
         };
         let gone = session.queue.confirm(upto);
+
         session.epoch += 1;
         session.attached = Some(at);
         session.stream = request;
@@ -179,12 +189,14 @@ impl Router {
         if let Some(newcomer) = session.newcomer.take() {
             context.refuse(newcomer, Refusal::Conflict);
         }
+
         let shared = session.shared.is_some();
         self.ledger.delivered += gone.originals;
         self.release(&gone);
         self.contested.remove(&id);
         self.detached.remove(&id);
         context.events.push(ApplyEvent::Served(id));
+
         abuse::confirm_password(&mut self.effects(context), id);
         if shared {
             self.forget_confirmed(id);
@@ -248,6 +260,7 @@ impl Router {
         if session.is_client() && !session.managed {
             return self.end_client(id, context);
         }
+
         if session.is_client() && self.level >= Level::DEVICES {
             session.carried = session.queue.end();
         }
@@ -257,6 +270,7 @@ impl Router {
         self.detached.insert(id);
         self.contested.remove(&id);
         context.events.push(ApplyEvent::Session(id));
+
         // If nobody can resume this session of a shared bridge, the other sessions take its queue.
         let waits = session.shared.is_none() || session.managed;
         if let Some(newcomer) = session.newcomer.take() {
@@ -271,6 +285,7 @@ impl Router {
     pub(crate) fn detach_node(&mut self, at: NodeRun, context: &mut Context) {
         self.forget_receivers(|it| it == at);
         self.emit(Event::NodeLost(at.node), context);
+
         let waiting: Vec<SessionId> = self.contested.iter().copied().collect();
         for id in waiting {
             let newcomer = self.sessions.get(&id).and_then(|session| session.newcomer);
@@ -278,6 +293,7 @@ impl Router {
                 self.withdraw(at, newcomer.session);
             }
         }
+
         let mut gone: Vec<(bool, SessionId)> = self
             .sessions
             .iter()
@@ -308,11 +324,13 @@ impl Router {
             context.refuse(newcomer, Refusal::NotAuthorized);
         }
         self.remove_from_bridge(id, &session);
+
         self.queued_bytes -= session.queue.cost();
         context.events.push(ApplyEvent::Session(id));
         for item in session.queue.take() {
             self.bounce_queued(&item, condition, context);
         }
+
         let domain = session.name.as_str();
         if self
             .bridges

@@ -66,11 +66,13 @@ impl Router {
             .user(wanted.username)
             .filter(|user| user.generation() == wanted.generation)
             .ok_or(Refusal::NotAuthorized)?;
+
         // Session ids are random, so a duplicate means that a node chose a bad one. The existing
-        // session must not suffer.
+        // session stays as it is.
         if self.sessions.contains_key(&session) {
             return Err(Refusal::Conflict);
         }
+
         let holder = user.sessions.get(wanted.resource).copied();
         let served = holder
             .and_then(|holder| self.sessions.get(&holder))
@@ -85,10 +87,11 @@ impl Router {
             ),
             (Some(holder), _) => (wanted.resource.to_owned(), Some(holder)),
         };
+
         let full = replaced.is_none() && user.sessions.len() >= wanted.most as usize;
         // If the user has too many resources, the one that has waited longest for a stream gives
         // way. Otherwise a client that often loses its connection would lock its user out.
-        let longest = || {
+        let longest_detached = || {
             let detached = user.sessions.values().filter_map(|id| {
                 let session = self.sessions.get(id)?;
                 let order = (sleep::is_asleep(self, *id), session.since);
@@ -96,10 +99,12 @@ impl Router {
             });
             detached.min().map(|(_, id)| id)
         };
-        let replaced = match full {
-            true => Some(longest().ok_or(Refusal::TooManyResources)?),
-            false => replaced,
+        let replaced = if full {
+            Some(longest_detached().ok_or(Refusal::TooManyResources)?)
+        } else {
+            replaced
         };
+
         let user = self.jid_named(wanted.username).ok_or(Refusal::Conflict)?;
         let address = format!("{user}/{resource}");
         let name = Jid::from_normalized(&address).map_err(|_| Refusal::Conflict)?;
@@ -119,6 +124,7 @@ impl Router {
         if let Some(user) = session.name.entity() {
             each_module!(M => self.charge_user::<M>(user, (M::session(&session.slots).size(), 0)));
         }
+
         let (Some(user), Some(resource)) = (session.name.entity(), session.name.resource()) else {
             return;
         };
@@ -128,9 +134,11 @@ impl Router {
             }
         });
         self.end_temporary(user, context);
+
         self.release(&session.queue.all());
         context.events.push(ApplyEvent::Session(id));
         self.ledger.replies_dropped += session.queue.len() as u64 - session.queue.originals();
+
         let mut items: Vec<Item> = session
             .queue
             .take()
@@ -153,16 +161,21 @@ impl Router {
         let Some(session) = session.filter(|it| it.is_client() && it.polling.is_none()) else {
             return;
         };
+
         let after = if quick {
             written.max(session.queue.recent())
         } else {
             written
         };
-        let replaced = session.queue.condense(after, |stanza, from| match quick {
-            true => stanza.quick_coalescing(is_at_service(modules, from)),
-            false => stanza.coalescing(),
+        let replaced = session.queue.condense(after, |stanza, from| {
+            if quick {
+                stanza.quick_coalescing(is_at_service(modules, from))
+            } else {
+                stanza.coalescing()
+            }
         });
         session.carried = session.carried.min(session.queue.end());
+
         for item in replaced {
             self.end_lease(&item);
             // Other clients in a room may still have the text.

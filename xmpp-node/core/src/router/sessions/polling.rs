@@ -118,12 +118,15 @@ impl Router {
         else {
             return;
         };
+
         let accepted = session.accepted;
         let unsent = session.responded() + 1..=session.queue.end();
         let polling = session.polling.get_or_insert_default();
         match step {
             Poll::Request { rid, wait } if rid > polling.rid => {
-                (polling.rid, polling.accepted, polling.wait) = (rid, accepted, wait);
+                polling.rid = rid;
+                polling.accepted = accepted;
+                polling.wait = wait;
                 let confirmed = polling
                     .responses
                     .partition_point(|(request, _)| rid - request >= OPEN_REQUESTS);
@@ -141,6 +144,7 @@ impl Router {
             }
             Poll::Request { .. } | Poll::Response { .. } => {}
         }
+
         context.events.push(ApplyEvent::Session(id));
     }
 }

@@ -254,13 +254,15 @@ impl Queue {
         let skip = usize::try_from(position.saturating_sub(self.confirmed)).unwrap_or(usize::MAX);
         let mut newer = BTreeSet::new();
         let mut replaced = Vec::new();
-        // It takes long to read a whole stanza, and in a large room most senders have only one
-        // here.
+
+        // Parsing a stanza is slow, so senders with only one are skipped. In a large room, that is
+        // most of them.
         let mut senders: BTreeMap<_, usize> = BTreeMap::new();
         for from in self.after(position).filter_map(|item| item.stanza.from()) {
             *senders.entry(from).or_default() += 1;
         }
         senders.retain(|_, stanzas| *stanzas > 1);
+
         for (at, item) in self.items.iter().enumerate().skip(skip).rev() {
             let Some(from) = item.stanza.from().filter(|from| senders.contains_key(from)) else {
                 continue;
@@ -283,8 +285,10 @@ impl Queue {
         if replaced.is_empty() {
             return Vec::new();
         }
+
         let mut removed = Vec::with_capacity(replaced.len());
         for (at, item) in self.take().into_iter().enumerate() {
+            // `replaced` is in descending order.
             match replaced.pop_if(|next| *next == at) {
                 Some(_) => removed.push(item),
                 None => self.push(item),
@@ -385,6 +389,7 @@ fn link(before: Option<&Item>, item: &Item) -> u64 {
         tag_len,
         bytes,
     } = stanza;
+
     // Each value is shifted so that none overlap: lengths have 28 bits at most.
     let flags = u64::from(*relayed) << 31
         | (*kind as u64) << 2

@@ -44,9 +44,10 @@ impl Effects<'_> {
             return;
         };
 
-        let written = match session.attached.is_some() || session.polling.is_some() {
-            true => session.queue.end(),
-            false => session.carried,
+        let written = if session.attached.is_some() || session.polling.is_some() {
+            session.queue.end()
+        } else {
+            session.carried
         };
         let attributes = [
             ("from", session.name.domain()),
@@ -90,6 +91,7 @@ impl Effects<'_> {
         let Some(session) = self.router.sessions.get_mut(&id) else {
             return;
         };
+
         let mut bounced = Vec::new();
         let before = session.queue.cost();
         for (position, item) in (session.queue.confirmed() + 1..).zip(session.queue.take()) {
@@ -97,6 +99,7 @@ impl Effects<'_> {
                 session.queue.push(item);
                 continue;
             }
+
             if position <= session.carried {
                 let attributes = [
                     ("to", session.name.as_str()),
@@ -110,6 +113,7 @@ impl Effects<'_> {
             }
             bounced.push(item);
         }
+
         self.router.queued_bytes = self.router.queued_bytes + session.queue.cost() - before;
         for item in bounced {
             self.expire(&item, Some(StanzaCondition::RecipientUnavailable));

@@ -120,9 +120,10 @@ impl Effects<'_> {
         let own = self.usage().queued.flow(self.payer(), recipient);
         // The flow includes the other clients of the recipient.
         let exceeds = |own: u64, used: u64, limit| own > 0 && used + own.min(used) >= limit;
-        match exceeds(own.0, load.stanzas, stanzas) || exceeds(own.1, load.bytes, bytes) {
-            true => Err(self.flow_exceeded()),
-            false => Ok(()),
+        if exceeds(own.0, load.stanzas, stanzas) || exceeds(own.1, load.bytes, bytes) {
+            Err(self.flow_exceeded())
+        } else {
+            Ok(())
         }
     }
 
@@ -135,9 +136,10 @@ impl Effects<'_> {
         let fits = load.stanzas < stanzas - stanzas / 4
             && load.bytes < bytes - bytes / 4
             && self.has_space_in_state(client, load.bytes / 3, true);
-        match fits {
-            true => Ok(()),
-            false => Err(self.exceeds(STRANGERS_EXCEED)),
+        if fits {
+            Ok(())
+        } else {
+            Err(self.exceeds(STRANGERS_EXCEED))
         }
     }
 
@@ -158,9 +160,10 @@ impl Effects<'_> {
         (name, Budget { used, limit }): (&'static str, Budget),
         recipient_keeps_up: bool,
     ) -> Result<(), StanzaCondition> {
-        let (limit, priority) = match recipient_keeps_up {
-            true => (limit, Priority::Conference),
-            false => (limit / 4 * 3, Priority::Normal),
+        let (limit, priority) = if recipient_keeps_up {
+            (limit, Priority::Conference)
+        } else {
+            (limit / 4 * 3, Priority::Normal)
         };
         let pool = Pool {
             name,

@@ -94,9 +94,10 @@ impl Tally {
     /// The same only for the domain of a user, or for all guests. The user's own amount can be read
     /// from its state.
     pub(crate) fn change_group(&mut self, user: BareJid<'_>, is_guest: bool, sizes: (u64, u64)) {
-        match is_guest {
-            true => self.change_named(GUESTS, sizes),
-            false => change(&mut self.domains, &mut self.checksum, user.domain(), sizes),
+        if is_guest {
+            self.change_named(GUESTS, sizes)
+        } else {
+            change(&mut self.domains, &mut self.checksum, user.domain(), sizes)
         }
     }
 }
@@ -178,7 +179,8 @@ impl<K: Ord + Copy> Leases<K> {
             count: 0,
             bytes: 0,
         });
-        (flow.count, flow.bytes) = (flow.count + 1, flow.bytes + bytes);
+        flow.count = flow.count + 1;
+        flow.bytes = flow.bytes + bytes;
         self.tally.change(&flow.party, (0, bytes));
         self.entries.to_mut().insert(key, (id, bytes));
     }
@@ -188,7 +190,8 @@ impl<K: Ord + Copy> Leases<K> {
             && let Some((id, bytes)) = self.entries.to_mut().remove(&key)
             && let Some(flow) = self.flows.to_mut().get_mut(&id)
         {
-            (flow.count, flow.bytes) = (flow.count - 1, flow.bytes - bytes);
+            flow.count = flow.count - 1;
+            flow.bytes = flow.bytes - bytes;
             self.tally.change(&flow.party, (bytes, 0));
             if flow.count == 0 {
                 self.flows.to_mut().remove(&id);

@@ -186,9 +186,10 @@ mod tests {
     impl Write for Disk {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
             self.largest = self.largest.max(bytes.len());
-            match self.bytes.len() + bytes.len() > self.capacity {
-                true => Err(io::ErrorKind::StorageFull.into()),
-                false => self.bytes.write(bytes),
+            if self.bytes.len() + bytes.len() > self.capacity {
+                Err(io::ErrorKind::StorageFull.into())
+            } else {
+                self.bytes.write(bytes)
             }
         }
 
@@ -216,7 +217,8 @@ mod tests {
 
     #[test]
     fn a_large_section_is_written_in_pieces_and_read_again() {
-        let (texts, mut disk) = (texts(), disk(usize::MAX));
+        let texts = texts();
+        let mut disk = disk(usize::MAX);
         write_section(&mut disk, &Sequence(texts.len(), || texts.iter())).expect("it fits");
         assert!(disk.largest <= BUFFER_BYTES && disk.bytes.len() > 10 * BUFFER_BYTES);
         assert_eq!(disk.bytes[8..], postcard::to_stdvec(&texts).expect("valid"));

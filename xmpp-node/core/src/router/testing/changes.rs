@@ -32,7 +32,8 @@ pub fn router_changes() -> &'static [fn(&mut Router)] {
     fn contact(router: &mut Router, change: impl FnOnce(&mut Contact)) {
         roster(router, |roster| {
             let (jid, found) = roster.iter().next().expect("a contact");
-            let (jid, mut found) = (jid.to_owned(), found);
+            let jid = jid.to_owned();
+            let mut found = found;
             change(&mut found);
             roster.put(&jid, found);
         });
@@ -130,17 +131,20 @@ pub fn router_changes() -> &'static [fn(&mut Router)] {
         |router| {
             roster(router, |roster| {
                 let (jid, contact) = roster.iter().next().expect("a contact");
-                let (jid, contact) = (jid.to_owned(), contact);
+                let jid = jid.to_owned();
+                let contact = contact;
                 roster.put(&jid, Contact::default());
                 roster.put("other@example.test", contact);
             });
         },
         // Exchanging two users changes the digest.
         |router| {
-            let (mut u, mut v) = (None, None);
+            let mut u = None;
+            let mut v = None;
             user(router, "u", |user| u = Some(user.clone()));
             user(router, "v", |user| v = Some(user.clone()));
-            let (u, v) = (u.expect("set"), v.expect("set"));
+            let u = u.expect("set");
+            let v = v.expect("set");
             user(router, "u", |user| *user = v);
             user(router, "v", |user| *user = u);
         },

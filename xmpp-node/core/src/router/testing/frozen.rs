@@ -95,7 +95,8 @@ pub fn state_of_version_9(mut router: Router, hall: &str) -> Router {
         .iter()
         .next()
         .expect("it has some");
-    let (nick, mut first) = (nick.clone(), first.clone());
+    let nick = nick.clone();
+    let mut first = first.clone();
     first.others.push(Client {
         address: Jid::parse("ann@example.test/phone").expect("an address"),
         session: Some(session_id(77)),

@@ -43,8 +43,10 @@ pub fn check_consistency(router: &Router) {
     let limits = router.limits();
     let mut names = BTreeSet::new();
     let mut bytes = 0;
-    let (mut detached, mut contested) = (Vec::new(), Vec::new());
-    let (mut conversations, mut requests) = (BTreeMap::new(), 0);
+    let mut detached = Vec::new();
+    let mut contested = Vec::new();
+    let mut conversations = BTreeMap::new();
+    let mut requests = 0;
     let mut copies = Copies::default();
     let newest = |at: NodeRun| {
         let node = router.node(at.node);
@@ -295,7 +297,8 @@ fn check_route(router: &Router, session: &Session, local: &str) {
 /// for.
 fn check_holders(router: &Router) {
     each_module!(M => assert_eq!(M::entry(&router.modules).holders, router.count_holders::<M>(), "{}", M::NAME));
-    let (usage, journal) = (router.usage(), store::journal(router));
+    let usage = router.usage();
+    let journal = store::journal(router);
     assert!(usage.journal.keys().all(|it| it > journal.trimmed()));
     assert!(usage.lookups.keys().len() <= journal.lookups().len());
     if router.has_leases() {

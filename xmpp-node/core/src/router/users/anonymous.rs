@@ -227,7 +227,8 @@ impl Router {
         };
         self.users.change(jid, |user| {
             if let Some(known) = &mut user.temporary {
-                (known.room, known.identity) = (claims.room.clone(), claims.identity.clone());
+                known.room = claims.room.clone();
+                known.identity = claims.identity.clone();
             }
         });
         self.emit(Event::Authorized(id, claims), context);

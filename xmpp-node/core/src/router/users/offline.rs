@@ -134,9 +134,10 @@ impl Offline {
         }
         let mut taken = Vec::new();
         for (at, item) in std::mem::take(self).into_items().into_iter().enumerate() {
-            match is_taken(at) {
-                true => taken.push(item),
-                false => self.push(item),
+            if is_taken(at) {
+                taken.push(item)
+            } else {
+                self.push(item)
             }
         }
         taken
@@ -244,7 +245,7 @@ impl Effects<'_> {
     /// may use twice the space.
     pub(crate) fn store_again(&mut self, jid: BareJid<'_>, mut items: Vec<Item>) {
         // A session that took over stanzas of another session may have them behind newer ones.
-        items.sort_by_key(|item| (item.index, item.offset));
+        items.sort_by_key(Item::position);
         let Some(user) = self.users.get(jid).filter(|_| !items.is_empty()) else {
             return;
         };

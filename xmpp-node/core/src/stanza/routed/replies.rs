@@ -122,6 +122,7 @@ impl RoutedStanza {
         put_attribute(&mut out, b" type='", stanza_type);
         out.put_u8(b'>');
         let tag_len = u32::try_from(out.len()).unwrap_or(u32::MAX);
+
         payload(&mut out);
         out.put_slice(self.kind.end_tag());
         Self {

@@ -94,9 +94,10 @@ impl Head {
     #[must_use]
     pub fn request(&self, body: &[u8]) -> Request {
         let rest = body.get(self.end..).and_then(|it| str::from_utf8(it).ok());
-        let payload = rest.and_then(|rest| match self.is_empty {
-            true => rest.trim_ascii().is_empty().then_some(""),
-            false => {
+        let payload = rest.and_then(|rest| {
+            if self.is_empty {
+                rest.trim_ascii().is_empty().then_some("")
+            } else {
                 let rest = rest.trim_ascii().strip_suffix('>')?;
                 rest.trim_ascii_end().strip_suffix("</body")
             }

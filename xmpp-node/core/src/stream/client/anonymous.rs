@@ -29,12 +29,13 @@ impl ClientStream {
             return Ok(self.admit(out));
         };
         self.refusal = Some(text.clone());
-        match for_jitsi && self.sasl2.is_none() {
-            true => self.failed(
+        if for_jitsi && self.sasl2.is_none() {
+            self.failed(
                 element("not-allowed").empty() + element("text").text(text),
                 out,
-            ),
-            false => self.failure_with("not-authorized", &text, out),
+            )
+        } else {
+            self.failure_with("not-authorized", &text, out)
         }
     }
 

@@ -83,6 +83,7 @@ impl Established {
         let Some(mut stanza) = parsed else {
             return self.nonza(element, out);
         };
+
         self.stamp(&mut stanza)?;
         let to = match &stanza.to {
             Some(to) => to.domain().to_owned(),
@@ -96,12 +97,15 @@ impl Established {
                 domain.to_owned()
             }
         };
+
+        // With XEP-0198, every stanza is counted, so none may be intercepted here.
         if self.enabling == Enabling::No
             && let Some(number) = answered_ping(&stanza, domain)
         {
             out.push(Action::PingAnswered(number));
             return Ok(());
         }
+
         self.counting.submit();
         let reject = stanza.reject();
         out.push(Action::Submit { stanza, to, reject });
@@ -124,6 +128,7 @@ impl Established {
             out.push(Action::SetActive(element.name() == "active"));
             return Ok(());
         }
+
         if element.ns() != ns::SM {
             return Err(StreamError::new(StreamCondition::UnsupportedStanzaType));
         }
@@ -150,7 +155,8 @@ impl Established {
         success: Option<Box<Success>>,
         out: &mut Vec<Action>,
     ) {
-        (self.enabling, self.success) = (Enabling::Asked { resume }, success);
+        self.enabling = Enabling::Asked { resume };
+        self.success = success;
         out.push(Action::Enable {
             resumable: resume,
             max,

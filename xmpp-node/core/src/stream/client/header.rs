@@ -19,10 +19,12 @@ pub(crate) fn check(header: &StreamHeader, domain: &str) -> Result<Option<Jid>, 
         return Err(StreamError::new(StreamCondition::BadNamespacePrefix)
             .with_text("namespace prefixes used in a stanza must be declared in that stanza"));
     }
+
     let to = header.to.as_deref().and_then(|to| Jid::parse(to).ok());
     if to.is_none_or(|to| to.as_str() != domain) {
         return fault(StreamCondition::HostUnknown);
     }
+
     let major = header
         .version
         .as_deref()
@@ -31,6 +33,7 @@ pub(crate) fn check(header: &StreamHeader, domain: &str) -> Result<Option<Jid>, 
     if major.is_none_or(|major| major < 1) {
         return fault(StreamCondition::UnsupportedVersion);
     }
+
     match header.from.as_deref().map(Jid::parse) {
         None => Ok(None),
         Some(Ok(from)) => Ok(Some(from)),

@@ -97,7 +97,8 @@ impl ClientStream {
         let agent = self
             .user_agent(&request, &user.name)
             .filter(|_| user.generation.is_some());
-        (user.lang, user.device) = (self.lang.take(), agent.as_ref().map(|it| it.id));
+        user.lang = self.lang.take();
+        user.device = agent.as_ref().map(|it| it.id);
         if let Some((generation, agent)) = user.generation.zip(agent.clone()) {
             let step = Step::Record {
                 generation,
@@ -106,6 +107,7 @@ impl ClientStream {
             };
             out.push(self.device_request(&user.name, step));
         }
+
         let mut inline = Box::new(Inline {
             user,
             agent,
@@ -116,6 +118,7 @@ impl ClientStream {
                 ..Success::default()
             },
         });
+
         match request.resume {
             Some(Resume(Some((session, h)))) => {
                 self.request_resumption(&inline.user, session, h, out);
@@ -127,9 +130,11 @@ impl ClientStream {
             }
             None => {}
         }
-        match inline.agent.is_some() && inline.bind.is_none() {
-            true => State::Inline(inline),
-            false => self.bind_inline(inline, out),
+
+        if inline.agent.is_some() && inline.bind.is_none() {
+            State::Inline(inline)
+        } else {
+            self.bind_inline(inline, out)
         }
     }
 
@@ -176,6 +181,7 @@ impl ClientStream {
         let Some(bind) = &inline.bind else {
             return self.without_session(*inline, out);
         };
+
         let user = self.name(&inline.user.name);
         out.push(match (inline.user.generation, &inline.agent) {
             (None, _) => Action::BindTemporary { user },
@@ -200,6 +206,7 @@ impl ClientStream {
                 resource: tagged(&bind.tag, &self.entropy.draw()[..12]),
             },
         });
+
         self.link(&inline.user, bind.carbons, out);
         inline.awaited = Awaited::Bind;
         State::Inline(inline)
@@ -240,11 +247,13 @@ impl ClientStream {
             let established = Established::new(session, name, lang, accepted, Some(base));
             return State::Established(Box::new(established));
         };
+
         success.features =
             features::after_binding(&self.server, self.is_polled, bind.enable.is_some());
         if bind.is_inactive {
             out.push(Action::SetActive(false));
         }
+
         let mut established = Established::new(session, name.clone(), lang, accepted, None);
         match bind.enable {
             Some((resume, max)) => established.enable(resume, max, Some(Box::new(success)), out),

@@ -38,6 +38,7 @@ impl ClientStream {
             out.push(Action::Write(failed("unexpected-request")));
             return Ok(State::AwaitBind { user });
         }
+
         let parsed = Stanza::parse(element, None, ns::CLIENT, &self.server.domain)?;
         let request = parsed.filter(|stanza| {
             let payload = element.children().next();
@@ -50,6 +51,7 @@ impl ClientStream {
                 StreamError::new(StreamCondition::NotAuthorized).with_text("bind a resource first")
             );
         };
+
         let requested = Requested::Resource {
             id: request.id().unwrap_or_default().into_owned(),
         };
@@ -58,6 +60,7 @@ impl ClientStream {
             "" => Ok(String::new()),
             wanted => Jid::resourcepart(wanted).map(std::borrow::Cow::into_owned),
         };
+
         match (request.reject(), resource) {
             (None, Ok(resource)) => {
                 let name = self.name(&user.name);
@@ -161,6 +164,7 @@ impl ClientStream {
                 .child(error)
                 .into(),
         ));
+
         self.binds += 1;
         if self.binds >= MAX_BINDS {
             return Err(StreamError::new(StreamCondition::PolicyViolation)

@@ -196,9 +196,10 @@ impl ClientStream {
             id: request.id().unwrap_or_default().into_owned(),
             domain: domain.clone(),
         };
-        out.push(match self.accepts_registration() {
-            true => Action::Register(step, reply),
-            false => Action::Write(reply.outcome(Err(Refusal::NoPasswords))),
+        out.push(if self.accepts_registration() {
+            Action::Register(step, reply)
+        } else {
+            Action::Write(reply.outcome(Err(Refusal::NoPasswords)))
         });
         Ok(State::AwaitAuth)
     }

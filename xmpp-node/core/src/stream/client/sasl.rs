@@ -134,7 +134,7 @@ impl ClientStream {
             return self.failure("invalid-mechanism", out);
         };
         if mechanism == Offer::Anonymous {
-            if self.is_somebody {
+            if self.has_tried_login {
                 let text = "anonymous login is not allowed after a login attempt as a user on the same stream";
                 return self.failure_with("not-authorized", text, out);
             }
@@ -142,7 +142,7 @@ impl ClientStream {
             // (XEP-0175, 3).
             return Ok(self.anonymous(out));
         }
-        self.is_somebody = true;
+        self.has_tried_login = true;
         let Some(text) = first else {
             out.push(self.challenge_with(""));
             return Ok(State::AwaitFirst { mechanism });
@@ -199,9 +199,10 @@ impl ClientStream {
         let own = format!("{user}@{}", self.server.domain);
         let itself =
             |authzid: &str| Jid::parse(authzid).is_ok_and(|authzid| authzid.as_str() == own);
-        match authzid.is_none_or(itself) {
-            true => Ok(user.into_owned()),
-            false => Err("invalid-authzid"),
+        if authzid.is_none_or(itself) {
+            Ok(user.into_owned())
+        } else {
+            Err("invalid-authzid")
         }
     }
 
@@ -249,7 +250,7 @@ impl ClientStream {
     }
 
     /// Sends the challenge, now that the credentials of the user are known. A user who does not
-    /// exist has decoys.
+    /// exist has decoy credentials, so that the challenge does not reveal this.
     pub(super) fn challenge(
         &mut self,
         begun: Begun,
@@ -276,11 +277,13 @@ impl ClientStream {
             }
             Err(_) => return self.failure("not-authorized", out),
         };
+
         // Some older clients reject a challenge with a further attribute. None of them has SASL2.
         if self.sasl2.is_some() {
             let offered = self.offers().iter().map(Offer::name).collect();
             challenge = exchange.protect(offered, &self.channel);
         }
+
         out.push(self.challenge_with(&challenge));
         Ok(State::Challenged(Box::new(Challenged {
             user: begun.user,
@@ -308,6 +311,7 @@ impl ClientStream {
         let Ok(bytes) = BASE64_STANDARD.decode(text.trim()) else {
             return self.failure("incorrect-encoding", out);
         };
+
         let offer = Offer::Scram(exchange.mechanism());
         match exchange.finish(&bytes) {
             Ok(_) if is_disabled => self.disabled(&user, out),
@@ -333,6 +337,7 @@ impl ClientStream {
         let Some(generation) = generation else {
             return self.failure("not-authorized", out);
         };
+
         let user = User {
             name: user,
             generation: Some(generation),
@@ -348,6 +353,7 @@ impl ClientStream {
             // A token would outlast the certificate.
             request.tokens.issue.take_if(|_| offer == Offer::External);
         }
+
         Ok(self.succeed(user, proof, out))
     }
 

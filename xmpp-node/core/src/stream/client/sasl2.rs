@@ -85,6 +85,7 @@ impl ClientStream {
         if !self.offers_sasl2() {
             return Xml::default();
         }
+
         let mechanism = |name: &str| element("mechanism").text(name);
         let resume = (!self.is_polled).then(|| element("sm").ns(ns::SM).empty());
         let of_session = [ns::CARBONS, ns::CLIENT_STATE, ns::SM]
@@ -99,6 +100,7 @@ impl ClientStream {
                 .child(element("inline").children(of_session)),
             element("fast").ns(ns::FAST).children(tokens),
         ]);
+
         let offers = self.offers().into_iter().map(|it| mechanism(it.name()));
         element("authentication")
             .ns(ns::SASL2)
@@ -129,9 +131,11 @@ impl ClientStream {
             }
         }
         self.sasl2 = Some(Box::new(request));
+
         if element.name() != "authenticate" {
             return self.failure("malformed-request", out);
         }
+
         let name = element.attribute("mechanism");
         let by_token = self.token_mechanism(name.as_deref()).map(Offer::Token);
         let offer = by_token.or_else(|| self.offer_named(name.as_deref()?));

@@ -101,8 +101,9 @@ fn sasl2_needs_level_6_and_a_mechanism_besides_anonymous() {
     ] {
         let mut run = Run::admitting(Anonymous::Admitted);
         let machine = &mut run.machine;
-        (machine.server.level, machine.passwords, machine.directory) =
-            (level, passwords, directory);
+        machine.server.level = level;
+        machine.passwords = passwords;
+        machine.directory = directory;
         assert_eq!(run.send(HEADER).contains(ns::SASL2), is_offered);
         let out = run.send(&authenticate("ANONYMOUS", "", ""));
         assert_eq!(out.contains("<success "), is_offered, "{out}");

@@ -110,11 +110,10 @@ impl Run {
                 Action::Lookup { user } => {
                     let known = user == "juliet" || user == "tybalt";
                     let found = FoundUser {
-                        credentials: match known {
-                            true => {
-                                Credentials::derive("secret", &[[1; 16], [2; 16]], MIN_ITERATIONS)
-                            }
-                            false => Credentials::decoy(b"decoy", &user),
+                        credentials: if known {
+                            Credentials::derive("secret", &[[1; 16], [2; 16]], MIN_ITERATIONS)
+                        } else {
+                            Credentials::decoy(b"decoy", &user)
                         },
                         generation: known.then_some(3),
                     };

@@ -53,6 +53,7 @@ impl Established {
         let Some(stanza) = parsed else {
             return self.nonza(element, out);
         };
+
         let Some(from) = &stanza.from else {
             return Err(StreamError::new(StreamCondition::ImproperAddressing));
         };
@@ -64,6 +65,7 @@ impl Established {
             None if stanza.to_fault.is_some() => String::new(),
             None => return Err(StreamError::new(StreamCondition::ImproperAddressing)),
         };
+
         // Only components without XEP-0198 get pings, as XEP-0198 counts every stanza.
         if !self.peer.managed
             && to == domain
@@ -74,6 +76,7 @@ impl Established {
             out.push(Action::PingAnswered(number));
             return Ok(());
         }
+
         self.counting.submit();
         let reject = stanza.reject();
         out.push(Action::Submit { stanza, to, reject });

@@ -69,6 +69,7 @@ pub(super) fn manage(
             asked: Asked::Enable { resumable },
         });
     }
+
     if element.is("resume", ns::SM) {
         let session = element
             .attribute("previd")
@@ -89,6 +90,7 @@ pub(super) fn manage(
             asked: Asked::Resume,
         });
     }
+
     if element.ns() == ns::SM {
         out.push(Action::Write(failed("unexpected-request")));
         return Ok(State::AwaitManagement { peer, generation });

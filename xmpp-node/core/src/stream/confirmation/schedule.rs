@@ -14,9 +14,10 @@ impl Confirmation {
             self.unasked_since.get_or_insert(now);
         }
 
-        let due = match has_stanzas {
-            true => self.due_with_stanza(now),
-            false => self.due_alone(),
+        let due = if has_stanzas {
+            self.due_with_stanza(now)
+        } else {
+            self.due_alone()
         };
         self.wrote = has_stanzas.then_some(now).or(self.wrote);
         let due = self

@@ -57,7 +57,9 @@ mod tests {
     #[test]
     fn xep_0185_3_the_key_is_that_of_the_example() {
         let secret = DialbackSecret::new(b"s3cr3tf0rd14lb4ck");
-        let (receiving, originating, id) = ("xmpp.example.com", "example.org", "D60000229F");
+        let receiving = "xmpp.example.com";
+        let originating = "example.org";
+        let id = "D60000229F";
         let key = secret.key(receiving, originating, id);
         assert_eq!(
             key,

@@ -288,7 +288,8 @@ impl IncomingStream {
                 return Err(StreamError::new(StreamCondition::InvalidFrom).with_text(text));
             }
         } else if local.as_deref().is_some_and(|it| authority.serves(it)) {
-            (self.local, self.remote) = (local, remote);
+            self.local = local;
+            self.remote = remote;
         } else {
             let pair = Pair {
                 local: local.unwrap_or_default(),
@@ -343,7 +344,8 @@ impl IncomingStream {
             }
             self.write(element("proceed").ns(ns::TLS).empty(), out);
             out.push(Action::StartTls(self.local.clone().unwrap_or_default()));
-            (self.state, self.is_finished) = (State::Ended(None), true);
+            self.state = State::Ended(None);
+            self.is_finished = true;
             return Ok(());
         }
         if let Some(stanza) = Stanza::parse(received, self.lang.as_deref(), ns::SERVER, "")? {

@@ -158,7 +158,8 @@ impl OutgoingStream {
 
     /// Appends the stream header. `is_secure` says whether the connection has verified TLS.
     pub fn open(&mut self, is_secure: bool, out: &mut String) {
-        (self.state, self.is_secure) = (State::Header, is_secure);
+        self.state = State::Header;
+        self.is_secure = is_secure;
         out.push_str(&super::header(Some(&self.local), Some(&self.spelled), None));
     }
 
@@ -329,7 +330,8 @@ impl OutgoingStream {
     }
 
     fn establish(&mut self, mode: Mode) -> Step {
-        (self.state, self.sasl_failure) = (State::Established(mode), None);
+        self.state = State::Established(mode);
+        self.sasl_failure = None;
         Step::Established(Negotiated {
             mode,
             by_dialback: !self.is_authenticated,

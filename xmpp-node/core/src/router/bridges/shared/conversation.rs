@@ -188,7 +188,8 @@ mod tests {
                 format!("<iq type='{kind}' from='{from}' to='{to}' id='{id}'><q xmlns='q'/></iq>");
             routed(&text)
         };
-        let (us, them) = ("l@s.example.test/x", "a@example.test/r");
+        let us = "l@s.example.test/x";
+        let them = "a@example.test/r";
         let sent = Request::sent(&of("get", us, them, "1"));
         assert!(sent.is_some());
         for kind in ["result", "error"] {
@@ -220,10 +221,8 @@ mod tests {
         let (mut moved, mut counts) = (0, [0_u32; 4]);
         for number in 0..CONVERSATIONS {
             let conversation = message(&format!("u{number}@example.test"), "s.example.test");
-            let (three, four) = (
-                winner(conversation, &sessions[..3]),
-                winner(conversation, &sessions),
-            );
+            let three = winner(conversation, &sessions[..3]);
+            let four = winner(conversation, &sessions);
             if three != four {
                 assert_eq!(four, sessions[3]);
                 moved += 1;

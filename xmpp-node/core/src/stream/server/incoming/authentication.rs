@@ -26,7 +26,8 @@ impl IncomingStream {
         match self.admit(&pair, authority, out) {
             Ok(()) => {
                 self.write(element("success").ns(ns::SASL).empty(), out);
-                (self.state, self.has_header) = (State::AwaitHeader, false);
+                self.state = State::AwaitHeader;
+                self.has_header = false;
                 out.push(Action::Restart);
             }
             Err(refusal @ Refusal::Certificate(_)) => {
@@ -87,9 +88,10 @@ impl IncomingStream {
         if request.name() == "verify" {
             let id = request.attribute("id").unwrap_or_default();
             let secret = &self.settings.secret;
-            let result = match secret.verify(&remote, &local, &id, &request.text()) {
-                true => "valid",
-                false => "invalid",
+            let result = if secret.verify(&remote, &local, &id, &request.text()) {
+                "valid"
+            } else {
+                "invalid"
             };
             let reply = reply("db:verify").attr("id", id).attr("type", result);
             self.write(reply.empty(), out);

@@ -41,9 +41,10 @@ impl IncomingStream {
                 .and_then(|to| Jid::parse_valid(&to));
         }
         let pair = self.pair_of(&stanza)?;
-        let mut reject = match is_excessive {
-            true => Some(StanzaCondition::PolicyViolation),
-            false => stanza.reject(),
+        let mut reject = if is_excessive {
+            Some(StanzaCondition::PolicyViolation)
+        } else {
+            stanza.reject()
         };
         match reject {
             None => stanza.leave_server_namespace(),

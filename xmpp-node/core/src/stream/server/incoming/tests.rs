@@ -498,7 +498,9 @@ proptest! {
     fn no_dialogue_gets_a_foreign_stanza_in_or_an_unaccepted_one_counted(steps in prop::collection::vec(0..12_usize, 0..40)) {
         let foreign = [RESULT, MESSAGE].map(|it| it.replace("b.test", "c.test"));
         let texts = [RESULT, ENABLE, ASK, ASK, MESSAGE, MESSAGE, MESSAGE, &foreign[0], &foreign[1]];
-        let (mut peer, mut accepted, mut written) = (Peer::after(&[HEADER, RESULT]), 0, String::new());
+        let mut peer = Peer::after(&[HEADER, RESULT]);
+        let mut accepted = 0;
+        let mut written = String::new();
         for step in steps {
             let answer = match texts.get(step) {
                 Some(text) => peer.send(text),

@@ -85,7 +85,8 @@ impl InFlight {
     /// The next stanza, of this size, was written.
     pub fn wrote(&mut self, bytes: usize, now: Duration) {
         if self.is_empty() {
-            (self.progress_at, self.largest) = (now, 0);
+            self.progress_at = now;
+            self.largest = 0;
             self.ask_at = now + self.delay();
         }
         self.sizes.push_back(bytes);
@@ -115,7 +116,8 @@ impl InFlight {
         let is_enough = self.unasked_bytes >= REQUEST_BYTES.min(self.window / 2);
         let is_due = !self.is_empty() && (now >= self.ask_at || is_enough);
         if is_due {
-            (self.asked, self.unasked_bytes) = (self.written(), 0);
+            self.asked = self.written();
+            self.unasked_bytes = 0;
             self.ask_at = now + REPEAT;
         }
         is_due
@@ -177,9 +179,10 @@ impl InFlight {
         let is_silent = self.mode == Mode::Plain
             && !self.is_empty()
             && now >= self.progress_at + SILENCE + time_to_read(self.largest);
-        self.window = match is_silent {
-            true => MAX_WINDOW,
-            false => self.recent_bytes.clamp(MIN_WINDOW, MAX_WINDOW),
+        self.window = if is_silent {
+            MAX_WINDOW
+        } else {
+            self.recent_bytes.clamp(MIN_WINDOW, MAX_WINDOW)
         };
     }
 
@@ -257,7 +260,8 @@ mod tests {
     /// number of requests.
     fn fill(flight: &mut InFlight, confirmed: u64, now: u64) -> (u64, usize) {
         flight.confirm(confirmed, ms(now));
-        let (before, mut requests) = (flight.written(), 0);
+        let before = flight.written();
+        let mut requests = 0;
         while flight.has_room() {
             flight.wrote(1024, ms(now));
             requests += usize::from(flight.take_request(ms(now)));

@@ -82,11 +82,14 @@ fn rfc_6120_5_nothing_but_starttls_is_sent_in_plain_text() {
 #[test]
 fn each_kind_of_peer_leads_to_an_established_stream() {
     let external = opened(&(EXTERNAL.to_owned() + &limit("10000")));
-    let (empty, managed) = (opened(""), opened(&(limit("524288") + SM)));
-    let (tiny, malformed) = (opened(&limit("1")), opened(&limit("many")));
+    let empty = opened("");
+    let managed = opened(&(limit("524288") + SM));
+    let tiny = opened(&limit("1"));
+    let malformed = opened(&limit("many"));
     let failed = "<failed xmlns='urn:xmpp:sm:3'/>";
     let unprefixed = "<result xmlns='jabber:server:dialback' type='valid'/>";
-    let (sasl, plain) = ([AUTH, OWN_HEADER].concat(), Mode::Plain);
+    let sasl = [AUTH, OWN_HEADER].concat();
+    let plain = Mode::Plain;
     type Texts<'a> = &'a [&'a str];
     #[rustfmt::skip]
     let cases: [(Texts<'_>, Texts<'_>, Mode, Option<usize>); 9] = [
@@ -113,7 +116,8 @@ fn each_kind_of_peer_leads_to_an_established_stream() {
 
 #[test]
 fn a_failed_negotiation_says_why_and_closes_the_stream() {
-    let (external, empty) = (opened(EXTERNAL), opened(""));
+    let external = opened(EXTERNAL);
+    let empty = opened("");
     let invalid = VALID.replace("valid", "invalid");
     let error = "<db:result type='error'><error type='cancel'><forbidden xmlns='urn:ietf:params:xml:ns:xmpp-stanzas'/></error></db:result>";
     let unknown = "<stream:error><host-unknown xmlns='urn:ietf:params:xml:ns:xmpp-streams'/><text>not here</text></stream:error>";
@@ -157,7 +161,8 @@ fn an_established_stream_handles_acknowledgements_and_its_end() {
 
 #[test]
 fn only_errors_of_the_pair_are_taken_and_lose_what_they_quote() {
-    let (start, errors) = ([&opened(""), VALID].concat(), ns::STANZA_ERRORS);
+    let start = [&opened(""), VALID].concat();
+    let errors = ns::STANZA_ERRORS;
     let returned = |text: &str| {
         let mut machine = OutgoingStream::new("a.test", "b.test");
         assert_eq!(
@@ -191,7 +196,8 @@ fn only_errors_of_the_pair_are_taken_and_lose_what_they_quote() {
 #[test]
 fn with_a_labels_every_mention_of_the_remote_domain_has_them() {
     let stream = |remote| OutgoingStream::new("a.test", remote);
-    let (mut machine, mut out) = (stream("xn--bcher-kva.test"), String::new());
+    let mut machine = stream("xn--bcher-kva.test");
+    let mut out = String::new();
     machine.open(true, &mut out);
     machine.dialback("key", &mut out);
     machine.ping("1", &mut out);
