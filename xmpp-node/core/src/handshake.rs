@@ -3,6 +3,7 @@
 //! The standard prescribes SHA-1, and the stream runs inside TLS. This module knows neither streams
 //! nor where secrets come from.
 
+use data_encoding::HEXLOWER;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN};
 use subtle::ConstantTimeEq;
 
@@ -11,12 +12,7 @@ use subtle::ConstantTimeEq;
 ///
 /// `stream_id` is the unescaped `id` of the response header (XEP-0114, 3).
 pub fn digest(stream_id: &str, secret: &[u8]) -> String {
-    let mut hex = String::with_capacity(2 * SHA1_OUTPUT_LEN);
-    for byte in sha1(stream_id, secret) {
-        hex.push(char::from(HEX[usize::from(byte >> 4)]));
-        hex.push(char::from(HEX[usize::from(byte & 0xf)]));
-    }
-    hex
+    HEXLOWER.encode(&sha1(stream_id, secret))
 }
 
 /// Whether `presented` is the digest of `secret`. Upper case is accepted too.
@@ -39,8 +35,6 @@ fn sha1(stream_id: &str, secret: &[u8]) -> [u8; SHA1_OUTPUT_LEN] {
     out.copy_from_slice(context.finish().as_ref());
     out
 }
-
-const HEX: &[u8; 16] = b"0123456789abcdef";
 
 #[cfg(test)]
 mod tests {

@@ -14,6 +14,7 @@
 
 use std::collections::BTreeMap;
 
+use data_encoding::HEXLOWER;
 use ring::digest::{Context, SHA256};
 use serde::Serialize;
 
@@ -255,16 +256,7 @@ impl Digest {
     }
 
     fn finish(mut self) -> String {
-        use std::fmt::Write as _;
         self.context.update(&self.gathered);
-        let hex = String::with_capacity(64);
-        self.context
-            .finish()
-            .as_ref()
-            .iter()
-            .fold(hex, |mut out, byte| {
-                let _ = write!(out, "{byte:02x}");
-                out
-            })
+        HEXLOWER.encode(self.context.finish().as_ref())
     }
 }

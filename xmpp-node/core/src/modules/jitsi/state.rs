@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -336,11 +337,7 @@ pub(super) fn uuid(cx: &mut Effects<'_>, site: &Site) -> String {
         &SHA256,
         format!("{} {}", site.salt, cx.stanza_id(index, offset)).as_bytes(),
     );
-    let digits: String = hash
-        .as_ref()
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect();
+    let digits = HEXLOWER.encode(hash.as_ref());
     crate::stream::client::uuid(&digits)
 }
 

@@ -6,6 +6,7 @@
 //! An occupant whose queue has no space leaves the room with the code 333. The presence that tells
 //! it so uses the space that queues reserve for replies.
 
+use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 
 use super::blocking::is_blocked_by;
@@ -367,12 +368,7 @@ pub(crate) fn occupant_id(router: &Router, room: BareJid<'_>, bare: &str) -> Xml
         text.extend_from_slice(format!("/{number}").as_bytes());
     }
     let digest = digest(&SHA256, &text);
-    let id: String = digest
-        .as_ref()
-        .iter()
-        .take(16)
-        .map(|byte| format!("{byte:02x}"))
-        .collect();
+    let id = HEXLOWER.encode(&digest.as_ref()[..16]);
     element("occupant-id")
         .ns(ns::OCCUPANT_ID)
         .attr("id", id)

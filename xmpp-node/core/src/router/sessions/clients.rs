@@ -11,6 +11,7 @@
 //! has that many, the new one replaces the session that has waited longest to be resumed, a
 //! sleeping phone last. If none waits, the client gets `resource-constraint`.
 
+use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 
 use crate::error::StanzaCondition;
@@ -190,6 +191,5 @@ impl Router {
 /// from the random id of the session, which cannot be computed from it.
 pub(crate) fn unpredictable(session: SessionId) -> String {
     let digest = digest(&SHA256, &session.0.to_be_bytes());
-    let part = digest.as_ref().iter().take(6);
-    part.map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(&digest.as_ref()[..6])
 }

@@ -1,5 +1,6 @@
 //! Stream ids, nonces and names for a machine that has no randomness of its own.
 
+use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 
 /// Derives unpredictable texts from one random number, which is never shown.
@@ -21,7 +22,6 @@ impl Entropy {
         let mut input = self.entropy.to_vec();
         input.extend_from_slice(&self.drawn.to_be_bytes());
         let digest = digest(&SHA256, &input);
-        let part = digest.as_ref().iter().take(16);
-        part.map(|byte| format!("{byte:02x}")).collect()
+        HEXLOWER.encode(&digest.as_ref()[..16])
     }
 }

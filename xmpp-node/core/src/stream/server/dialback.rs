@@ -3,8 +3,7 @@
 //! A key is a MAC of the two domains and the stream id. All nodes have the same secret, so any node
 //! can verify a key that another node has sent.
 
-use std::fmt::Write as _;
-
+use data_encoding::HEXLOWER;
 use ring::{digest, hmac};
 use subtle::ConstantTimeEq as _;
 
@@ -16,7 +15,7 @@ impl DialbackSecret {
     /// `secret` must be unpredictable, and equal on all nodes.
     #[must_use]
     pub fn new(secret: &[u8]) -> Self {
-        let hashed = hex(digest::digest(&digest::SHA256, secret).as_ref());
+        let hashed = HEXLOWER.encode(digest::digest(&digest::SHA256, secret).as_ref());
         Self(hmac::Key::new(hmac::HMAC_SHA256, hashed.as_bytes()))
     }
 
@@ -25,7 +24,7 @@ impl DialbackSecret {
     #[must_use]
     pub fn key(&self, receiving: &str, originating: &str, stream_id: &str) -> String {
         let text = format!("{receiving} {originating} {stream_id}");
-        hex(hmac::sign(&self.0, text.as_bytes()).as_ref())
+        HEXLOWER.encode(hmac::sign(&self.0, text.as_bytes()).as_ref())
     }
 
     /// Whether `presented` is that key. The comparison takes constant time.
@@ -41,13 +40,6 @@ impl DialbackSecret {
         let presented = presented.trim_ascii().as_bytes();
         expected.as_bytes().ct_eq(presented).into()
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
 }
 
 #[cfg(test)]
