@@ -7,7 +7,7 @@ use crate::choices::Choices;
 use crate::grammar::copies;
 
 /// The positions of an element in a text.
-struct Place {
+struct ElementSpans {
     whole: Range<usize>,
     after_name: usize,
     content: Range<usize>,
@@ -19,34 +19,34 @@ pub(crate) fn mutate(
     choices: &mut Choices<'_>,
     accepts: &dyn Fn(&str) -> bool,
 ) -> String {
-    let (text, places) = outline(stanza);
-    let place = choices.pick(&places);
-    let around: Vec<_> = places
+    let (text, elements) = outline(stanza);
+    let target = choices.pick(&elements);
+    let around: Vec<_> = elements
         .iter()
-        .filter(|it| it.whole.contains(&place.whole.start))
+        .filter(|it| it.whole.contains(&target.whole.start))
         .collect();
     let ancestor = choices.pick(&around).after_name;
     let replace =
         |range: Range<usize>, new: &str| [&text[..range.start], new, &text[range.end..]].concat();
-    let child = |new: &str| replace(place.content.end..place.content.end, new);
-    let attribute = |new: &str| replace(place.after_name..place.after_name, new);
+    let child = |new: &str| replace(target.content.end..target.content.end, new);
+    let attribute = |new: &str| replace(target.after_name..target.after_name, new);
     let declared = |mut text: String, namespace: &str| {
         text.insert_str(ancestor, &format!(" xmlns:q='{namespace}'"));
         text
     };
-    let attributes = &text[place.after_name..place.content.start];
+    let attributes = &text[target.after_name..target.content.start];
     let quotes: Vec<_> = attributes
         .match_indices('\'')
-        .map(|it| place.after_name + it.0)
+        .map(|it| target.after_name + it.0)
         .collect();
     let value = quotes.chunks_exact(2).nth(choices.below(quotes.len() / 2));
-    let value = value.map_or_else(|| place.content.clone(), |it| it[0] + 1..it[1]);
+    let value = value.map_or_else(|| target.content.clone(), |it| it[0] + 1..it[1]);
     let mutated = match choices.below(16) {
         0 | 1 => child(&GRAMMAR.generate("odd_child", choices)),
         2 => attribute(&GRAMMAR.generate("odd_attribute", choices)),
         3 | 4 => replace(value, &GRAMMAR.generate("odd_value", choices)),
         5 => replace(
-            place.content.clone(),
+            target.content.clone(),
             &GRAMMAR.generate("odd_value", choices),
         ),
         6 => replace(
@@ -54,8 +54,8 @@ pub(crate) fn mutate(
             "",
         ),
         7 => replace(
-            place.whole.clone(),
-            &text[place.whole.clone()].repeat(*choices.pick(&[0, 2, 20])),
+            target.whole.clone(),
+            &text[target.whole.clone()].repeat(*choices.pick(&[0, 2, 20])),
         ),
         8 => declared(child("<q:x/>"), "urn:q"),
         9 => declared(attribute(" q:a='1'"), "urn:q"),
@@ -67,17 +67,17 @@ pub(crate) fn mutate(
                     .split('\'')
                     .next()
             });
-            let mut prefixed = replace(place.content.end + 2..place.content.end + 2, "q:");
+            let mut prefixed = replace(target.content.end + 2..target.content.end + 2, "q:");
             prefixed.insert_str(
                 ancestor,
                 &format!(" xmlns:q='{}'", own.unwrap_or("jabber:client")),
             );
-            let shift = if ancestor < place.whole.start {
+            let shift = if ancestor < target.whole.start {
                 prefixed.len() - text.len() - 2
             } else {
                 0
             };
-            prefixed.insert_str(place.whole.start + 1 + shift, "q:");
+            prefixed.insert_str(target.whole.start + 1 + shift, "q:");
             prefixed
         }
         11 => largest(300, accepts, |count| {
@@ -129,8 +129,10 @@ fn largest(
 
 /// The stanza with an end tag for each element, and its elements. No template has `>` in a value or
 /// `<` in a CDATA section.
-fn outline(stanza: &str) -> (String, Vec<Place>) {
-    let (mut text, mut places, mut open) = (String::new(), Vec::<Place>::new(), Vec::new());
+fn outline(stanza: &str) -> (String, Vec<ElementSpans>) {
+    let mut text = String::new();
+    let mut elements = Vec::<ElementSpans>::new();
+    let mut open = Vec::new();
     for piece in stanza.split('<').skip(1) {
         let (tag, after) = piece.split_once('>').unwrap_or((piece, ""));
         let name = tag.trim_matches('/').split(' ').next().unwrap_or_default();
@@ -139,19 +141,19 @@ fn outline(stanza: &str) -> (String, Vec<Place>) {
             text.extend(["<", tag.trim_end_matches('/'), ">"]);
         }
         if !tag.starts_with(['/', '!']) {
-            open.push(places.len());
-            places.push(Place {
+            open.push(elements.len());
+            elements.push(ElementSpans {
                 whole: start..start,
                 after_name: start + 1 + name.len(),
                 content: text.len()..text.len(),
             });
         }
         if let Some(at) = open.pop_if(|_| tag.starts_with('/') || tag.ends_with('/')) {
-            places[at].content.end = text.len();
+            elements[at].content.end = text.len();
             text.extend(["</", name, ">"]);
-            places[at].whole.end = text.len();
+            elements[at].whole.end = text.len();
         }
         text += after;
     }
-    (text, places)
+    (text, elements)
 }

@@ -15,7 +15,7 @@ mod users;
 
 use std::ops::{Deref, DerefMut};
 
-use super::rooms::{Place, ROOM, client, full, session};
+use super::rooms::{Fixture, ROOM, client, full, session};
 use super::*;
 use xmpp_core::modules::archive::{self, Settings};
 use xmpp_core::modules::store::{self, Failure, Model};
@@ -26,7 +26,7 @@ const BOB: &str = "bob@example.test";
 const MAM: &str = "urn:xmpp:mam:2";
 
 /// Four users, of whom Ann and Bob are in a room, with archives.
-struct Chat(Place, Model);
+struct Chat(Fixture, Model);
 
 /// The answer to a query.
 #[derive(Debug, Default)]
@@ -38,22 +38,22 @@ struct Found {
 }
 
 impl Deref for Chat {
-    type Target = Place;
+    type Target = Fixture;
 
-    fn deref(&self) -> &Place {
+    fn deref(&self) -> &Fixture {
         &self.0
     }
 }
 
 impl DerefMut for Chat {
-    fn deref_mut(&mut self) -> &mut Place {
+    fn deref_mut(&mut self) -> &mut Fixture {
         &mut self.0
     }
 }
 
 impl Chat {
     fn new() -> Self {
-        let mut chat = Self(Place::with_room(&["ann", "bob"]), Model::default());
+        let mut chat = Self(Fixture::with_room(&["ann", "bob"]), Model::default());
         chat.harness.start_store();
         chat.set(true, None);
         chat

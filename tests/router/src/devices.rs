@@ -30,17 +30,17 @@ impl Client {
 }
 
 /// The users `u` and `v`, and the bridge `a`.
-struct Place {
+struct Fixture {
     harness: Harness,
     bridge: u64,
     clients: u128,
 }
 
-impl Place {
+impl Fixture {
     fn new() -> Self {
-        let mut place = Self::at_level_0();
-        place.harness.raise();
-        place
+        let mut fixture = Self::at_level_0();
+        fixture.harness.raise();
+        fixture
     }
 
     fn at_level_0() -> Self {
@@ -177,38 +177,40 @@ impl Place {
 
 #[test]
 fn below_level_2_nothing_changes() {
-    let mut place = Place::at_level_0();
+    let mut fixture = Fixture::at_level_0();
     for level in 0..2 {
         let to = Level(level);
-        place.harness.propose(1, &Command::Raise { to });
-        let client = place.present("u", "r", 0);
+        fixture.harness.propose(1, &Command::Raise { to });
+        let client = fixture.present("u", "r", 0);
         for request in [
             "<enable xmlns='urn:xmpp:carbons:2'/>",
             "<unblock xmlns='urn:xmpp:blocking'/>",
         ] {
-            let answer = place.ask(client, "set", request);
+            let answer = fixture.ask(client, "set", request);
             assert!(answer.contains("<service-unavailable "), "{answer}");
         }
         let items = "<query xmlns='http://jabber.org/protocol/disco#items' node='x'/>";
-        let answer = place.ask_at(client, DOMAIN, "get", items);
+        let answer = fixture.ask_at(client, DOMAIN, "get", items);
         assert!(answer.contains("type='result'"), "{answer}");
-        place.got(client);
-        place.send(client, "<presence type='unavailable'/>");
-        assert_eq!(place.got(client), [""; 0]);
+        fixture.got(client);
+        fixture.send(client, "<presence type='unavailable'/>");
+        assert_eq!(fixture.got(client), [""; 0]);
         let state = "<composing xmlns='http://jabber.org/protocol/chatstates'/>";
         let text = format!("<message from='a.{DOMAIN}' to='u@{DOMAIN}'>{state}</message>");
-        place.harness.send(1, BRIDGE, place.bridge, &[&text]);
-        let user = place.harness.router.user("u").expect("there");
+        fixture.harness.send(1, BRIDGE, fixture.bridge, &[&text]);
+        let user = fixture.harness.router.user("u").expect("there");
         assert_eq!(user.offline.len(), 1);
-        place.harness.detach(2, client.session, client.stream, true);
+        fixture
+            .harness
+            .detach(2, client.session, client.stream, true);
     }
 }
 
 #[test]
 fn rfc_6121_4_5_2_a_client_gets_its_own_unavailable_presence() {
-    let mut place = Place::new();
-    let client = place.present("u", "r", 0);
-    place.send(
+    let mut fixture = Fixture::new();
+    let client = fixture.present("u", "r", 0);
+    fixture.send(
         client,
         "<presence type='unavailable'><status>bye</status></presence>",
     );
@@ -216,29 +218,33 @@ fn rfc_6121_4_5_2_a_client_gets_its_own_unavailable_presence() {
     let expected = format!(
         "<presence from='{full}' to='{full}' type='unavailable'><status>bye</status></presence>"
     );
-    assert_eq!(place.got(client), [expected]);
-    place.send(client, "<presence type='unavailable'/>");
-    assert_eq!(place.got(client), [""; 0], "it was not available any more");
+    assert_eq!(fixture.got(client), [expected]);
+    fixture.send(client, "<presence type='unavailable'/>");
+    assert_eq!(
+        fixture.got(client),
+        [""; 0],
+        "it was not available any more"
+    );
 }
 
 #[test]
 fn rfc_6121_2_3_3_a_change_of_another_roster_is_forbidden_whether_or_not_the_user_exists() {
-    let mut place = Place::new();
-    let client = place.client("u", "r");
+    let mut fixture = Fixture::new();
+    let client = fixture.client("u", "r");
     let change = "<query xmlns='jabber:iq:roster'><item jid='c@example.test'/></query>";
     for to in ["v@example.test", "nobody@example.test"] {
-        let answer = place.ask_at(client, to, "set", change);
+        let answer = fixture.ask_at(client, to, "set", change);
         assert!(answer.contains("<forbidden "), "{answer}");
     }
 }
 
 #[test]
 fn xep_0115_7_the_domain_lists_capabilities_and_an_account_lists_items() {
-    let mut place = Place::new();
-    let client = place.client("u", "r");
+    let mut fixture = Fixture::new();
+    let client = fixture.client("u", "r");
     let info = "<query xmlns='http://jabber.org/protocol/disco#info'/>";
     for (to, feature) in [(DOMAIN, "caps"), ("u@example.test", "disco#items")] {
-        let answer = place.ask_at(client, to, "get", info);
+        let answer = fixture.ask_at(client, to, "get", info);
         let feature = format!("<feature var='http://jabber.org/protocol/{feature}'/>");
         assert_eq!(answer.matches(&feature).count(), 1, "{answer}");
     }
@@ -246,9 +252,9 @@ fn xep_0115_7_the_domain_lists_capabilities_and_an_account_lists_items() {
 
 #[test]
 fn xep_0030_3_2_nodes_that_do_not_exist_are_not_found() {
-    let mut place = Place::new();
-    let client = place.client("u", "r");
-    let capabilities = place.harness.router.capabilities(DOMAIN);
+    let mut fixture = Fixture::new();
+    let client = fixture.client("u", "r");
+    let capabilities = fixture.harness.router.capabilities(DOMAIN);
     let known = format!("urn:xmppcluster:node#{capabilities}");
     for (to, what, node, found) in [
         (DOMAIN, "info", "x", false),
@@ -259,7 +265,7 @@ fn xep_0030_3_2_nodes_that_do_not_exist_are_not_found() {
     ] {
         let query = format!("http://jabber.org/protocol/disco#{what}");
         let query = format!("<query xmlns='{query}' node='{node}'/>");
-        let answer = place.ask_at(client, to, "get", &query);
+        let answer = fixture.ask_at(client, to, "get", &query);
         let expected = if found {
             "type='result'"
         } else {
@@ -268,7 +274,7 @@ fn xep_0030_3_2_nodes_that_do_not_exist_are_not_found() {
         assert!(answer.contains(expected), "{what} at {to}: {answer}");
     }
     let info = "<query xmlns='http://jabber.org/protocol/disco#info'/>";
-    let answer = place.ask_at(client, DOMAIN, "get", info);
+    let answer = fixture.ask_at(client, DOMAIN, "get", info);
     for feature in [
         "msgoffline",
         "urn:xmpp:blocking",
@@ -296,24 +302,25 @@ fn messages_wait_for_a_user_who_is_away_unless_that_is_not_wanted() {
         // XEP-0334, 3.3 and 4.1: only archives are meant.
         (hint("no-permanent-store"), 1, None),
     ] {
-        let mut place = Place::new();
+        let mut fixture = Fixture::new();
         let text = format!("<message from='a.{DOMAIN}' to='u@{DOMAIN}' id='m'>{content}</message>");
-        place.harness.send(1, BRIDGE, place.bridge, &[&text]);
-        let waiting = |place: &Place| place.harness.router.user("u").expect("u").offline.len();
-        assert_eq!(waiting(&place), waits, "{content}");
+        fixture.harness.send(1, BRIDGE, fixture.bridge, &[&text]);
+        let waiting =
+            |fixture: &Fixture| fixture.harness.router.user("u").expect("u").offline.len();
+        assert_eq!(waiting(&fixture), waits, "{content}");
         assert_eq!(
-            place.harness.waiting(BRIDGE).first().map(String::as_str),
+            fixture.harness.waiting(BRIDGE).first().map(String::as_str),
             answer
         );
         // The same holds for what a session leaves behind when it ends.
-        let mut place = Place::new();
-        let client = place.present("u", "r", 0);
-        place.harness.send(1, BRIDGE, place.bridge, &[&text]);
-        place.lose(client);
-        place.harness.expire(client.session, 1);
-        assert_eq!(waiting(&place), waits, "{content}");
+        let mut fixture = Fixture::new();
+        let client = fixture.present("u", "r", 0);
+        fixture.harness.send(1, BRIDGE, fixture.bridge, &[&text]);
+        fixture.lose(client);
+        fixture.harness.expire(client.session, 1);
+        assert_eq!(waiting(&fixture), waits, "{content}");
         assert_eq!(
-            place.harness.waiting(BRIDGE).first().map(String::as_str),
+            fixture.harness.waiting(BRIDGE).first().map(String::as_str),
             answer
         );
     }
@@ -321,41 +328,41 @@ fn messages_wait_for_a_user_who_is_away_unless_that_is_not_wanted() {
 
 #[test]
 fn the_time_that_a_session_waits_is_part_of_it() {
-    let mut place = Place::new();
-    let mut client = place.client("u", "r");
-    let before = place.harness.router.digest();
+    let mut fixture = Fixture::new();
+    let mut client = fixture.client("u", "r");
+    let before = fixture.harness.router.digest();
     let wait = |stream| Command::DetachTimeout {
         session: id(1),
         stream,
         seconds: 7200,
     };
-    place.harness.propose(2, &wait(client.stream + 1));
-    let seconds = |place: &Place| place.harness.session(1).detach_seconds;
-    assert_eq!(seconds(&place), 0, "another stream has no say");
-    place.harness.propose(2, &wait(client.stream));
-    assert_eq!(seconds(&place), 7200);
-    assert_ne!(place.harness.router.digest(), before);
-    place.lose(client);
-    place.survives_a_snapshot();
-    place.resume(&mut client, 0);
-    assert_eq!(seconds(&place), 7200);
+    fixture.harness.propose(2, &wait(client.stream + 1));
+    let seconds = |fixture: &Fixture| fixture.harness.session(1).detach_seconds;
+    assert_eq!(seconds(&fixture), 0, "another stream has no say");
+    fixture.harness.propose(2, &wait(client.stream));
+    assert_eq!(seconds(&fixture), 7200);
+    assert_ne!(fixture.harness.router.digest(), before);
+    fixture.lose(client);
+    fixture.survives_a_snapshot();
+    fixture.resume(&mut client, 0);
+    assert_eq!(seconds(&fixture), 7200);
 }
 
 /// The senders and ids of everything in the queue of a session.
-fn shown(place: &Place, client: Client) -> Vec<String> {
-    let items = place.harness.session(client.session).queue.after(0);
+fn shown(fixture: &Fixture, client: Client) -> Vec<String> {
+    let items = fixture.harness.session(client.session).queue.after(0);
     items.map(short).collect()
 }
 
 #[test]
 fn of_the_presences_that_a_client_has_not_been_sent_the_newest_are_left() {
-    let mut place = Place::new();
-    let mut client = place.present("u", "r", 0);
-    let start = place.harness.session(1).queue.end();
-    let say = |place: &mut Place, kind: &str, from: &str, id: &str| {
+    let mut fixture = Fixture::new();
+    let mut client = fixture.present("u", "r", 0);
+    let start = fixture.harness.session(1).queue.end();
+    let say = |fixture: &mut Fixture, kind: &str, from: &str, id: &str| {
         let to = client.full();
         let text = format!("<{kind} from='{from}@a.{DOMAIN}/x' to='{to}' id='{id}'/>");
-        place.harness.send(1, BRIDGE, place.bridge, &[&text]);
+        fixture.harness.send(1, BRIDGE, fixture.bridge, &[&text]);
     };
     for (kind, from, id) in [
         ("presence", "x", "1"),
@@ -364,7 +371,7 @@ fn of_the_presences_that_a_client_has_not_been_sent_the_newest_are_left() {
         ("message", "x", "4"),
         ("presence", "x", "5"),
     ] {
-        say(&mut place, kind, from, id);
+        say(&mut fixture, kind, from, id);
     }
     // Presence 1 was written, so it has to keep its position.
     let condense = |written| Command::Condense {
@@ -373,31 +380,31 @@ fn of_the_presences_that_a_client_has_not_been_sent_the_newest_are_left() {
         written,
     };
     let command = condense(start + 1);
-    place.harness.propose(2, &command);
-    assert_eq!(shown(&place, client), ["1", "2", "4", "5"]);
-    assert_eq!(place.harness.router.ledger().discarded, 1);
-    say(&mut place, "presence", "y", "6");
-    place.lose(client);
-    say(&mut place, "presence", "y", "7");
-    place.survives_a_snapshot();
+    fixture.harness.propose(2, &command);
+    assert_eq!(shown(&fixture, client), ["1", "2", "4", "5"]);
+    assert_eq!(fixture.harness.router.ledger().discarded, 1);
+    say(&mut fixture, "presence", "y", "6");
+    fixture.lose(client);
+    say(&mut fixture, "presence", "y", "7");
+    fixture.survives_a_snapshot();
     // The client has received up to presence 2.
-    let handled = place.harness.session(1).queue.confirmed() + 2;
-    place.resume(&mut client, handled as u32);
-    assert_eq!(shown(&place, client), ["4", "5", "7"]);
+    let handled = fixture.harness.session(1).queue.confirmed() + 2;
+    fixture.resume(&mut client, handled as u32);
+    assert_eq!(shown(&fixture, client), ["4", "5", "7"]);
 }
 
 #[test]
 fn what_waits_for_a_sleeping_client_does_not_grow_with_every_presence() {
-    let mut place = Place::new();
-    let client = place.present("u", "r", 0);
-    place.lose(client);
+    let mut fixture = Fixture::new();
+    let client = fixture.present("u", "r", 0);
+    fixture.lose(client);
     let to = client.full();
     for number in 0..2000 {
         let from = format!("{}@a.{DOMAIN}/x", number % 20);
         let text = format!("<presence from='{from}' to='{to}' id='{number}'/>");
-        place.harness.send(1, BRIDGE, place.bridge, &[&text]);
+        fixture.harness.send(1, BRIDGE, fixture.bridge, &[&text]);
     }
-    let waits = shown(&place, client);
+    let waits = shown(&fixture, client);
     assert!(waits.len() < 20 + 4 * 64, "{}", waits.len());
     assert_eq!(waits.last().map(String::as_str), Some("1999"));
 }
@@ -429,11 +436,11 @@ proptest! {
     /// XEP-0280, 7 and 8: whoever sends a message to whomever, and whichever clients sleep.
     #[test]
     fn each_client_sees_each_message_once(steps in prop::collection::vec(step(), 1..40)) {
-        let mut place = Place::new();
-        let mut clients = ["x", "y", "z"].map(|resource| place.client("u", resource));
+        let mut fixture = Fixture::new();
+        let mut clients = ["x", "y", "z"].map(|resource| fixture.client("u", resource));
         for client in clients {
-            place.carbons(client, true);
-            place.available(client, 0);
+            fixture.carbons(client, true);
+            fixture.available(client, 0);
         }
         let mut awake = [true; 3];
         let mut senders = Vec::new();
@@ -451,32 +458,32 @@ proptest! {
             match step {
                 Step::Receive(to) => {
                     let text = message(to).replacen("<message", &format!("<message from='a.{DOMAIN}'"), 1);
-                    place.harness.send(1, BRIDGE, place.bridge, &[&text]);
+                    fixture.harness.send(1, BRIDGE, fixture.bridge, &[&text]);
                     senders.push(None);
                 }
                 Step::Send(from, to) if awake[from] => {
-                    place.send(clients[from], &message(to));
+                    fixture.send(clients[from], &message(to));
                     senders.push(Some(from));
                 }
                 Step::Available(client, priority) if awake[client] => {
-                    place.available(clients[client], priority);
+                    fixture.available(clients[client], priority);
                 }
                 Step::Send(..) | Step::Available(..) => {}
                 Step::Toggle(client) => {
                     match awake[client] {
-                        true => place.lose(clients[client]),
+                        true => fixture.lose(clients[client]),
                         false => {
-                            let h = place.harness.session(clients[client].session).queue.confirmed();
-                            place.resume(&mut clients[client], h as u32);
+                            let h = fixture.harness.session(clients[client].session).queue.confirmed();
+                            fixture.resume(&mut clients[client], h as u32);
                         }
                     }
                     awake[client] = !awake[client];
                 }
             }
         }
-        place.survives_a_snapshot();
+        fixture.survives_a_snapshot();
         for (at, client) in clients.into_iter().enumerate() {
-            let seen = place.harness.queue(client.session).concat();
+            let seen = fixture.harness.queue(client.session).concat();
             for (number, sender) in senders.iter().enumerate() {
                 let times = seen.matches(&format!("id='m{number}'")).count();
                 // The sender may be the best recipient of a message to its own user.
@@ -489,12 +496,12 @@ proptest! {
 
 #[test]
 fn a_request_for_relays_comes_back_as_its_node_has_filled_it_in() {
-    let mut place = Place::new();
-    let client = place.client("u", "r");
+    let mut fixture = Fixture::new();
+    let client = fixture.client("u", "r");
     for version in [1, 2] {
         let filled =
             format!("<services xmlns='urn:xmpp:extdisco:{version}'><service host='h'/></services>");
-        let answer = place.ask_at(client, DOMAIN, "get", &filled);
+        let answer = fixture.ask_at(client, DOMAIN, "get", &filled);
         assert!(
             answer.contains("type='result'") && answer.contains(&filled),
             "{answer}"

@@ -273,7 +273,7 @@ proptest! {
 #[test]
 fn commands_keep_their_places_in_the_log() {
     let domain = "a.example.test";
-    for (command, place) in [
+    for (command, fixture) in [
         (Command::NodeUp, 9),
         (Command::RemoveBridge { domain }, 16),
         (Command::RemoveUser { name: "u" }, 18),
@@ -307,6 +307,6 @@ fn commands_keep_their_places_in_the_log() {
         ),
         (Command::TellDepartures, 29),
     ] {
-        assert_eq!(command.encode()[0], place, "{command:?}");
+        assert_eq!(command.encode()[0], fixture, "{command:?}");
     }
 }

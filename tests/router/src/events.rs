@@ -4,7 +4,7 @@ mod causes;
 mod gaps;
 mod webhooks;
 
-use super::rooms::{Place, ROOM, client, full, session};
+use super::rooms::{Fixture, ROOM, client, full, session};
 use super::*;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::{self, Application};
@@ -109,52 +109,52 @@ fn feed(harness: &Harness) -> &Feed {
 }
 
 /// Four users with archives, of whom Ann and Bob are available. The clock stands still.
-fn chat(types: &str) -> (Place, Shop) {
-    let mut place = Place::new();
-    let shop = Shop::new(&mut place.harness, types);
+fn chat(types: &str) -> (Fixture, Shop) {
+    let mut fixture = Fixture::new();
+    let shop = Shop::new(&mut fixture.harness, types);
 
     let settings = archive::Settings {
         is_on: true,
         ..archive::Settings::default()
     };
-    place
+    fixture
         .harness
         .propose(1, &archive::Command::Set(settings).into());
     for user in ["ann", "bob"] {
-        place.say(user, "presence", ">");
+        fixture.say(user, "presence", ">");
     }
 
-    place.harness.wait(1);
-    (place, shop)
+    fixture.harness.wait(1);
+    (fixture, shop)
 }
 
 /// Ann writes to an address, or to the user of this name.
-fn write(place: &mut Place, to: &str, body: &str) {
+fn write(fixture: &mut Fixture, to: &str, body: &str) {
     let domain = if to.contains('@') {
         ""
     } else {
         "@example.test"
     };
     let rest = format!("to='{to}{domain}' type='chat' id='{body}'><body>{body}</body>");
-    place.say("ann", "message", &rest);
+    fixture.say("ann", "message", &rest);
 }
 
 /// The stream of a user's first client is closed or lost.
-fn disconnect(place: &mut Place, user: &str, is_closed: bool) {
-    let stream = place.harness.session(session(user)).stream;
-    place.harness.detach(2, session(user), stream, is_closed);
+fn disconnect(fixture: &mut Fixture, user: &str, is_closed: bool) {
+    let stream = fixture.harness.session(session(user)).stream;
+    fixture.harness.detach(2, session(user), stream, is_closed);
 }
 
 #[test]
 fn a_cluster_without_applications_has_no_state_timer_or_record_for_events() {
-    let mut place = Place::with_room(&["ann"]);
-    place.harness.start_store();
+    let mut fixture = Fixture::with_room(&["ann"]);
+    fixture.harness.start_store();
 
-    place.enter("bob");
-    write(&mut place, &full("bob"), "hi");
-    disconnect(&mut place, "bob", true);
+    fixture.enter("bob");
+    write(&mut fixture, &full("bob"), "hi");
+    disconnect(&mut fixture, "bob", true);
 
-    let router = &place.harness.router;
+    let router = &fixture.harness.router;
     let state = testing::module_summary(router, "events");
     assert_eq!((state.checksum, store::journal(router).last()), (0, 0));
     assert_eq!(state.deadline, None);
@@ -162,7 +162,7 @@ fn a_cluster_without_applications_has_no_state_timer_or_record_for_events() {
 
 #[test]
 fn only_eight_applications_have_events() {
-    let mut harness = Place::new().harness;
+    let mut harness = Fixture::new().harness;
     for number in 0..9 {
         subscribe(&mut harness, &number.to_string(), "*", &[]);
     }

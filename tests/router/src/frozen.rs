@@ -136,7 +136,7 @@ fn the_commands_of_merged_modules_keep_their_names_and_their_level() {
         assert_eq!(command.summary(), (name, None));
 
         for (level, expected) in [(5, Err(ConfigureError::LevelTooLow)), (6, Ok(()))] {
-            let mut harness = rooms::Place::new().at_level(Level(level)).harness;
+            let mut harness = rooms::Fixture::new().at_level(Level(level)).harness;
             harness.events.clear();
             harness.propose(1, &command);
             let [ApplyEvent::Configured { result, .. }] = harness.events[..] else {

@@ -5,7 +5,7 @@ mod members;
 mod personal;
 
 use super::accounts::jid;
-use super::rooms::{Place, ROOM, session};
+use super::rooms::{Fixture, ROOM, session};
 use super::shared_roster::set;
 use super::*;
 use xmpp_core::modules::groups::{self, Change};
@@ -16,30 +16,33 @@ const GIVEN: &str =
     "<conference jid='hall@conference.example.test' name='Hall' autojoin='true'></conference>";
 
 /// Ann is in a group that has a room.
-pub(super) fn use_groups(place: &mut Place) {
+pub(super) fn use_groups(fixture: &mut Fixture) {
     let change = RoomChange {
         expected: None,
         settings: private(),
         affiliations: Vec::new(),
     };
     let room = "club".to_owned();
-    run(place, muc::Command::Put { room, change });
+    run(fixture, muc::Command::Put { room, change });
 
-    let add_rooms = Vec::from_iter(place.harness.router.room_jid("club"));
+    let add_rooms = Vec::from_iter(fixture.harness.router.room_jid("club"));
     run(
-        place,
+        fixture,
         groups::Command::Put(Change {
             add_rooms,
             ..group("sales")
         }),
     );
-    run(place, set("ann", &["sales"]));
+    run(fixture, set("ann", &["sales"]));
 }
 
-fn attempt<'a>(place: &mut Place, command: impl Into<Command<'a>>) -> Result<(), ConfigureError> {
-    place.harness.take_events();
-    place.harness.propose(1, &command.into());
-    let decided = place
+fn attempt<'a>(
+    fixture: &mut Fixture,
+    command: impl Into<Command<'a>>,
+) -> Result<(), ConfigureError> {
+    fixture.harness.take_events();
+    fixture.harness.propose(1, &command.into());
+    let decided = fixture
         .harness
         .take_events()
         .into_iter()
@@ -48,21 +51,21 @@ fn attempt<'a>(place: &mut Place, command: impl Into<Command<'a>>) -> Result<(),
             _ => None,
         });
 
-    let router = &place.harness.router;
+    let router = &fixture.harness.router;
     assert!(restored(&snapshot(router)).expect("whole") == *router);
     decided.expect("a decision")
 }
 
-fn run<'a>(place: &mut Place, command: impl Into<Command<'a>>) {
-    attempt(place, command).expect("done");
+fn run<'a>(fixture: &mut Fixture, command: impl Into<Command<'a>>) {
+    attempt(fixture, command).expect("done");
 }
 
 /// Works off the backlog, and returns the number of ticks.
-fn settle(place: &mut Place) -> usize {
+fn settle(fixture: &mut Fixture) -> usize {
     let mut ticks = 0;
-    while !groups::is_settled(&place.harness.router) {
-        assert_eq!(place.harness.router.deadline(), Some(0));
-        place.harness.propose(1, &Command::Tick);
+    while !groups::is_settled(&fixture.harness.router) {
+        assert_eq!(fixture.harness.router.deadline(), Some(0));
+        fixture.harness.propose(1, &Command::Tick);
         ticks += 1;
     }
     ticks
@@ -105,9 +108,13 @@ fn remove(name: &str) -> groups::Command {
     }
 }
 
-fn room_change(place: &Place, settings: RoomSettings, users: &[(&str, Affiliation)]) -> RoomChange {
+fn room_change(
+    fixture: &Fixture,
+    settings: RoomSettings,
+    users: &[(&str, Affiliation)],
+) -> RoomChange {
     RoomChange {
-        expected: place
+        expected: fixture
             .harness
             .router
             .room("hall")
@@ -120,23 +127,23 @@ fn room_change(place: &Place, settings: RoomSettings, users: &[(&str, Affiliatio
     }
 }
 
-fn put_hall(place: &mut Place, settings: RoomSettings, users: &[(&str, Affiliation)]) {
-    let (room, change) = ("hall".to_owned(), room_change(place, settings, users));
-    run(place, muc::Command::Put { room, change });
+fn put_hall(fixture: &mut Fixture, settings: RoomSettings, users: &[(&str, Affiliation)]) {
+    let (room, change) = ("hall".to_owned(), room_change(fixture, settings, users));
+    run(fixture, muc::Command::Put { room, change });
 }
 
-fn enable_pep(place: &mut Place) {
-    place.harness.start_store();
-    run(place, pep::Command::Enable(true));
+fn enable_pep(fixture: &mut Fixture) {
+    fixture.harness.start_store();
+    run(fixture, pep::Command::Enable(true));
 }
 
 /// Ann owns a private room, which the empty group `sales` has.
-fn office() -> Place {
-    let mut place = Place::new();
-    enable_pep(&mut place);
-    put_hall(&mut place, private(), &[("ann", Affiliation::Owner)]);
-    run(&mut place, link("sales"));
-    place
+fn office() -> Fixture {
+    let mut fixture = Fixture::new();
+    enable_pep(&mut fixture);
+    put_hall(&mut fixture, private(), &[("ann", Affiliation::Owner)]);
+    run(&mut fixture, link("sales"));
+    fixture
 }
 
 fn storage(content: &str) -> String {
@@ -145,8 +152,8 @@ fn storage(content: &str) -> String {
     )
 }
 
-fn bookmarks(place: &mut Place, user: &str) -> String {
-    let answer = place.answer(user, "get", jid(user).as_str(), &storage(""));
+fn bookmarks(fixture: &mut Fixture, user: &str) -> String {
+    let answer = fixture.answer(user, "get", jid(user).as_str(), &storage(""));
     let result = xmpp_core::stanza::RoutedStanza::made(Kind::Iq, &[], &answer);
     let list = result
         .children()
@@ -156,15 +163,15 @@ fn bookmarks(place: &mut Place, user: &str) -> String {
     list.children().map(|it| it.whole).collect()
 }
 
-fn store(place: &mut Place, user: &str, content: &str) {
+fn store(fixture: &mut Fixture, user: &str, content: &str) {
     assert_eq!(
-        place.answer(user, "set", jid(user).as_str(), &storage(content)),
+        fixture.answer(user, "set", jid(user).as_str(), &storage(content)),
         ""
     );
 }
 
-fn affiliation(place: &Place, user: &str) -> Affiliation {
-    place
+fn affiliation(fixture: &Fixture, user: &str) -> Affiliation {
+    fixture
         .room()
         .affiliations
         .get(jid(user).as_str())
@@ -173,15 +180,15 @@ fn affiliation(place: &Place, user: &str) -> Affiliation {
 }
 
 #[track_caller]
-fn check(place: &mut Place, user: &str, wanted: Affiliation, list: &str) {
+fn check(fixture: &mut Fixture, user: &str, wanted: Affiliation, list: &str) {
     assert_eq!(
-        (affiliation(place, user), &*bookmarks(place, user)),
+        (affiliation(fixture, user), &*bookmarks(fixture, user)),
         (wanted, list)
     );
 }
 
-fn queue(place: &Place, user: &str) -> String {
-    place
+fn queue(fixture: &Fixture, user: &str) -> String {
+    fixture
         .harness
         .session(session(user))
         .queue
@@ -190,7 +197,7 @@ fn queue(place: &Place, user: &str) -> String {
         .collect()
 }
 
-fn pubsub(place: &mut Place, user: &str, kind: &str, action: &str) -> String {
+fn pubsub(fixture: &mut Fixture, user: &str, kind: &str, action: &str) -> String {
     let request = format!("<pubsub xmlns='http://jabber.org/protocol/pubsub'>{action}</pubsub>");
-    place.answer(user, kind, jid(user).as_str(), &request)
+    fixture.answer(user, kind, jid(user).as_str(), &request)
 }

@@ -4,7 +4,7 @@ mod handover;
 mod revoked_devices;
 
 use super::any_domain::Clients;
-use super::rooms::Place;
+use super::rooms::Fixture;
 use super::*;
 use xmpp_core::modules::accounts::{self, DisabledBy};
 use xmpp_core::modules::invitations::{self, Command as Invite, Kind as Permits, TokenHash};
@@ -16,9 +16,9 @@ const EVE: &str = "eve@example.test";
 const OTHER: &str = "other.test";
 
 /// Ann may invite new users, and has a pending reset.
-pub(super) fn use_invitations(place: &mut Place) {
+pub(super) fn use_invitations(fixture: &mut Fixture) {
     for command in [create("t", ANN, true), inviters(&[ANN])] {
-        place.harness.propose(1, &command);
+        fixture.harness.propose(1, &command);
     }
 }
 

@@ -1,6 +1,6 @@
 //! What must hold for every module, and the modules that need no file of tests of their own.
 
-use super::rooms::{Place, full, session};
+use super::rooms::{Fixture, full, session};
 use super::*;
 use xmpp_core::modules::accounts::local_accounts::Mark;
 use xmpp_core::modules::contact_addresses::{self, Addresses};
@@ -14,16 +14,16 @@ const ANN: &str = "ann@example.test";
 const LAST: &str = "<query xmlns='jabber:iq:last'/>";
 
 /// Ann has used every feature that stores something, and Bob may see her presence.
-fn used() -> Place {
-    let mut place = Place::with_room(&["ann", "bob"]);
-    place.send(
+fn used() -> Fixture {
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
+    fixture.send(
         "bob",
         &format!(
             "<presence from='{}' to='{ANN}' type='subscribe'/>",
             full("bob")
         ),
     );
-    place.say(
+    fixture.say(
         "ann",
         "presence",
         "to='bob@example.test' type='subscribed'>",
@@ -33,9 +33,9 @@ fn used() -> Place {
         "type='unavailable'><status>tea &amp; cake</status>",
         ">",
     ] {
-        place.say("ann", "presence", rest);
+        fixture.say("ann", "presence", rest);
     }
-    place.enter("ann");
+    fixture.enter("ann");
     for (kind, payload) in [
         ("get", "<query xmlns='jabber:iq:roster'/>"),
         ("get", "<blocklist xmlns='urn:xmpp:blocking'/>"),
@@ -49,63 +49,63 @@ fn used() -> Place {
             "<query xmlns='jabber:iq:private'><notes xmlns='urn:notes'/></query>",
         ),
     ] {
-        place.ask("ann", kind, ANN, payload);
+        fixture.ask("ann", kind, ANN, payload);
     }
-    place.harness.propose(1, &ExpectedUsers(Some(9)).into());
-    sleep::use_sleep(&mut place.harness);
-    use_destroyed_room(&mut place);
-    use_abuse(&mut place);
+    fixture.harness.propose(1, &ExpectedUsers(Some(9)).into());
+    sleep::use_sleep(&mut fixture.harness);
+    use_destroyed_room(&mut fixture);
+    use_abuse(&mut fixture);
     let gateway = xmpp_core::modules::gateways::Command::Set(format!("b.{DOMAIN}"), true);
-    place.harness.propose(1, &gateway.into());
-    place.harness.propose(
+    fixture.harness.propose(1, &gateway.into());
+    fixture.harness.propose(
         1,
         &xmpp_core::modules::web_client::Command::Enable(true).into(),
     );
-    known_devices::log_in(&mut place, 7, None, 1);
-    use_chat(&mut place);
-    use_stored_offline_messages(&mut place);
+    known_devices::log_in(&mut fixture, 7, None, 1);
+    use_chat(&mut fixture);
+    use_stored_offline_messages(&mut fixture);
     let retract = "<retract xmlns='urn:xmpp:message-retract:1' id='m'/>";
-    place.say("bob", "message", &format!("to='nobody@{DOMAIN}'>{retract}"));
-    pep::use_pep(&mut place);
-    groups::use_groups(&mut place);
-    remote_contacts::use_remote_contacts(&mut place);
-    set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
+    fixture.say("bob", "message", &format!("to='nobody@{DOMAIN}'>{retract}"));
+    pep::use_pep(&mut fixture);
+    groups::use_groups(&mut fixture);
+    remote_contacts::use_remote_contacts(&mut fixture);
+    set_contacts(&mut fixture, "admin", &["xmpp:admin@example.test"]);
     let site = xmpp_core::modules::jitsi::Site {
         domain: DOMAIN.to_owned(),
         conferences: rooms::ROOMS.to_owned(),
         ..Default::default()
     };
-    place.harness.propose(
+    fixture.harness.propose(
         1,
         &xmpp_core::modules::jitsi::Command::Set(Some(site.into())).into(),
     );
-    place.enter("ann");
-    use_jitsi_rules(&mut place);
-    upload::use_upload(&mut place);
-    use_moving_in(&mut place);
-    incarnations::use_administration(&mut place);
-    invitations::use_invitations(&mut place);
+    fixture.enter("ann");
+    use_jitsi_rules(&mut fixture);
+    upload::use_upload(&mut fixture);
+    use_moving_in(&mut fixture);
+    incarnations::use_administration(&mut fixture);
+    invitations::use_invitations(&mut fixture);
     let block = xmpp_core::modules::federation::Change::Block("spam.test".to_owned(), true);
-    place.harness.change_federation(vec![block]);
-    place.post(&sending::author("ann"), "nobody@example.test", "tea");
+    fixture.harness.change_federation(vec![block]);
+    fixture.post(&sending::author("ann"), "nobody@example.test", "tea");
     let dan = erasure::Target::User(accounts::jid("dan"));
     let schedule = erasure::Command::Schedule(dan, 1 << 40);
-    place.harness.propose(1, &schedule.into());
+    fixture.harness.propose(1, &schedule.into());
     // The events of a removal or a rename must name the user, so this application asks for none.
-    events::subscribe(&mut place.harness, "events", "message.*", &[]);
+    events::subscribe(&mut fixture.harness, "events", "message.*", &[]);
     let trim = xmpp_core::modules::store::Command::Trim(u64::MAX);
-    place.harness.propose(1, &trim.into());
+    fixture.harness.propose(1, &trim.into());
     // The last of these joins waits.
     for number in 0..5 {
         let join = format!("<x xmlns='{}'/>", ns::MUC);
-        place.presence("ann", &format!("r{number}@rooms.remote.test/a"), &join);
+        fixture.presence("ann", &format!("r{number}@rooms.remote.test/a"), &join);
     }
-    place.forget();
-    place
+    fixture.forget();
+    fixture
 }
 
 /// Jitsi has a rule, and Ann's session has a claim.
-fn use_jitsi_rules(place: &mut Place) {
+fn use_jitsi_rules(fixture: &mut Fixture) {
     use xmpp_core::modules::jitsi::rules::{Command, Rules};
     let rules = Rules {
         token_lobby_bypass: true,
@@ -113,19 +113,19 @@ fn use_jitsi_rules(place: &mut Place) {
     };
     let claims = Command::Claims {
         session: id(session("ann")),
-        stream: place.harness.session(session("ann")).stream,
+        stream: fixture.harness.session(session("ann")).stream,
         claims: ConferenceClaims {
             bypasses_lobby: true,
             ..ConferenceClaims::default()
         },
     };
     for command in [Command::Set(rules), claims] {
-        place.harness.propose(1, &command.into());
+        fixture.harness.propose(1, &command.into());
     }
 }
 
 /// A persistent room was destroyed.
-fn use_destroyed_room(place: &mut Place) {
+fn use_destroyed_room(fixture: &mut Fixture) {
     let change = RoomChange {
         expected: None,
         settings: RoomSettings {
@@ -137,46 +137,46 @@ fn use_destroyed_room(place: &mut Place) {
     let room = "ruin".to_owned();
     let put = xmpp_core::modules::muc::Command::Put { room, change };
     for command in [put.into(), Command::DestroyRoom { room: "ruin" }] {
-        place.harness.propose(1, &command);
+        fixture.harness.propose(1, &command);
     }
 }
 
 /// Ann and a removed user have offline messages in the store.
-fn use_stored_offline_messages(place: &mut Place) {
+fn use_stored_offline_messages(fixture: &mut Fixture) {
     let put = Command::PutUser {
         name: "zoe",
         expected: 0,
         sealed: b"sealed",
         most: 9,
     };
-    place.harness.propose(1, &put);
-    place.say("ann", "presence", "><priority>-1</priority>");
+    fixture.harness.propose(1, &put);
+    fixture.say("ann", "presence", "><priority>-1</priority>");
     for to in [ANN, "zoe@example.test"] {
-        place.say("bob", "message", &format!("to='{to}'><body>b</body>"));
+        fixture.say("bob", "message", &format!("to='{to}'><body>b</body>"));
     }
-    place.harness.index += 1000;
-    place.harness.twins = None;
-    place.harness.propose(1, &Command::Tick);
-    place
+    fixture.harness.index += 1000;
+    fixture.harness.twins = None;
+    fixture.harness.propose(1, &Command::Tick);
+    fixture
         .harness
         .propose(1, &Command::RemoveUser { name: "zoe" });
 }
 
 /// Ann's session has a former password, and an offline message was deleted.
-fn use_abuse(place: &mut Place) {
-    place.say("ann", "message", "to='dan@example.test'><body>b</body>");
+fn use_abuse(fixture: &mut Fixture) {
+    fixture.say("ann", "message", "to='dan@example.test'><body>b</body>");
     let delete = abuse::Command::Delete {
         owner: accounts::jid("dan"),
         object: abuse::Object::OfflineMessages(None),
         expected: 0,
     };
-    place.harness.propose(1, &delete.into());
-    super::password::replace(place, "ann");
+    fixture.harness.propose(1, &delete.into());
+    super::password::replace(fixture, "ann");
 }
 
 /// Ann has an archive with preferences and a registration for push, and waits for a lookup.
-fn use_chat(place: &mut Place) {
-    place.harness.start_store();
+fn use_chat(fixture: &mut Fixture) {
+    fixture.harness.start_store();
     let settings = archive::Settings {
         is_on: true,
         days: None,
@@ -187,7 +187,7 @@ fn use_chat(place: &mut Place) {
         push::Command::Enable(true).into(),
         password::Command::Enable(true).into(),
     ] {
-        place.harness.propose(1, &command);
+        fixture.harness.propose(1, &command);
     }
     let query = format!(
         "<query xmlns='urn:xmpp:mam:2' queryid='{}'/>",
@@ -198,13 +198,13 @@ fn use_chat(place: &mut Place) {
         "<enable xmlns='urn:xmpp:push:0' jid='a.example.test'/>",
         &query,
     ] {
-        place.ask("ann", "set", ANN, payload);
+        fixture.ask("ann", "set", ANN, payload);
     }
 }
 
 /// Ann belongs to a directory, shares a group with Bob, and has an imported message. Another user
 /// and a room are imported.
-fn use_moving_in(place: &mut Place) {
+fn use_moving_in(fixture: &mut Fixture) {
     let (jid, tag) = (
         accounts::jid,
         "<message from='bob@example.test' to='ann@example.test'>",
@@ -234,7 +234,7 @@ fn use_moving_in(place: &mut Place) {
     };
 
     // The command that links an account would end Ann's session.
-    testing::set_subject(&mut place.harness.router, "ann", "s");
+    testing::set_subject(&mut fixture.harness.router, "ann", "s");
 
     for command in [
         merge(jid("ann"), origins::List::Blocked(Vec::new())),
@@ -248,27 +248,27 @@ fn use_moving_in(place: &mut Place) {
         transfer::Command::Archive(room, transfer::Progress::default(), messages).into(),
         Command::Tick,
     ] {
-        place.harness.propose(1, &command);
+        fixture.harness.propose(1, &command);
     }
 }
 
-fn set_contacts(place: &mut Place, purpose: &str, uris: &[&str]) {
+fn set_contacts(fixture: &mut Fixture, purpose: &str, uris: &[&str]) {
     let uris = uris.iter().map(|it| (*it).to_owned()).collect();
     let command = contact_addresses::Command::Set(Addresses([(purpose.to_owned(), uris)].into()));
-    place.harness.propose(1, &command.into());
+    fixture.harness.propose(1, &command.into());
 }
 
 /// A module with state fails here until [`used`] gives it some.
 #[test]
 fn every_module_survives_a_snapshot_counts_its_size_and_forgets_a_removed_user() {
-    let mut place = used();
-    let before = place.harness.router.clone();
-    place
+    let mut fixture = used();
+    let before = fixture.harness.router.clone();
+    fixture
         .harness
         .propose(1, &Command::RemoveUser { name: "ann" });
     testing::check_snapshot_size_and_removal(
         &before,
-        &place.harness.router,
+        &fixture.harness.router,
         ANN,
         id(session("ann")),
     );
@@ -278,23 +278,26 @@ fn every_module_survives_a_snapshot_counts_its_size_and_forgets_a_removed_user()
 /// `Event::Renamed`.
 #[test]
 fn no_module_keeps_the_old_jid_of_a_renamed_user_or_loses_its_state() {
-    let mut place = used();
-    renames::rename(&mut place, "ann", "annabel");
-    testing::check_rename(&place.harness.router, ANN, "annabel");
+    let mut fixture = used();
+    renames::rename(&mut fixture, "ann", "annabel");
+    testing::check_rename(&fixture.harness.router, ANN, "annabel");
 }
 
 #[test]
 fn no_module_acts_or_is_announced_below_its_level() {
-    let mut place = Place::new().at_level(Level::CONFORMANCE);
-    place.say("ann", "presence", ">");
-    place.say("ann", "presence", "type='unavailable'>");
-    set_contacts(&mut place, "admin", &["xmpp:admin@example.test"]);
+    let mut fixture = Fixture::new().at_level(Level::CONFORMANCE);
+    fixture.say("ann", "presence", ">");
+    fixture.say("ann", "presence", "type='unavailable'>");
+    set_contacts(&mut fixture, "admin", &["xmpp:admin@example.test"]);
     assert_eq!(
-        restored(&snapshot(&place.harness.router)).expect("whole"),
-        place.harness.router
+        restored(&snapshot(&fixture.harness.router)).expect("whole"),
+        fixture.harness.router
     );
-    assert_eq!(place.answer("ann", "get", ANN, LAST), "service-unavailable");
-    let info = place.answer(
+    assert_eq!(
+        fixture.answer("ann", "get", ANN, LAST),
+        "service-unavailable"
+    );
+    let info = fixture.answer(
         "ann",
         "get",
         DOMAIN,
@@ -313,32 +316,32 @@ fn no_module_acts_or_is_announced_below_its_level() {
 
 #[test]
 fn a_full_budget_stops_only_its_module_until_it_is_raised() {
-    let mut place = used();
-    let limit = |place: &mut Place, module: &str, bytes| {
+    let mut fixture = used();
+    let limit = |fixture: &mut Fixture, module: &str, bytes| {
         let budgets = vec![(module.to_owned(), bytes)];
         let change = LimitChange {
             budgets,
             ..LimitChange::default()
         };
-        place
+        fixture
             .harness
             .propose(1, &Command::SetLimits(Box::new(change)));
     };
-    let add = |place: &mut Place| {
+    let add = |fixture: &mut Fixture| {
         let item = "<query xmlns='jabber:iq:roster'><item jid='dan@example.test'/></query>";
-        place.answer("ann", "set", ANN, item)
+        fixture.answer("ann", "set", ANN, item)
     };
-    let digest = place.harness.router.configuration_digest();
-    limit(&mut place, "roster", Some(1));
-    assert_ne!(place.harness.router.configuration_digest(), digest);
-    place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
-    assert_eq!(add(&mut place), "resource-constraint");
+    let digest = fixture.harness.router.configuration_digest();
+    limit(&mut fixture, "roster", Some(1));
+    assert_ne!(fixture.harness.router.configuration_digest(), digest);
+    fixture.harness.router = restored(&snapshot(&fixture.harness.router)).expect("whole");
+    assert_eq!(add(&mut fixture), "resource-constraint");
     let block = "<block xmlns='urn:xmpp:blocking'><item jid='more.test'/></block>";
-    assert_eq!(place.answer("ann", "set", ANN, block), "");
-    limit(&mut place, "roster", None);
-    assert_eq!(add(&mut place), "");
-    limit(&mut place, "nothing", Some(1));
-    assert_eq!(place.harness.router.configuration_digest(), digest);
+    assert_eq!(fixture.answer("ann", "set", ANN, block), "");
+    limit(&mut fixture, "roster", None);
+    assert_eq!(add(&mut fixture), "");
+    limit(&mut fixture, "nothing", Some(1));
+    assert_eq!(fixture.harness.router.configuration_digest(), digest);
 }
 
 #[test]
@@ -347,34 +350,34 @@ fn a_raised_limit_holds_for_queues_that_are_full() {
         queue_stanzas: 2,
         ..Limits::default()
     };
-    let mut place = Place::with_limits(limits);
-    let send = |place: &mut Place, from| {
-        place.say(
+    let mut fixture = Fixture::with_limits(limits);
+    let send = |fixture: &mut Fixture, from| {
+        fixture.say(
             from,
             "message",
             &format!("to='{}' id='m'><body>b</body>", full("bob")),
         );
-        place.harness.waiting(session("bob")).len()
+        fixture.harness.waiting(session("bob")).len()
     };
     assert_eq!(
-        ["ann", "ann", "cat"].map(|from| send(&mut place, from)),
+        ["ann", "ann", "cat"].map(|from| send(&mut fixture, from)),
         [1, 2, 2]
     );
     let change = LimitChange {
         queue_stanzas: Some(3),
         ..LimitChange::default()
     };
-    place
+    fixture
         .harness
         .propose(1, &Command::SetLimits(Box::new(change)));
-    assert_eq!(["cat", "dan"].map(|from| send(&mut place, from)), [3, 3]);
+    assert_eq!(["cat", "dan"].map(|from| send(&mut fixture, from)), [3, 3]);
 }
 
 #[test]
 fn xep_0202_the_time_is_that_of_the_log() {
-    let mut place = Place::new();
-    place.harness.index = 86_401;
-    let time = place.answer("ann", "get", DOMAIN, "<time xmlns='urn:xmpp:time'/>");
+    let mut fixture = Fixture::new();
+    fixture.harness.index = 86_401;
+    let time = fixture.answer("ann", "get", DOMAIN, "<time xmlns='urn:xmpp:time'/>");
     assert_eq!(
         time,
         "<time xmlns='urn:xmpp:time'><tzo>+00:00</tzo><utc>1970-01-02T00:00:01.000Z</utc></time>"
@@ -383,69 +386,78 @@ fn xep_0202_the_time_is_that_of_the_log() {
 
 #[test]
 fn xep_0157_addresses_are_in_service_discovery_and_change_the_capabilities() {
-    let mut place = Place::new();
-    let info = |place: &mut Place| {
-        place.answer(
+    let mut fixture = Fixture::new();
+    let info = |fixture: &mut Fixture| {
+        fixture.answer(
             "ann",
             "get",
             DOMAIN,
             &format!("<query xmlns='{}'/>", ns::DISCO_INFO),
         )
     };
-    let without = (info(&mut place), place.harness.router.capabilities(DOMAIN));
+    let without = (
+        info(&mut fixture),
+        fixture.harness.router.capabilities(DOMAIN),
+    );
     set_contacts(
-        &mut place,
+        &mut fixture,
         "abuse",
         &["https://example.test/?a&b", "mailto:abuse@example.test"],
     );
     let field = "<field var='abuse-addresses' type='list-multi'><value>https://example.test/?a&amp;b</value><value>mailto:";
-    assert!(info(&mut place).contains(field));
-    assert_ne!(place.harness.router.capabilities(DOMAIN), without.1);
-    set_contacts(&mut place, "abuse", &[]);
+    assert!(info(&mut fixture).contains(field));
+    assert_ne!(fixture.harness.router.capabilities(DOMAIN), without.1);
+    set_contacts(&mut fixture, "abuse", &[]);
     assert_eq!(
-        (info(&mut place), place.harness.router.capabilities(DOMAIN)),
+        (
+            info(&mut fixture),
+            fixture.harness.router.capabilities(DOMAIN)
+        ),
         without
     );
 }
 
 #[test]
 fn xep_0012_only_those_who_may_see_the_presence_learn_the_last_activity() {
-    let mut place = used();
+    let mut fixture = used();
     assert_eq!(
-        place.answer("bob", "get", ANN, LAST),
+        fixture.answer("bob", "get", ANN, LAST),
         "<query xmlns='jabber:iq:last' seconds='0'/>"
     );
     let status = format!(
         "type='unavailable'><status>&lt;{}</status>",
         "ä".repeat(200)
     );
-    place.say("ann", "presence", &status);
+    fixture.say("ann", "presence", &status);
     // A client that is not available does not leave again.
-    place.say("ann", "presence", "type='unavailable'>");
-    place.harness.index += 98;
+    fixture.say("ann", "presence", "type='unavailable'>");
+    fixture.harness.index += 98;
     let expected = format!(
         "<query xmlns='jabber:iq:last' seconds='100'>&lt;{}</query>",
         "ä".repeat(127)
     );
-    assert_eq!(place.answer("bob", "get", ANN, LAST), expected);
+    assert_eq!(fixture.answer("bob", "get", ANN, LAST), expected);
     for to in [ANN, &full("ann"), "nobody@example.test"] {
-        assert_eq!(place.answer("cat", "get", to, LAST), "forbidden", "{to}");
+        assert_eq!(fixture.answer("cat", "get", to, LAST), "forbidden", "{to}");
     }
     assert_eq!(
-        place.answer("cat", "get", "cat@example.test", LAST),
+        fixture.answer("cat", "get", "cat@example.test", LAST),
         "item-not-found"
     );
-    place.heard("ann");
-    let asked = place.ask("bob", "get", &full("ann"), LAST);
-    assert_eq!(place.harness.waiting(session("ann")), [asked]);
+    fixture.heard("ann");
+    let asked = fixture.ask("bob", "get", &full("ann"), LAST);
+    assert_eq!(fixture.harness.waiting(session("ann")), [asked]);
 }
 
 #[test]
 fn no_limit_can_be_lowered_below_what_waits() {
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     let message = format!("to='{}'><body>b</body>", full("bob"));
-    (0..3).for_each(|_| place.say("ann", "message", &message));
-    let (waits, none) = (place.harness.router.queued_bytes(), LimitChange::default());
+    (0..3).for_each(|_| fixture.say("ann", "message", &message));
+    let (waits, none) = (
+        fixture.harness.router.queued_bytes(),
+        LimitChange::default(),
+    );
     for (less, changes) in [(1, false), (0, true)] {
         for change in [
             LimitChange {
@@ -461,12 +473,12 @@ fn no_limit_can_be_lowered_below_what_waits() {
                 ..none.clone()
             },
         ] {
-            let before = place.harness.router.limits();
-            place
+            let before = fixture.harness.router.limits();
+            fixture
                 .harness
                 .propose(1, &Command::SetLimits(Box::new(change.clone())));
             assert_eq!(
-                place.harness.router.limits() != before,
+                fixture.harness.router.limits() != before,
                 changes,
                 "{change:?}"
             );
@@ -476,16 +488,17 @@ fn no_limit_can_be_lowered_below_what_waits() {
 
 #[test]
 fn xep_0012_a_client_that_was_cut_off_was_last_active_then() {
-    let mut place = used();
-    place
+    let mut fixture = used();
+    fixture
         .harness
-        .detach(2, session("ann"), place.streams[0], false);
-    place.harness.index += 28;
-    place
-        .harness
-        .expire(session("ann"), place.harness.session(session("ann")).epoch);
+        .detach(2, session("ann"), fixture.streams[0], false);
+    fixture.harness.index += 28;
+    fixture.harness.expire(
+        session("ann"),
+        fixture.harness.session(session("ann")).epoch,
+    );
     assert!(
-        place
+        fixture
             .answer("bob", "get", ANN, LAST)
             .contains("seconds='30'")
     );

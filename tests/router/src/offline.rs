@@ -5,7 +5,7 @@ mod gaps;
 
 use std::ops::Range;
 
-use super::rooms::{Place, client, full, session};
+use super::rooms::{Fixture, client, full, session};
 use super::*;
 use xmpp_core::modules::abuse::{self, Object};
 use xmpp_core::modules::store::{self, Model};
@@ -15,16 +15,16 @@ use xmpp_core::modules::{archive, offline, offload};
 const DAN: &str = "dan@example.test";
 
 /// Four users, of whom none is available, and a store.
-struct Post(Place, Model);
+struct Post(Fixture, Model);
 
 impl Post {
     fn new() -> Self {
-        Self::of(Place::new())
+        Self::of(Fixture::new())
     }
 
-    fn of(mut place: Place) -> Self {
-        place.harness.start_store();
-        Self(place, Model::default())
+    fn of(mut fixture: Fixture) -> Self {
+        fixture.harness.start_store();
+        Self(fixture, Model::default())
     }
 
     fn router(&self) -> &Router {
@@ -156,8 +156,8 @@ fn a_held_message_and_its_carbon_reach_different_clients_after_the_best_resource
 
 #[test]
 fn without_a_store_or_below_level_6_messages_stay_in_memory() {
-    let below = Post::of(Place::new().at_level(Level(5)));
-    for mut post in [below, Post(Place::new(), Model::default())] {
+    let below = Post::of(Fixture::new().at_level(Level(5)));
+    for mut post in [below, Post(Fixture::new(), Model::default())] {
         post.write("ann", DAN, 0..3);
         assert_eq!(post.router().deadline(), None);
         post.0.harness.propose(1, &Command::Tick);
@@ -175,7 +175,7 @@ fn without_a_store_or_below_level_6_messages_stay_in_memory() {
 
 #[test]
 fn a_migration_continues_from_a_snapshot() {
-    let mut post = Post::of(Place::new().at_level(Level(5)));
+    let mut post = Post::of(Fixture::new().at_level(Level(5)));
     post.0.harness.wait(0);
     for number in 0..300 {
         let put = Command::PutUser {
@@ -227,7 +227,7 @@ fn messages_outlast_a_store_that_does_not_answer() {
 
 #[test]
 fn unconfirmed_messages_return_to_the_store_in_front_of_the_others() {
-    let mut post = Post::of(Place::with_limits(Limits {
+    let mut post = Post::of(Fixture::with_limits(Limits {
         queue_stanzas: 700,
         ..Limits::default()
     }));
@@ -276,7 +276,7 @@ fn a_client_that_only_binds_gets_the_messages_for_its_address() {
 
 #[test]
 fn stored_messages_count_for_the_limits_of_their_queue_only() {
-    let mut post = Post::of(Place::with_limits(Limits {
+    let mut post = Post::of(Fixture::with_limits(Limits {
         queue_stanzas: 8,
         ..Limits::default()
     }));

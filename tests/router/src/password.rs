@@ -1,6 +1,6 @@
 //! Users change their passwords.
 
-use super::rooms::{Place, client, full, session};
+use super::rooms::{Fixture, client, full, session};
 use super::*;
 use xmpp_core::modules::password;
 
@@ -8,22 +8,27 @@ fn request(content: &str) -> String {
     format!("<query xmlns='{}'>{content}</query>", ns::REGISTER)
 }
 
-fn switched_on() -> Place {
-    let mut place = Place::new();
+fn switched_on() -> Fixture {
+    let mut fixture = Fixture::new();
     assert_eq!(
-        place.answer("ann", "get", DOMAIN, &request("")),
+        fixture.answer("ann", "get", DOMAIN, &request("")),
         "service-unavailable"
     );
-    place
+    fixture
         .harness
         .propose(1, &password::Command::Enable(true).into());
-    place
+    fixture
 }
 
 /// An administrator gives a user a password.
-pub(super) fn replace(place: &mut Place, name: &str) {
-    let expected = place.harness.router.user(name).expect("there").generation();
-    place.harness.propose(
+pub(super) fn replace(fixture: &mut Fixture, name: &str) {
+    let expected = fixture
+        .harness
+        .router
+        .user(name)
+        .expect("there")
+        .generation();
+    fixture.harness.propose(
         1,
         &Command::PutUser {
             name,
@@ -34,14 +39,14 @@ pub(super) fn replace(place: &mut Place, name: &str) {
     );
 }
 
-fn set(place: &mut Place, ticket: &str) -> Vec<u8> {
+fn set(fixture: &mut Fixture, ticket: &str) -> Vec<u8> {
     let command = password::Command::Set {
         session: id(session("ann")),
         ticket: ticket.to_owned(),
         sealed: b"new".to_vec(),
     };
-    place.harness.propose(2, &command.into());
-    place
+    fixture.harness.propose(2, &command.into());
+    fixture
         .harness
         .router
         .user("ann")
@@ -92,35 +97,35 @@ fn no_form_of_the_request_takes_the_password_into_the_log() {
 
 #[test]
 fn the_keys_of_the_ticket_replace_the_old_ones_and_end_the_other_sessions() {
-    let mut place = switched_on();
-    place.harness.propose(2, &client("ann", 11, "s"));
-    let asked = place.ask(
+    let mut fixture = switched_on();
+    fixture.harness.propose(2, &client("ann", 11, "s"));
+    let asked = fixture.ask(
         "ann",
         "set",
         DOMAIN,
         &request("<username>ann</username><password>1</password>"),
     );
-    place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
-    assert_eq!(set(&mut place, "2"), b"sealed");
-    assert_eq!(set(&mut place, "1"), b"new");
-    assert_eq!(place.harness.waiting(session("ann")), [asked]);
-    let ann = place.harness.router.user("ann").expect("there");
+    fixture.harness.router = restored(&snapshot(&fixture.harness.router)).expect("whole");
+    assert_eq!(set(&mut fixture, "2"), b"sealed");
+    assert_eq!(set(&mut fixture, "1"), b"new");
+    assert_eq!(fixture.harness.waiting(session("ann")), [asked]);
+    let ann = fixture.harness.router.user("ann").expect("there");
     assert_eq!((ann.generation(), ann.sessions.len()), (2, 1));
 }
 
 #[test]
 fn a_request_whose_node_has_failed_gets_an_error_and_changes_nothing() {
-    let mut place = switched_on();
-    place.ask("ann", "set", DOMAIN, &request("<password>1</password>"));
-    place.harness.index = place.harness.router.deadline().expect("a deadline") / 1000;
-    place.harness.propose(1, &Command::Tick);
-    assert_eq!(place.heard("ann"), ["room!resource-constraint"]);
-    assert_eq!(set(&mut place, "1"), b"sealed");
+    let mut fixture = switched_on();
+    fixture.ask("ann", "set", DOMAIN, &request("<password>1</password>"));
+    fixture.harness.index = fixture.harness.router.deadline().expect("a deadline") / 1000;
+    fixture.harness.propose(1, &Command::Tick);
+    assert_eq!(fixture.heard("ann"), ["room!resource-constraint"]);
+    assert_eq!(set(&mut fixture, "1"), b"sealed");
 }
 
 #[test]
 fn nobody_registers_or_removes_an_account() {
-    let mut place = switched_on();
+    let mut fixture = switched_on();
     for (content, condition) in [
         (
             "<username>bob</username><password>1</password>",
@@ -130,12 +135,12 @@ fn nobody_registers_or_removes_an_account() {
         ("<username>ann</username>", "bad-request"),
     ] {
         assert_eq!(
-            place.answer("ann", "set", DOMAIN, &request(content)),
+            fixture.answer("ann", "set", DOMAIN, &request(content)),
             condition
         );
     }
     assert!(
-        place
+        fixture
             .answer("ann", "get", DOMAIN, &request(""))
             .contains("<registered/><username>ann</username>")
     );
@@ -143,17 +148,17 @@ fn nobody_registers_or_removes_an_account() {
 
 #[test]
 fn a_session_of_a_former_password_cannot_change_the_new_one_until_it_proves_that() {
-    let (mut place, change) = (switched_on(), request("<password>1</password>"));
-    place.ask("ann", "set", DOMAIN, &change);
-    replace(&mut place, "ann");
-    assert_eq!(set(&mut place, "1"), b"replaced");
-    assert_eq!(place.heard("ann"), ["room!not-authorized"]);
+    let (mut fixture, change) = (switched_on(), request("<password>1</password>"));
+    fixture.ask("ann", "set", DOMAIN, &change);
+    replace(&mut fixture, "ann");
+    assert_eq!(set(&mut fixture, "1"), b"replaced");
+    assert_eq!(fixture.heard("ann"), ["room!not-authorized"]);
     assert_eq!(
-        place.answer("ann", "set", DOMAIN, &change),
+        fixture.answer("ann", "set", DOMAIN, &change),
         "not-authorized"
     );
 
-    let ann = place.harness.session(session("ann"));
+    let ann = fixture.harness.session(session("ann"));
     let (node, h) = (ann.attached.expect("a stream").node, ann.queue.end() as u32);
     let resume = Command::Resume {
         session: id(session("ann")),
@@ -161,13 +166,13 @@ fn a_session_of_a_former_password_cannot_change_the_new_one_until_it_proves_that
         generation: 2,
         h,
     };
-    place.streams[0] = place.harness.propose(node, &resume);
+    fixture.streams[0] = fixture.harness.propose(node, &resume);
     for _ in 0..2 {
-        place.ask("ann", "set", DOMAIN, &change);
-        assert_eq!(set(&mut place, "1"), b"new");
+        fixture.ask("ann", "set", DOMAIN, &change);
+        assert_eq!(set(&mut fixture, "1"), b"new");
     }
     assert_eq!(
-        place
+        fixture
             .harness
             .router
             .user("ann")
@@ -179,9 +184,9 @@ fn a_session_of_a_former_password_cannot_change_the_new_one_until_it_proves_that
 
 #[test]
 fn a_refused_removal_names_the_administrator() {
-    let mut place = switched_on();
-    place.ask("ann", "set", DOMAIN, &request("<remove/>"));
-    let answer = place.harness.queue(session("ann")).concat();
+    let mut fixture = switched_on();
+    fixture.ask("ann", "set", DOMAIN, &request("<remove/>"));
+    let answer = fixture.harness.queue(session("ann")).concat();
     assert!(
         answer.contains("Only an administrator can remove"),
         "{answer}"

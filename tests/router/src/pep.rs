@@ -14,7 +14,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
-use super::rooms::{Place, full, session};
+use super::rooms::{Fixture, full, session};
 use super::*;
 use xmpp_core::modules::pep;
 use xmpp_core::modules::store::{self, Model};
@@ -27,21 +27,21 @@ const OPEN: &[(&str, &str)] = &[("access_model", "open")];
 
 /// The four users at a cluster with PEP, and its store.
 struct World {
-    place: Place,
+    fixture: Fixture,
     model: Model,
 }
 
 impl Deref for World {
-    type Target = Place;
+    type Target = Fixture;
 
-    fn deref(&self) -> &Place {
-        &self.place
+    fn deref(&self) -> &Fixture {
+        &self.fixture
     }
 }
 
 impl DerefMut for World {
-    fn deref_mut(&mut self) -> &mut Place {
-        &mut self.place
+    fn deref_mut(&mut self) -> &mut Fixture {
+        &mut self.fixture
     }
 }
 
@@ -59,14 +59,16 @@ impl Drop for World {
 
 impl World {
     fn new() -> Self {
-        Self::of(Place::new())
+        Self::of(Fixture::new())
     }
 
-    fn of(mut place: Place) -> Self {
-        place.harness.start_store();
-        place.harness.propose(1, &pep::Command::Enable(true).into());
+    fn of(mut fixture: Fixture) -> Self {
+        fixture.harness.start_store();
+        fixture
+            .harness
+            .propose(1, &pep::Command::Enable(true).into());
         Self {
-            place,
+            fixture,
             model: Model::default(),
         }
     }
@@ -82,7 +84,7 @@ impl World {
     }
 
     fn serve(&mut self) {
-        self.place.harness.serve_store(&mut self.model);
+        self.fixture.harness.serve_store(&mut self.model);
     }
 
     /// What a user has got since the last call, once the store has answered.
@@ -167,19 +169,21 @@ impl World {
 }
 
 /// Ann publishes an item, and her client has an interest. The cluster must have a store.
-pub(super) fn use_pep(place: &mut Place) {
-    place.harness.propose(1, &pep::Command::Enable(true).into());
-    announce(place, "ann", &hash_of(&["n"]), &["n"]);
+pub(super) fn use_pep(fixture: &mut Fixture) {
+    fixture
+        .harness
+        .propose(1, &pep::Command::Enable(true).into());
+    announce(fixture, "ann", &hash_of(&["n"]), &["n"]);
     let publish =
         format!("<pubsub xmlns='{PUBSUB}'><publish node='n'><item><p/></item></publish></pubsub>");
-    place.ask("ann", "set", ANN, &publish);
+    fixture.ask("ann", "set", ANN, &publish);
 }
 
 /// Sends a presence with a hash, and answers the server's question by these interests. Returns
 /// whether there was one.
-fn announce(place: &mut Place, user: &str, hash: &str, nodes: &[&str]) -> bool {
-    let before = place.harness.session(session(user)).queue.len();
-    place.say(
+fn announce(fixture: &mut Fixture, user: &str, hash: &str, nodes: &[&str]) -> bool {
+    let before = fixture.harness.session(session(user)).queue.len();
+    fixture.say(
         user,
         "presence",
         &format!(
@@ -187,7 +191,7 @@ fn announce(place: &mut Place, user: &str, hash: &str, nodes: &[&str]) -> bool {
             ns::CAPABILITIES
         ),
     );
-    let mut queue = place
+    let mut queue = fixture
         .harness
         .session(session(user))
         .queue
@@ -209,7 +213,7 @@ fn announce(place: &mut Place, user: &str, hash: &str, nodes: &[&str]) -> bool {
         "<query xmlns='{}'><identity category='client' type='pc'/>{features}</query>",
         ns::DISCO_INFO
     );
-    place.say(
+    fixture.say(
         user,
         "iq",
         &format!("to='{DOMAIN}' id='{id}' type='result'>{query}"),

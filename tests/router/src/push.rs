@@ -6,7 +6,7 @@ mod extensions;
 mod recipients;
 mod refusals;
 
-use super::rooms::{Place, ROOM, client, full, session};
+use super::rooms::{Fixture, ROOM, client, full, session};
 use super::*;
 use xmpp_core::modules::accounts::{self, DisabledBy};
 use xmpp_core::modules::{abuse, push};
@@ -17,9 +17,9 @@ const BRIDGE: u128 = 99;
 const PROPOSE: &str = "<propose xmlns='urn:xmpp:jingle-message:0' id='c'>\
     <description xmlns='urn:xmpp:jingle:apps:rtp:1' media='audio'/><description xmlns='urn:xmpp:jingle:apps:rtp:1' media='smell'/></propose>";
 
-fn enable(place: &mut Place, server: &str, node: &str) -> String {
+fn enable(fixture: &mut Fixture, server: &str, node: &str) -> String {
     let form = "<x xmlns='jabber:x:data' type='submit'><field var='secret'><value>s&amp;t</value></field></x>";
-    place.answer(
+    fixture.answer(
         "bob",
         "set",
         BOB,
@@ -28,18 +28,18 @@ fn enable(place: &mut Place, server: &str, node: &str) -> String {
 }
 
 /// Bob has registered, and is in a room with Ann.
-fn registered() -> Place {
-    let mut place = Place::with_room(&["ann", "bob"]);
-    assert_eq!(enable(&mut place, SERVER, "n"), "service-unavailable");
-    place
+fn registered() -> Fixture {
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
+    assert_eq!(enable(&mut fixture, SERVER, "n"), "service-unavailable");
+    fixture
         .harness
         .propose(1, &push::Command::Enable(true).into());
-    assert_eq!(enable(&mut place, SERVER, "n"), "");
-    place
+    assert_eq!(enable(&mut fixture, SERVER, "n"), "");
+    fixture
 }
 
-fn write(place: &mut Place, content: &str) {
-    place.say(
+fn write(fixture: &mut Fixture, content: &str) {
+    fixture.say(
         "ann",
         "message",
         &format!("to='{}' type='chat'>{content}", full("bob")),
@@ -47,51 +47,51 @@ fn write(place: &mut Place, content: &str) {
 }
 
 /// Several messages in one entry, and so at the same time.
-fn write_together(place: &mut Place, contents: &[&str]) {
+fn write_together(fixture: &mut Fixture, contents: &[&str]) {
     let (from, to) = (full("ann"), full("bob"));
     let message = |it| format!("<message from='{from}' to='{to}' type='chat'>{it}</message>");
     let messages: Vec<String> = contents.iter().map(message).collect();
     let messages: Vec<&str> = messages.iter().map(String::as_str).collect();
-    place
+    fixture
         .harness
-        .send(2, session("ann"), place.streams[0], &messages);
+        .send(2, session("ann"), fixture.streams[0], &messages);
 }
 
 /// Bob loses his stream, and also his session if it is `closed`.
-fn disconnect(place: &mut Place, closed: bool) {
-    place
+fn disconnect(fixture: &mut Fixture, closed: bool) {
+    fixture
         .harness
-        .detach(2, session("bob"), place.streams[1], closed);
+        .detach(2, session("bob"), fixture.streams[1], closed);
 }
 
 /// What the app server has got since the last call. Confirming that takes a second.
-fn sent(place: &mut Place) -> Vec<String> {
+fn sent(fixture: &mut Fixture) -> Vec<String> {
     let (all, end) = (
-        place.harness.queue(BRIDGE),
-        place.harness.session(BRIDGE).queue.end(),
+        fixture.harness.queue(BRIDGE),
+        fixture.harness.session(BRIDGE).queue.end(),
     );
-    place.harness.acknowledge(1, BRIDGE, place.bridge, end);
+    fixture.harness.acknowledge(1, BRIDGE, fixture.bridge, end);
     all
 }
 
 /// The same after a tick that follows a pause of so many seconds.
-fn after(place: &mut Place, seconds: u64) -> Vec<String> {
-    place.harness.index += seconds;
-    place.harness.propose(1, &Command::Tick);
-    sent(place)
+fn after(fixture: &mut Fixture, seconds: u64) -> Vec<String> {
+    fixture.harness.index += seconds;
+    fixture.harness.propose(1, &Command::Tick);
+    sent(fixture)
 }
 
 /// The same after ten more seconds, with as many ticks as a new leader may repeat.
-fn notified(place: &mut Place) -> Vec<String> {
+fn notified(fixture: &mut Fixture) -> Vec<String> {
     for _ in 0..10 {
-        place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
-        place.harness.propose(1, &Command::Tick);
+        fixture.harness.router = restored(&snapshot(&fixture.harness.router)).expect("whole");
+        fixture.harness.propose(1, &Command::Tick);
     }
     assert_eq!(
-        testing::module_summary(&place.harness.router, "push").deadline,
+        testing::module_summary(&fixture.harness.router, "push").deadline,
         None
     );
-    sent(place)
+    sent(fixture)
 }
 
 #[track_caller]
@@ -100,27 +100,27 @@ fn one(mut requests: Vec<String>) -> String {
     requests.remove(0)
 }
 
-fn reply(place: &mut Place, request: &str, kind: &str, content: &str) {
+fn reply(fixture: &mut Fixture, request: &str, kind: &str, content: &str) {
     let id = request.split(" id='").nth(1);
     let id = id.and_then(|it| it.split('\'').next()).expect("an id");
     let iq = format!("<iq from='{SERVER}' to='{DOMAIN}' type='{kind}' id='{id}'>{content}</iq>");
-    place.harness.send(1, BRIDGE, place.bridge, &[&iq]);
+    fixture.harness.send(1, BRIDGE, fixture.bridge, &[&iq]);
 }
 
 #[test]
 fn a_client_without_stream_or_session_is_woken_once_without_text_or_sender() {
     for closed in [false, true] {
-        let mut place = registered();
-        place
+        let mut fixture = registered();
+        fixture
             .harness
-            .detach(2, session("bob"), place.streams[1], closed);
+            .detach(2, session("bob"), fixture.streams[1], closed);
         write(
-            &mut place,
+            &mut fixture,
             &format!("<composing xmlns='{}'/>", ns::CHAT_STATES),
         );
-        write(&mut place, "<body>tea</body>");
-        assert_eq!(place.harness.queue(BRIDGE).len(), 1);
-        let [request] = &notified(&mut place)[..] else {
+        write(&mut fixture, "<body>tea</body>");
+        assert_eq!(fixture.harness.queue(BRIDGE).len(), 1);
+        let [request] = &notified(&mut fixture)[..] else {
             panic!("not one")
         };
         assert!(
@@ -133,79 +133,79 @@ fn a_client_without_stream_or_session_is_woken_once_without_text_or_sender() {
             !["tea", "ann", "bob"].iter().any(|it| request.contains(it)),
             "{request}"
         );
-        place.chat("ann", "to all");
-        assert_eq!(notified(&mut place).len(), usize::from(!closed));
+        fixture.chat("ann", "to all");
+        assert_eq!(notified(&mut fixture).len(), usize::from(!closed));
     }
 }
 
 #[test]
 fn a_client_with_a_stream_is_woken_only_for_what_it_does_not_confirm() {
-    let mut place = registered();
-    write(&mut place, "<body>1</body>");
-    place.heard("bob");
-    assert_eq!(notified(&mut place).len(), 0);
-    write(&mut place, "<body>2</body>");
-    write(&mut place, "<body>3</body>");
-    assert_eq!(notified(&mut place).len(), 1);
-    write(&mut place, "<body>4</body>");
-    place.heard("bob");
-    write(&mut place, "<body>5</body>");
-    assert_eq!(notified(&mut place).len(), 1);
+    let mut fixture = registered();
+    write(&mut fixture, "<body>1</body>");
+    fixture.heard("bob");
+    assert_eq!(notified(&mut fixture).len(), 0);
+    write(&mut fixture, "<body>2</body>");
+    write(&mut fixture, "<body>3</body>");
+    assert_eq!(notified(&mut fixture).len(), 1);
+    write(&mut fixture, "<body>4</body>");
+    fixture.heard("bob");
+    write(&mut fixture, "<body>5</body>");
+    assert_eq!(notified(&mut fixture).len(), 1);
 }
 
 #[test]
 fn calls_are_neither_delayed_nor_merged_up_to_a_limit() {
     for is_connected in [false, true] {
-        let mut place = registered();
+        let mut fixture = registered();
         if !is_connected {
-            disconnect(&mut place, false);
+            disconnect(&mut fixture, false);
         }
-        write_together(&mut place, &[PROPOSE; 30]);
-        assert_eq!(sent(&mut place).len(), 20);
-        assert_eq!(notified(&mut place).len(), 1);
+        write_together(&mut fixture, &[PROPOSE; 30]);
+        assert_eq!(sent(&mut fixture).len(), 20);
+        assert_eq!(notified(&mut fixture).len(), 1);
     }
 }
 
 #[test]
 fn a_registration_ends_by_request_or_by_newer_ones() {
-    let mut place = registered();
+    let mut fixture = registered();
     assert_eq!(
-        enable(&mut place, "push.elsewhere.test", "n"),
+        enable(&mut fixture, "push.elsewhere.test", "n"),
         "remote-server-not-found"
     );
     for node in 0..9 {
-        enable(&mut place, SERVER, &node.to_string());
+        enable(&mut fixture, SERVER, &node.to_string());
     }
-    write(&mut place, "<body>b</body>");
-    assert_eq!(notified(&mut place).len(), 8);
+    write(&mut fixture, "<body>b</body>");
+    assert_eq!(notified(&mut fixture).len(), 8);
     for node in 2..9 {
-        place.answer(
+        fixture.answer(
             "bob",
             "set",
             BOB,
             &format!("<disable xmlns='urn:xmpp:push:0' jid='{SERVER}' node='{node}'/>"),
         );
     }
-    write(&mut place, "<body>b</body>");
-    assert!(one(notified(&mut place)).contains("node='1'"));
+    write(&mut fixture, "<body>b</body>");
+    assert!(one(notified(&mut fixture)).contains("node='1'"));
 }
 
 #[test]
 fn at_level_5_a_notification_is_empty_and_eight_errors_end_a_registration() {
-    let mut place = registered().at_level(Level(5));
+    let mut fixture = registered().at_level(Level(5));
     for kind in ["wait"; 9].into_iter().chain(["cancel"; 8]) {
-        write(&mut place, "<body>b</body>");
-        let request = one(notified(&mut place));
+        write(&mut fixture, "<body>b</body>");
+        let request = one(notified(&mut fixture));
         assert!(request.contains("<notification xmlns='urn:xmpp:push:0'/>"));
         reply(
-            &mut place,
+            &mut fixture,
             &request,
             "error",
             &format!("<error type='{kind}'/>"),
         );
     }
-    write(&mut place, "<body>b</body>");
-    assert_eq!(notified(&mut place).len(), 0);
+    write(&mut fixture, "<body>b</body>");
+    assert_eq!(notified(&mut fixture).len(), 0);
 }
 
 #[test]
@@ -220,34 +220,34 @@ fn a_disabled_user_is_not_notified_and_only_a_lock_out_or_a_new_holder_ends_its_
         (super::accounts::admit("bob", None, "s"), 0),
         (abuse::Command::LockOut(bob(), Some(vec![1])).into(), 0),
     ] {
-        let mut place = registered();
-        place.harness.propose(1, &command);
-        write(&mut place, "<body>1</body>");
-        assert_eq!(notified(&mut place).len(), 0);
-        place
+        let mut fixture = registered();
+        fixture.harness.propose(1, &command);
+        write(&mut fixture, "<body>1</body>");
+        assert_eq!(notified(&mut fixture).len(), 0);
+        fixture
             .harness
             .propose(1, &accounts::Command::Enable(bob()).into());
-        write(&mut place, "<body>2</body>");
-        assert_eq!(notified(&mut place).len(), later);
+        write(&mut fixture, "<body>2</body>");
+        assert_eq!(notified(&mut fixture).len(), later);
     }
 }
 
 #[test]
 fn a_registration_of_a_former_password_does_not_outlive_its_session() {
     for is_connected in [false, true] {
-        let mut place = registered();
+        let mut fixture = registered();
         if is_connected {
-            password::replace(&mut place, "bob");
-            write(&mut place, "<body>1</body>");
-            assert_eq!(notified(&mut place).len(), 1);
+            password::replace(&mut fixture, "bob");
+            write(&mut fixture, "<body>1</body>");
+            assert_eq!(notified(&mut fixture).len(), 1);
         }
-        place
+        fixture
             .harness
-            .detach(2, session("bob"), place.streams[1], true);
+            .detach(2, session("bob"), fixture.streams[1], true);
         if !is_connected {
-            password::replace(&mut place, "bob");
+            password::replace(&mut fixture, "bob");
         }
-        write(&mut place, "<body>2</body>");
-        assert_eq!(notified(&mut place).len(), 0);
+        write(&mut fixture, "<body>2</body>");
+        assert_eq!(notified(&mut fixture).len(), 0);
     }
 }

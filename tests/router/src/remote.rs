@@ -96,7 +96,7 @@ impl Harness {
     pub(super) fn give_up(&mut self, local: &str, remote: &str) {
         assert!(!self.routed(local, remote).is_empty(), "nothing waits");
         let route = SessionId::of_route(local, remote);
-        self.fail_route(1, route, LinkFault::Certificate, 0);
+        self.fail_route(1, route, LinkFailureKind::Certificate, 0);
     }
 
     /// A node claims a route. Returns the stream.
@@ -106,7 +106,13 @@ impl Harness {
     }
 
     /// A node claims a route, and fails after it has written so many stanzas.
-    pub(super) fn fail_route(&mut self, node: u64, route: SessionId, cause: LinkFault, count: u64) {
+    pub(super) fn fail_route(
+        &mut self,
+        node: u64,
+        route: SessionId,
+        cause: LinkFailureKind,
+        count: u64,
+    ) {
         let stream = self.claim_route(node, route);
         let queue = &self.router.session(route).expect("a route").queue;
         let failed = RouteStep::Failed {

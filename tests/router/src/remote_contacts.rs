@@ -10,7 +10,7 @@ mod strangers;
 mod subscriptions;
 
 use super::remote::REMOTE;
-use super::rooms::{Place, full, session};
+use super::rooms::{Fixture, full, session};
 use super::*;
 use xmpp_core::modules::federation::Change;
 
@@ -20,55 +20,55 @@ const FAR_PHONE: &str = "ann@remote.test/phone";
 const BODY: &str = "type='chat' id='m'><body>b</body>";
 
 /// Ann is available at a cluster that federates with all.
-fn federated() -> Place {
+fn federated() -> Fixture {
     federated_with(Limits::default())
 }
 
-fn federated_with(limits: Limits) -> Place {
-    let mut place = Place::with_limits(limits);
-    place.harness.federate();
-    place.say("ann", "presence", ">");
-    place.forget();
-    place
+fn federated_with(limits: Limits) -> Fixture {
+    let mut fixture = Fixture::with_limits(limits);
+    fixture.harness.federate();
+    fixture.say("ann", "presence", ">");
+    fixture.forget();
+    fixture
 }
 
 /// Ann and her remote contact subscribe to each other.
-fn befriend(place: &mut Place) {
+fn befriend(fixture: &mut Fixture) {
     for what in ["subscribe", "subscribed"] {
-        place.say("ann", "presence", &format!("to='{FAR}' type='{what}'>"));
-        receive(place, "presence", FAR, ANN, &format!("type='{what}'>"));
+        fixture.say("ann", "presence", &format!("to='{FAR}' type='{what}'>"));
+        receive(fixture, "presence", FAR, ANN, &format!("type='{what}'>"));
     }
-    assert_eq!(subscription(place, FAR), "both");
-    routed(place);
-    got(place, "ann");
+    assert_eq!(subscription(fixture, FAR), "both");
+    routed(fixture);
+    got(fixture, "ann");
 }
 
 /// Ann has a remote contact with capabilities, has written to a stranger, and has reported another.
 /// The cluster must have PEP.
-pub(super) fn use_remote_contacts(place: &mut Place) {
-    place.harness.federate();
-    befriend(place);
-    pep::announce(place, FAR_PHONE, "n");
-    place.say("ann", "message", &format!("to='eve@{REMOTE}' {BODY}"));
-    strangers::report(place, "ann", "spam@remote.test", "");
-    routed(place);
+pub(super) fn use_remote_contacts(fixture: &mut Fixture) {
+    fixture.harness.federate();
+    befriend(fixture);
+    pep::announce(fixture, FAR_PHONE, "n");
+    fixture.say("ann", "message", &format!("to='eve@{REMOTE}' {BODY}"));
+    strangers::report(fixture, "ann", "spam@remote.test", "");
+    routed(fixture);
 }
 
 /// A stanza from another server. `rest` is what follows its addresses.
-fn receive(place: &mut Place, kind: &str, from: &str, to: &str, rest: &str) {
+fn receive(fixture: &mut Fixture, kind: &str, from: &str, to: &str, rest: &str) {
     let text = format!("<{kind} from='{from}' to='{to}' {rest}</{kind}>");
-    place.harness.receive(&[&text]);
+    fixture.harness.receive(&[&text]);
 }
 
 /// What the other server has got since the last call.
-fn routed(place: &mut Place) -> Vec<String> {
-    place.harness.take_routed(DOMAIN, REMOTE)
+fn routed(fixture: &mut Fixture) -> Vec<String> {
+    fixture.harness.take_routed(DOMAIN, REMOTE)
 }
 
 /// The same for a user.
-fn got(place: &mut Place, user: &str) -> Vec<String> {
-    let all = place.harness.queue(session(user));
-    place.heard(user);
+fn got(fixture: &mut Fixture, user: &str) -> Vec<String> {
+    let all = fixture.harness.queue(session(user));
+    fixture.heard(user);
     all
 }
 
@@ -92,37 +92,37 @@ fn brief(texts: &[String]) -> Vec<String> {
 
 /// The conditions of the errors, and the types of the other stanzas, that a stanza from the other
 /// server causes there.
-fn answers(place: &mut Place, kind: &str, from: &str, to: &str, rest: &str) -> String {
-    receive(place, kind, from, to, rest);
+fn answers(fixture: &mut Fixture, kind: &str, from: &str, to: &str, rest: &str) -> String {
+    receive(fixture, kind, from, to, rest);
     let domain = Jid::parse(from).expect("a JID");
-    let all = brief(&place.harness.take_routed(DOMAIN, domain.domain()));
+    let all = brief(&fixture.harness.take_routed(DOMAIN, domain.domain()));
     let kinds: Vec<&str> = all.iter().filter_map(|it| it.split(' ').next()).collect();
     kinds.join(" ")
 }
 
 /// The subscription of Ann's contact.
-fn subscription(place: &Place, jid: &str) -> &'static str {
-    let ann = place.harness.router.user("ann").expect("there");
+fn subscription(fixture: &Fixture, jid: &str) -> &'static str {
+    let ann = fixture.harness.router.user("ann").expect("there");
     let contact = testing::contact(ann, jid);
     contact.map_or("absent", |it| it.subscription())
 }
 
-fn log_in_again(place: &mut Place) {
-    place.say("ann", "presence", "type='unavailable'>");
-    routed(place);
-    got(place, "ann");
-    place.say("ann", "presence", ">");
+fn log_in_again(fixture: &mut Fixture) {
+    fixture.say("ann", "presence", "type='unavailable'>");
+    routed(fixture);
+    got(fixture, "ann");
+    fixture.say("ann", "presence", ">");
 }
 
-fn block(place: &mut Place, action: &str, jid: &str) {
+fn block(fixture: &mut Fixture, action: &str, jid: &str) {
     let request = format!(
         "<{action} xmlns='{}'><item jid='{jid}'/></{action}>",
         ns::BLOCKING
     );
-    assert_eq!(place.answer("ann", "set", ANN, &request), "");
+    assert_eq!(fixture.answer("ann", "set", ANN, &request), "");
 }
 
-fn block_domain(place: &mut Place, domain: &str, is_blocked: bool) {
+fn block_domain(fixture: &mut Fixture, domain: &str, is_blocked: bool) {
     let change = Change::Block(domain.to_owned(), is_blocked);
-    place.harness.change_federation(vec![change]);
+    fixture.harness.change_federation(vec![change]);
 }

@@ -43,7 +43,7 @@ const BRIDGE: u128 = 99;
 const X: &str = "<x xmlns='http://jabber.org/protocol/muc'/>";
 
 /// Four users and the bridge `a`, at a cluster with rooms.
-pub(super) struct Place {
+pub(super) struct Fixture {
     pub(super) harness: Harness,
     pub(super) streams: Vec<u64>,
     pub(super) bridge: u64,
@@ -86,7 +86,7 @@ pub(super) fn client(user: &str, session: u128, resource: &'static str) -> Comma
     }
 }
 
-impl Place {
+impl Fixture {
     pub(super) fn new() -> Self {
         Self::with_limits(Limits::default())
     }
@@ -136,18 +136,18 @@ impl Place {
 
     /// The same, created under the rules of this level.
     pub(super) fn with_room_at(level: Level, users: &[&str]) -> Self {
-        let mut place = Self::new().at_level(level);
+        let mut fixture = Self::new().at_level(level);
         for (number, user) in users.iter().enumerate() {
-            place.enter(user);
+            fixture.enter(user);
             if number == 0 {
-                place.configure(user, &[]);
+                fixture.configure(user, &[]);
             }
         }
-        place.forget();
-        place
+        fixture.forget();
+        fixture
     }
 
-    /// The same place under the rules of an earlier level.
+    /// The same fixture under the rules of an earlier level.
     pub(super) fn at_level(mut self, level: Level) -> Self {
         testing::set_level(&mut self.harness.router, level);
         self

@@ -22,10 +22,8 @@ pub(super) struct Twins {
 
 impl Twins {
     pub(super) fn new() -> Self {
-        let router = Router {
-            level: Level::NEWEST,
-            ..Router::new()
-        };
+        let mut router = Router::new();
+        testing::set_level(&mut router, Level::NEWEST);
         Self {
             routers: [router.clone(), router],
             namesakes: BTreeSet::new(),

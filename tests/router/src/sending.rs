@@ -1,6 +1,6 @@
 //! Messages without a session: their keys, their errors, and who may write to a room.
 
-use super::rooms::{Place, ROOM, ROOMS};
+use super::rooms::{Fixture, ROOM, ROOMS};
 use super::*;
 use xmpp_core::error::StreamError;
 use xmpp_core::modules::applications::TokenHash;
@@ -34,7 +34,7 @@ pub(super) fn shown(verdict: &Verdict) -> String {
     }
 }
 
-impl Place {
+impl Fixture {
     pub(super) fn post(&mut self, author: &Author, to: &str, text: &str) -> String {
         shown(&self.post_with(author, to, (text, ""), None))
     }
@@ -103,35 +103,35 @@ fn jid(text: &str) -> Jid {
 
 #[test]
 fn a_key_has_one_effect_for_a_day_and_belongs_to_its_caller() {
-    let mut place = Place::with_room(&["ann"]);
-    let send = |place: &mut Place, text, caller| {
-        place.post_with(&author("cat"), ROOM, (text, ""), Some(caller))
+    let mut fixture = Fixture::with_room(&["ann"]);
+    let send = |fixture: &mut Fixture, text, caller| {
+        fixture.post_with(&author("cat"), ROOM, (text, ""), Some(caller))
     };
 
-    let first = send(&mut place, "tea", "shop");
+    let first = send(&mut fixture, "tea", "shop");
     assert_eq!(shown(&first), "sent");
-    place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
-    place.harness.wait(23 * 3600);
-    assert_eq!(send(&mut place, "tea", "shop"), first);
-    assert_eq!(send(&mut place, "cake", "shop"), Verdict::KeyReused);
-    assert_eq!(shown(&send(&mut place, "jam", "alerts")), "sent");
+    fixture.harness.router = restored(&snapshot(&fixture.harness.router)).expect("whole");
+    fixture.harness.wait(23 * 3600);
+    assert_eq!(send(&mut fixture, "tea", "shop"), first);
+    assert_eq!(send(&mut fixture, "cake", "shop"), Verdict::KeyReused);
+    assert_eq!(shown(&send(&mut fixture, "jam", "alerts")), "sent");
 
-    place.harness.wait(3700);
-    assert_eq!(shown(&send(&mut place, "cake", "shop")), "sent");
-    assert_eq!(place.heard("ann"), ["cat: tea", "cat: jam", "cat: cake"]);
+    fixture.harness.wait(3700);
+    assert_eq!(shown(&send(&mut fixture, "cake", "shop")), "sent");
+    assert_eq!(fixture.heard("ann"), ["cat: tea", "cat: jam", "cat: cake"]);
 
-    place.post(&author("cat"), ROOM, "without a key");
-    place.harness.wait(25 * 3600);
-    assert!(testing::module_summary(&place.harness.router, "sending").is_default);
+    fixture.post(&author("cat"), ROOM, "without a key");
+    fixture.harness.wait(25 * 3600);
+    assert!(testing::module_summary(&fixture.harness.router, "sending").is_default);
 }
 
 #[test]
 fn both_users_must_exist_and_the_author_must_be_enabled() {
     use xmpp_core::modules::accounts::{Command, DisabledBy};
 
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     let disable = Command::Disable(author("dan").jid, DisabledBy::Administrator);
-    place.harness.propose(1, &disable.into());
+    fixture.harness.propose(1, &disable.into());
 
     for (from, to, expected) in [
         ("ann", BOB, "sent"),
@@ -144,7 +144,7 @@ fn both_users_must_exist_and_the_author_must_be_enabled() {
         ("dan", BOB, "DisabledAuthor"),
     ] {
         assert_eq!(
-            place.post(&author(from), to, "tea"),
+            fixture.post(&author(from), to, "tea"),
             expected,
             "{from} {to}"
         );
@@ -153,7 +153,7 @@ fn both_users_must_exist_and_the_author_must_be_enabled() {
 
 #[test]
 fn a_revoked_token_sends_nothing() {
-    let mut place = Place::with_room(&["ann"]);
+    let mut fixture = Fixture::with_room(&["ann"]);
     let late = command(
         Some(TokenHash::of("revoked")),
         &author("cat"),
@@ -161,8 +161,8 @@ fn a_revoked_token_sends_nothing() {
         ROOM,
         ("tea", ""),
     );
-    place.harness.propose(1, &late);
-    assert_eq!(place.heard("ann"), [""; 0]);
+    fixture.harness.propose(1, &late);
+    assert_eq!(fixture.heard("ann"), [""; 0]);
 }
 
 #[test]
@@ -178,54 +178,54 @@ fn a_room_takes_a_message_from_whoever_could_enter_and_speak() {
         (&password, "member", "forbidden"),
         (&password, "owner", "sent"),
     ] {
-        let mut place = Place::with_room(&["ann"]);
-        assert_eq!(place.configure("ann", fields), "");
-        place.administrate(
+        let mut fixture = Fixture::with_room(&["ann"]);
+        assert_eq!(fixture.configure("ann", fields), "");
+        fixture.administrate(
             "ann",
             &format!("<item jid='{BOB}' affiliation='{affiliation}'/>"),
         );
 
         assert_eq!(
-            place.post(&author("bob"), ROOM, "tea"),
+            fixture.post(&author("bob"), ROOM, "tea"),
             expected,
             "{fields:?} {affiliation}"
         );
-        assert_eq!(place.heard("ann").len(), usize::from(expected == "sent"));
+        assert_eq!(fixture.heard("ann").len(), usize::from(expected == "sent"));
 
-        place.post(&administrator(), ROOM, "cake");
-        assert_eq!(place.heard("ann"), ["example.test: cake"]);
+        fixture.post(&administrator(), ROOM, "cake");
+        assert_eq!(fixture.heard("ann"), ["example.test: cake"]);
     }
 }
 
 #[test]
 fn an_occupant_who_has_lost_its_voice_cannot_speak_from_outside() {
-    let mut place = Place::with_room(&["ann", "bob"]);
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
     assert_eq!(
-        place.administrate("ann", "<item nick='bob' role='visitor'/>"),
+        fixture.administrate("ann", "<item nick='bob' role='visitor'/>"),
         ""
     );
-    assert_eq!(place.post(&author("bob"), ROOM, "tea"), "forbidden");
+    assert_eq!(fixture.post(&author("bob"), ROOM, "tea"), "forbidden");
 }
 
 #[test]
 fn nobody_writes_under_the_nick_of_another_or_is_silenced_by_losing_its_own() {
-    let mut place = Place::with_room(&["ann"]);
-    place.presence(
+    let mut fixture = Fixture::with_room(&["ann"]);
+    fixture.presence(
         "bob",
         &format!("{ROOM}/cat"),
         &format!("<x xmlns='{}'/>", ns::MUC),
     );
-    place.forget();
+    fixture.forget();
     let named = |nick: &str| Author {
         nick: Some(nick.to_owned()),
         ..administrator()
     };
 
-    assert_eq!(place.post(&named("ann"), ROOM, "0"), "conflict");
-    place.post(&named("Alerts"), ROOM, "1");
-    place.post(&author("cat"), ROOM, "2");
-    place.post(&author("bob"), ROOM, "3");
-    assert_eq!(place.heard("ann"), ["Alerts: 1", "cat 2: 2", "cat: 3"]);
+    assert_eq!(fixture.post(&named("ann"), ROOM, "0"), "conflict");
+    fixture.post(&named("Alerts"), ROOM, "1");
+    fixture.post(&author("cat"), ROOM, "2");
+    fixture.post(&author("bob"), ROOM, "3");
+    assert_eq!(fixture.heard("ann"), ["Alerts: 1", "cat 2: 2", "cat: 3"]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 mod crowd;
 
-use super::rooms::{Place, ROOM, client, full, session};
+use super::rooms::{Fixture, ROOM, client, full, session};
 use super::*;
 use xmpp_core::modules::sleep::{self, DEFAULT_DETACH_SECONDS, DEFAULT_TIMEOUT};
 use xmpp_core::modules::{archive, push};
@@ -15,7 +15,7 @@ const DAYS: u64 = DEFAULT_TIMEOUT as u64;
 const RECEIPT: &str = "<received xmlns='urn:xmpp:receipts' id='r'/>";
 
 /// Bob has registered for push, and is in a room with Ann.
-struct Phone(Place);
+struct Phone(Fixture);
 
 impl Phone {
     fn new() -> Self {
@@ -23,12 +23,12 @@ impl Phone {
     }
 
     fn at(level: Level) -> Self {
-        let mut place = Place::with_room_at(level, &["ann", "bob"]);
+        let mut fixture = Fixture::with_room_at(level, &["ann", "bob"]);
         let enable = push::Command::Enable(true).into();
-        place.harness.propose(1, &enable);
-        assert_eq!(place.answer("bob", "set", BOB, ENABLE), "");
-        place.harness.twins = None;
-        Self(place)
+        fixture.harness.propose(1, &enable);
+        assert_eq!(fixture.answer("bob", "set", BOB, ENABLE), "");
+        fixture.harness.twins = None;
+        Self(fixture)
     }
 
     fn asleep() -> Self {

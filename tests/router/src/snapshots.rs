@@ -2,7 +2,7 @@
 
 mod digests;
 
-use super::contacts::{Place, bare, full};
+use super::contacts::{Fixture, bare, full};
 use super::*;
 
 /// A state in which every field has a value.
@@ -74,12 +74,12 @@ fn a_restored_state_is_the_same_and_goes_on_alike() {
 
 #[test]
 fn a_clone_shares_users_and_sessions_and_keeps_its_state() {
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     let (clone, bytes) = (
-        place.harness.router.clone(),
-        snapshot(&place.harness.router),
+        fixture.harness.router.clone(),
+        snapshot(&fixture.harness.router),
     );
-    let router = &place.harness.router;
+    let router = &fixture.harness.router;
     let mut sessions = router.sessions();
     assert!(sessions.all(|(id, it)| {
         clone
@@ -87,10 +87,15 @@ fn a_clone_shares_users_and_sessions_and_keeps_its_state() {
             .is_some_and(|other| std::ptr::eq(it, other))
     }));
     drop(sessions);
-    place.presence(0, "x@c.example.test/r", "");
-    change_user(&mut place.harness.router, "u", testing::drop_first_resource);
+    fixture.presence(0, "x@c.example.test/r", "");
+    change_user(
+        &mut fixture.harness.router,
+        "u",
+        testing::drop_first_resource,
+    );
     let is_shared = |name| {
-        let [one, other] = [&place.harness.router, &clone].map(|it| it.user(name).expect("a user"));
+        let [one, other] =
+            [&fixture.harness.router, &clone].map(|it| it.user(name).expect("a user"));
         std::ptr::eq(one, other)
     };
     assert_eq!(["u", "v"].map(is_shared), [false, true]);
@@ -130,11 +135,11 @@ fn a_snapshot_that_is_cut_or_has_a_tail_is_malformed() {
 /// Like [`rich`], with a user who has contacts, an available client and waiting stanzas, and with a
 /// shared bridge that has sent a request.
 fn richer() -> Router {
-    let mut place = Place::new();
-    place.available(0);
-    place.presence(0, &bare(1), "subscribe");
-    place.presence(0, "x@c.example.test/r", "");
-    let cluster = &mut place.harness;
+    let mut fixture = Fixture::new();
+    fixture.available(0);
+    fixture.presence(0, &bare(1), "subscribe");
+    fixture.presence(0, "x@c.example.test/r", "");
+    let cluster = &mut fixture.harness;
     let share = Command::ShareBridge {
         domain: "b.example.test",
         shared: true,
@@ -152,12 +157,12 @@ fn richer() -> Router {
     );
     let from = full(0);
     for id in ["m1", "m2", "m3"] {
-        place.send(
+        fixture.send(
             0,
             &format!("<message from='{from}' to='b.{DOMAIN}' id='{id}'/>"),
         );
     }
-    place.harness.router
+    fixture.harness.router
 }
 
 /// Like [`richer`], with what only [`rich`] has.

@@ -5,7 +5,7 @@ mod deletion;
 mod lifetime;
 
 use super::any_domain::Clients;
-use super::rooms::{Place, session};
+use super::rooms::{Fixture, session};
 use super::*;
 use xmpp_core::modules::store::{Data, Model};
 use xmpp_core::modules::upload::{
@@ -39,27 +39,27 @@ fn query(namespace: &str) -> String {
 }
 
 /// Switches upload on, and gives Ann and the bridge a slot.
-pub(super) fn use_upload(place: &mut Place) {
-    place.harness.start_store();
-    place
+pub(super) fn use_upload(fixture: &mut Fixture) {
+    fixture.harness.start_store();
+    fixture
         .harness
         .propose(1, &upload::Command::Set(settings(), Keys(5)).into());
-    place.ask("ann", "get", SERVICE, &request("a.png", 1));
-    bridges::ask(place, 1);
+    fixture.ask("ann", "get", SERVICE, &request("a.png", 1));
+    bridges::ask(fixture, 1);
 }
 
 struct Files {
-    place: Place,
+    fixture: Fixture,
     model: Model,
 }
 
 impl Files {
     fn new(settings: Settings) -> Self {
         let mut files = Self {
-            place: Place::new(),
+            fixture: Fixture::new(),
             model: Model::default(),
         };
-        files.place.harness.start_store();
+        files.fixture.harness.start_store();
         files
             .run(upload::Command::Set(settings, Keys(5)))
             .expect("has a store");
@@ -67,32 +67,32 @@ impl Files {
     }
 
     fn state(&self) -> &Uploads {
-        uploads(&self.place.harness.router)
+        uploads(&self.fixture.harness.router)
     }
 
     fn run(&mut self, command: upload::Command) -> Result<(), ConfigureError> {
-        self.place.harness.take_events();
-        self.place.harness.propose(1, &command.into());
-        let decided = self
-            .place
-            .harness
-            .take_events()
-            .into_iter()
-            .find_map(|event| match event {
-                ApplyEvent::Configured { result, .. } => Some(result),
-                _ => None,
-            });
+        self.fixture.harness.take_events();
+        self.fixture.harness.propose(1, &command.into());
+        let decided =
+            self.fixture
+                .harness
+                .take_events()
+                .into_iter()
+                .find_map(|event| match event {
+                    ApplyEvent::Configured { result, .. } => Some(result),
+                    _ => None,
+                });
         decided.expect("a decision")
     }
 
     fn ask(&mut self, user: &str, name: &str, size: impl std::fmt::Display) -> String {
-        self.place
+        self.fixture
             .answer(user, "get", SERVICE, &request(name, size))
     }
 
     /// The whole of the last stanza for a user.
     fn last(&mut self, user: &str) -> String {
-        let queue = &self.place.harness.session(session(user)).queue;
+        let queue = &self.fixture.harness.session(session(user)).queue;
         queue.after(0).last().map(text).unwrap_or_default()
     }
 
@@ -129,7 +129,7 @@ impl Files {
 
     /// A slot in the bucket, as the leader signs it.
     fn signed(&mut self, user: &str) -> FileId {
-        self.place
+        self.fixture
             .ask(user, "get", SERVICE, &request("a.png", PART));
         let file = *self.state().slots().keys().next().expect("it waits");
         self.run(upload::Command::Sign(
@@ -141,7 +141,7 @@ impl Files {
     }
 
     fn rows(&mut self) -> usize {
-        self.place.harness.serve_store(&mut self.model);
+        self.fixture.harness.serve_store(&mut self.model);
         self.model.rows.len()
     }
 
@@ -152,7 +152,7 @@ impl Files {
 
     /// Lets time pass, and ticks if the leader would.
     fn wait(&mut self, seconds: u64) {
-        let harness = &mut self.place.harness;
+        let harness = &mut self.fixture.harness;
         harness.index += seconds;
         if harness
             .router
@@ -173,17 +173,17 @@ impl Files {
 
 #[test]
 fn xep_0363_3_the_service_is_found_only_while_it_is_on_and_its_name_is_free() {
-    let found = |place: &mut Place| {
-        let items = place.answer("ann", "get", DOMAIN, &query(ns::DISCO_ITEMS));
+    let found = |fixture: &mut Fixture| {
+        let items = fixture.answer("ann", "get", DOMAIN, &query(ns::DISCO_ITEMS));
         (
             items.contains(SERVICE),
-            place.answer("ann", "get", SERVICE, &query(ns::DISCO_INFO)),
+            fixture.answer("ann", "get", SERVICE, &query(ns::DISCO_INFO)),
         )
     };
     let absent = (false, "remote-server-not-found".to_owned());
-    assert_eq!(found(&mut Place::new()), absent);
+    assert_eq!(found(&mut Fixture::new()), absent);
     let mut files = Files::new(settings());
-    let (is_listed, info) = found(&mut files.place);
+    let (is_listed, info) = found(&mut files.fixture);
     for expected in [
         "category='store' type='file'",
         &format!("var='{NS}'"),
@@ -192,12 +192,12 @@ fn xep_0363_3_the_service_is_found_only_while_it_is_on_and_its_name_is_free() {
         assert!(is_listed && info.contains(expected), "{info}");
     }
     files.run(upload::Command::Stop).expect("always");
-    assert_eq!(found(&mut files.place), absent);
+    assert_eq!(found(&mut files.fixture), absent);
     files
         .run(upload::Command::Set(settings(), Keys(6)))
         .expect("has a store");
     assert_eq!(files.state().keys(), Some(Keys(5)), "old URLs stay valid");
-    files.place.harness.propose(
+    files.fixture.harness.propose(
         1,
         &Command::PutBridge {
             domain: SERVICE,
@@ -205,7 +205,7 @@ fn xep_0363_3_the_service_is_found_only_while_it_is_on_and_its_name_is_free() {
         },
     );
     assert_eq!(
-        found(&mut files.place),
+        found(&mut files.fixture),
         (false, "remote-server-timeout".to_owned())
     );
 }
@@ -247,7 +247,7 @@ fn xep_0363_5_errors_say_what_is_wrong_and_when_to_try_again() {
     for (name, size) in [("", "1"), ("a", "0"), ("a", "-1"), ("a", "many"), ("a", "")] {
         assert_eq!(files.ask("ann", name, size), "bad-request", "{name} {size}");
     }
-    files.place.ask(
+    files.fixture.ask(
         "ann",
         "get",
         SERVICE,
@@ -259,7 +259,7 @@ fn xep_0363_5_errors_say_what_is_wrong_and_when_to_try_again() {
     assert!(files.last("ann").contains(&limit) && files.last("ann").contains("not-acceptable"));
     files.upload("ann", 3);
     files.slot("ann", PART);
-    files.place.ask("ann", "get", SERVICE, &request("a", 1));
+    files.fixture.ask("ann", "get", SERVICE, &request("a", 1));
     assert!(files.last("ann").contains(&format!(
         "<retry xmlns='{NS}' stamp='1970-01-02T00:00:00Z'/>"
     )));
@@ -318,8 +318,8 @@ fn limits_are_updated_only_from_level_7_and_for_the_same_settings() {
         (7, "former", Err(ConfigureError::Changed)),
         (7, "sealed", Ok(())),
     ] {
-        files.place.harness.twins = None;
-        testing::set_level(&mut files.place.harness.router, Level(level));
+        files.fixture.harness.twins = None;
+        testing::set_level(&mut files.fixture.harness.router, Level(level));
         let update = upload::Command::UpdateLimits(sealed.into(), new);
         assert_eq!(files.run(update), expected);
 

@@ -43,7 +43,7 @@ impl Client {
 }
 
 /// The bridge `a` and the user, who send stanzas to each other.
-struct Place {
+struct Fixture {
     harness: Harness,
     bridge: u64,
     sent: u32,
@@ -51,7 +51,7 @@ struct Place {
 
 const BRIDGE: u128 = 99;
 
-impl Place {
+impl Fixture {
     fn new() -> Self {
         Self::with_limits(Limits::default())
     }
@@ -182,22 +182,27 @@ fn users_are_put_replaced_and_removed_by_generation() {
 
 #[test]
 fn only_the_present_credentials_bind() {
-    let mut place = Place::new();
-    place.harness.propose(1, &put(1));
-    place.harness.take_events();
-    place.harness.propose(2, &bind(1, "r", OnConflict::Replace));
-    assert_eq!(place.harness.refusals(), [(id(1), Refusal::NotAuthorized)]);
+    let mut fixture = Fixture::new();
+    fixture.harness.propose(1, &put(1));
+    fixture.harness.take_events();
+    fixture
+        .harness
+        .propose(2, &bind(1, "r", OnConflict::Replace));
+    assert_eq!(
+        fixture.harness.refusals(),
+        [(id(1), Refusal::NotAuthorized)]
+    );
 }
 
 #[test]
 fn rfc_6120_7_6_the_server_makes_a_resource_that_cannot_be_guessed() {
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     for session in [1, 2] {
-        place
+        fixture
             .harness
             .propose(2, &bind(session, "", OnConflict::Replace));
     }
-    let name = |session| place.harness.session(session).name.clone();
+    let name = |session| fixture.harness.session(session).name.clone();
     let (one, two) = (name(1), name(2));
     assert_ne!(one, two);
     let resource = one.resource().expect("a full address");
@@ -207,75 +212,81 @@ fn rfc_6120_7_6_the_server_makes_a_resource_that_cannot_be_guessed() {
 
 #[test]
 fn rfc_6120_7_7_2_2_a_taken_resource_is_replaced_refused_or_renamed() {
-    let mut place = Place::new();
-    let old = place.client(1, "r");
-    place.harness.propose(2, &bind(2, "r", OnConflict::Refuse));
-    assert_eq!(place.harness.refusals(), [(id(2), Refusal::Conflict)]);
-    place.harness.propose(2, &bind(3, "r", OnConflict::Rename));
-    let renamed = place.harness.session(3).name.clone();
+    let mut fixture = Fixture::new();
+    let old = fixture.client(1, "r");
+    fixture
+        .harness
+        .propose(2, &bind(2, "r", OnConflict::Refuse));
+    assert_eq!(fixture.harness.refusals(), [(id(2), Refusal::Conflict)]);
+    fixture
+        .harness
+        .propose(2, &bind(3, "r", OnConflict::Rename));
+    let renamed = fixture.harness.session(3).name.clone();
     assert!(
         renamed
             .resource()
             .is_some_and(|found| found.starts_with("r-")),
         "{renamed}"
     );
-    assert!(!place.is_over(&old));
-    let new = place.client(4, "r");
-    assert!(place.is_over(&old));
-    assert_eq!(place.harness.session(4).name.as_str(), new.address());
+    assert!(!fixture.is_over(&old));
+    let new = fixture.client(4, "r");
+    assert!(fixture.is_over(&old));
+    assert_eq!(fixture.harness.session(4).name.as_str(), new.address());
 }
 
 #[test]
 fn a_resource_without_a_stream_is_given_away_whatever_the_policy() {
     for policy in [OnConflict::Refuse, OnConflict::Rename, OnConflict::Replace] {
-        let mut place = Place::new();
-        let old = place.client(1, "r");
-        place.enable(&old);
-        place.drop_stream(&old);
-        assert!(!place.is_over(&old));
-        place.harness.propose(2, &bind(2, "r", policy));
-        assert!(place.is_over(&old));
-        assert_eq!(place.harness.session(2).name.as_str(), old.address());
+        let mut fixture = Fixture::new();
+        let old = fixture.client(1, "r");
+        fixture.enable(&old);
+        fixture.drop_stream(&old);
+        assert!(!fixture.is_over(&old));
+        fixture.harness.propose(2, &bind(2, "r", policy));
+        assert!(fixture.is_over(&old));
+        assert_eq!(fixture.harness.session(2).name.as_str(), old.address());
     }
 }
 
 #[test]
 fn a_user_has_no_more_resources_than_may_be() {
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     for (session, resource) in [(1, "x"), (2, "y"), (3, "z")] {
-        place.client(session, resource);
+        fixture.client(session, resource);
     }
-    place.harness.take_events();
-    place.harness.propose(2, &bind(4, "w", OnConflict::Replace));
+    fixture.harness.take_events();
+    fixture
+        .harness
+        .propose(2, &bind(4, "w", OnConflict::Replace));
     assert_eq!(
-        place.harness.refusals(),
+        fixture.harness.refusals(),
         [(id(4), Refusal::TooManyResources)]
     );
     // A client that replaces another one needs no space of its own.
-    place.client(5, "x");
+    fixture.client(5, "x");
 }
 
 #[test]
 fn rfc_6121_8_5_2_1_1_a_message_goes_to_the_highest_priority_and_of_equals_to_the_latest() {
-    let mut place = Place::new();
-    let low = place.present(1, "low", 1);
-    let high = place.present(2, "high", 5);
-    let silent = place.client(3, "silent");
-    let first = place.message(&bare());
-    place.available(&low, 5);
-    let second = place.message(&bare());
-    place.available(&low, -1);
-    let third = place.message(&bare());
-    assert_eq!(place.harness.waiting(high.session), [first, third]);
-    assert_eq!(place.harness.waiting(low.session), [second]);
-    assert_eq!(place.harness.waiting(silent.session), [""; 0]);
+    let mut fixture = Fixture::new();
+    let low = fixture.present(1, "low", 1);
+    let high = fixture.present(2, "high", 5);
+    let silent = fixture.client(3, "silent");
+    let first = fixture.message(&bare());
+    fixture.available(&low, 5);
+    let second = fixture.message(&bare());
+    fixture.available(&low, -1);
+    let third = fixture.message(&bare());
+    assert_eq!(fixture.harness.waiting(high.session), [first, third]);
+    assert_eq!(fixture.harness.waiting(low.session), [second]);
+    assert_eq!(fixture.harness.waiting(silent.session), [""; 0]);
 }
 
 #[test]
 fn rfc_6121_8_5_3_1_a_resource_gets_what_is_sent_to_it_whatever_its_priority() {
-    let mut place = Place::new();
-    let negative = place.present(1, "negative", -1);
-    let silent = place.client(2, "silent");
+    let mut fixture = Fixture::new();
+    let negative = fixture.present(1, "negative", -1);
+    let silent = fixture.client(2, "silent");
     for client in [&negative, &silent] {
         let mut expected = Vec::new();
         for (kind, stanza_type) in [
@@ -284,9 +295,9 @@ fn rfc_6121_8_5_3_1_a_resource_gets_what_is_sent_to_it_whatever_its_priority() {
             ("iq", "get"),
             ("presence", "unavailable"),
         ] {
-            expected.push(place.hear(&client.address(), kind, stanza_type));
+            expected.push(fixture.hear(&client.address(), kind, stanza_type));
         }
-        assert_eq!(place.harness.waiting(client.session), expected);
+        assert_eq!(fixture.harness.waiting(client.session), expected);
     }
 }
 
@@ -321,13 +332,13 @@ fn rfc_6121_8_5_what_finds_no_resource_is_stored_answered_or_passes_in_silence()
         ("iq", "result", gone, Silent),
         ("iq", "error", nobody, Silent),
     ] {
-        let mut place = Place::new();
-        let sent = place.hear(&to, kind, stanza_type);
-        let answers = place.harness.waiting(BRIDGE);
-        let outcome = match (place.offline().as_slice(), answers.as_slice()) {
+        let mut fixture = Fixture::new();
+        let sent = fixture.hear(&to, kind, stanza_type);
+        let answers = fixture.harness.waiting(BRIDGE);
+        let outcome = match (fixture.offline().as_slice(), answers.as_slice()) {
             ([id], []) if *id == sent => Store,
             ([], [answer]) if *answer == format!("{sent}!service-unavailable") => Bounce,
-            ([], []) if place.ledger().discarded == 1 => Silent,
+            ([], []) if fixture.ledger().discarded == 1 => Silent,
             other => panic!("{kind} {stanza_type} to {to}: {other:?}"),
         };
         assert_eq!(outcome, expected, "{kind} {stanza_type} to {to}");
@@ -336,35 +347,35 @@ fn rfc_6121_8_5_what_finds_no_resource_is_stored_answered_or_passes_in_silence()
 
 #[test]
 fn rfc_6121_8_5_2_1_1_a_headline_and_presence_go_to_all_that_are_available() {
-    let mut place = Place::new();
-    let one = place.present(1, "one", 0);
-    let two = place.present(2, "two", 3);
-    let negative = place.present(3, "negative", -1);
-    let headline = place.hear(&bare(), "message", "headline");
-    let presence = place.hear(&bare(), "presence", "unavailable");
+    let mut fixture = Fixture::new();
+    let one = fixture.present(1, "one", 0);
+    let two = fixture.present(2, "two", 3);
+    let negative = fixture.present(3, "negative", -1);
+    let headline = fixture.hear(&bare(), "message", "headline");
+    let presence = fixture.hear(&bare(), "presence", "unavailable");
     let both = [headline, presence.clone()];
-    assert_eq!(place.harness.waiting(one.session), both);
-    assert_eq!(place.harness.waiting(two.session), both);
-    assert_eq!(place.harness.waiting(negative.session), [presence]);
-    assert_eq!(place.harness.router.queued(), 2, "each counts once");
+    assert_eq!(fixture.harness.waiting(one.session), both);
+    assert_eq!(fixture.harness.waiting(two.session), both);
+    assert_eq!(fixture.harness.waiting(negative.session), [presence]);
+    assert_eq!(fixture.harness.router.queued(), 2, "each counts once");
 }
 
 #[test]
 fn what_waited_for_the_user_comes_first_in_order_and_delayed() {
-    let mut place = Place::new();
-    let early: Vec<String> = (0..3).map(|_| place.message(&bare())).collect();
-    let negative = place.present(1, "negative", -1);
-    assert_eq!(place.harness.waiting(negative.session), [""; 0]);
-    let client = place.present(2, "r", 0);
-    let carried = place.harness.session(client.session).carried;
-    let late = place.message(&bare());
+    let mut fixture = Fixture::new();
+    let early: Vec<String> = (0..3).map(|_| fixture.message(&bare())).collect();
+    let negative = fixture.present(1, "negative", -1);
+    assert_eq!(fixture.harness.waiting(negative.session), [""; 0]);
+    let client = fixture.present(2, "r", 0);
+    let carried = fixture.harness.session(client.session).carried;
+    let late = fixture.message(&bare());
     let expected: Vec<String> = early.into_iter().chain([late]).collect();
-    assert_eq!(place.harness.waiting(client.session), expected);
+    assert_eq!(fixture.harness.waiting(client.session), expected);
     assert_eq!(
         carried, 3,
         "those that waited are told from those that did not"
     );
-    assert_eq!(place.offline(), [""; 0]);
+    assert_eq!(fixture.offline(), [""; 0]);
 }
 
 #[test]
@@ -373,57 +384,62 @@ fn what_does_not_fit_at_once_comes_later_and_nothing_overtakes_it() {
         queue_stanzas: 3,
         ..Limits::default()
     };
-    let mut place = Place::with_limits(limits);
-    let client = place.client(1, "r");
-    let direct = place.message(&client.address());
-    let early: Vec<String> = (0..3).map(|_| place.message(&bare())).collect();
-    let refused = place.message(&bare());
+    let mut fixture = Fixture::with_limits(limits);
+    let client = fixture.client(1, "r");
+    let direct = fixture.message(&client.address());
+    let early: Vec<String> = (0..3).map(|_| fixture.message(&bare())).collect();
+    let refused = fixture.message(&bare());
     assert_eq!(
-        place.harness.waiting(BRIDGE),
+        fixture.harness.waiting(BRIDGE),
         [format!("{refused}!resource-constraint")]
     );
-    place.available(&client, 0);
+    fixture.available(&client, 0);
     assert_eq!(
-        place.harness.waiting(client.session),
+        fixture.harness.waiting(client.session),
         [&direct, &early[0], &early[1]].map(Clone::clone)
     );
-    let late = place.message(&bare());
-    assert_eq!(place.offline(), [early[2].clone(), late.clone()]);
+    let late = fixture.message(&bare());
+    assert_eq!(fixture.offline(), [early[2].clone(), late.clone()]);
     // The two earlier messages, and the client's own presence.
-    place
+    fixture
         .harness
         .acknowledge(2, client.session, client.stream, 4);
     assert_eq!(
-        place.harness.waiting(client.session),
+        fixture.harness.waiting(client.session),
         [early[2].clone(), late]
     );
 }
 
 #[test]
 fn a_client_without_xep_0198_loses_its_session_with_its_stream_and_nothing_else() {
-    let mut place = Place::new();
-    let (first, second) = (place.present(1, "first", 5), place.present(2, "second", 0));
-    let chat = place.message(&bare());
-    let iq = place.hear(&first.address(), "iq", "get");
-    place.hear(&first.address(), "iq", "result");
-    let group = place.hear(&first.address(), "message", "groupchat");
-    place.drop_stream(&first);
-    assert!(place.is_over(&first));
+    let mut fixture = Fixture::new();
+    let (first, second) = (
+        fixture.present(1, "first", 5),
+        fixture.present(2, "second", 0),
+    );
+    let chat = fixture.message(&bare());
+    let iq = fixture.hear(&first.address(), "iq", "get");
+    fixture.hear(&first.address(), "iq", "result");
+    let group = fixture.hear(&first.address(), "message", "groupchat");
+    fixture.drop_stream(&first);
+    assert!(fixture.is_over(&first));
     assert_eq!(
-        place.harness.waiting(second.session),
+        fixture.harness.waiting(second.session),
         std::slice::from_ref(&chat)
     );
-    let found = place.harness.session(second.session);
+    let found = fixture.harness.session(second.session);
     assert_eq!(found.carried, found.queue.end(), "it was delayed");
     let answers = [&iq, &group].map(|id| format!("{id}!service-unavailable"));
-    assert_eq!(place.harness.waiting(BRIDGE), answers);
-    place.harness.detach(2, second.session, second.stream, true);
-    assert_eq!(place.offline(), [chat]);
-    let ledger = place.ledger();
+    assert_eq!(fixture.harness.waiting(BRIDGE), answers);
+    fixture
+        .harness
+        .detach(2, second.session, second.stream, true);
+    assert_eq!(fixture.offline(), [chat]);
+    let ledger = fixture.ledger();
     assert_eq!((ledger.expired, ledger.discarded), (2, 1));
 }
 
-impl Place {
+impl Fixture {
     fn enable(&mut self, client: &Client) {
         let written = self.harness.session(client.session).queue.end();
         self.harness.propose(
@@ -452,36 +468,36 @@ impl Place {
 
 #[test]
 fn xep_0198_counters_of_a_client_begin_where_it_enabled_them() {
-    let mut place = Place::new();
-    let client = place.present(1, "r", 0);
-    place.message(&bare());
-    place.enable(&client);
-    assert_eq!(place.harness.session(1).handled(), 0);
-    place.available(&client, 1);
-    assert_eq!(place.harness.session(1).handled(), 1);
-    let (counter_base, lost) = (place.message(&bare()), place.message(&bare()));
-    place.drop_stream(&client);
-    let late = place.message(&bare());
-    place.harness.take_events();
+    let mut fixture = Fixture::new();
+    let client = fixture.present(1, "r", 0);
+    fixture.message(&bare());
+    fixture.enable(&client);
+    assert_eq!(fixture.harness.session(1).handled(), 0);
+    fixture.available(&client, 1);
+    assert_eq!(fixture.harness.session(1).handled(), 1);
+    let (counter_base, lost) = (fixture.message(&bare()), fixture.message(&bare()));
+    fixture.drop_stream(&client);
+    let late = fixture.message(&bare());
+    fixture.harness.take_events();
     // The client's own presence is one of them.
-    place.resume(&client, 5);
+    fixture.resume(&client, 5);
     let refused = [(id(1), Refusal::HandledTooHigh { h: 5, sent: 4 })];
-    assert_eq!(place.harness.refusals(), refused);
-    let stream = place.resume(&client, 2);
-    assert!(place.harness.is_served(1, 3, stream));
+    assert_eq!(fixture.harness.refusals(), refused);
+    let stream = fixture.resume(&client, 2);
+    assert!(fixture.harness.is_served(1, 3, stream));
     // Earlier stanzas are confirmed too, because the client read `<enabled/>`, which came after
     // them.
-    assert_eq!(place.harness.waiting(1), [lost, late]);
-    assert_ne!(place.harness.waiting(1)[0], counter_base);
+    assert_eq!(fixture.harness.waiting(1), [lost, late]);
+    assert_ne!(fixture.harness.waiting(1)[0], counter_base);
 }
 
 #[test]
 fn a_session_is_resumed_only_by_its_own_user_with_the_present_password() {
-    let mut place = Place::new();
-    let client = place.client(1, "r");
-    place.enable(&client);
-    place.drop_stream(&client);
-    place.harness.take_events();
+    let mut fixture = Fixture::new();
+    let client = fixture.client(1, "r");
+    fixture.enable(&client);
+    fixture.drop_stream(&client);
+    fixture.harness.take_events();
     let mut refuse = |name: &str, generation| {
         let command = Command::Resume {
             session: id(1),
@@ -489,8 +505,8 @@ fn a_session_is_resumed_only_by_its_own_user_with_the_present_password() {
             generation,
             h: 0,
         };
-        place.harness.propose(2, &command);
-        place.harness.refusals().pop().map(|(_, refusal)| refusal)
+        fixture.harness.propose(2, &command);
+        fixture.harness.refusals().pop().map(|(_, refusal)| refusal)
     };
     let address = bare();
     assert_eq!(refuse(&address, 2), Some(Refusal::NotAuthorized));
@@ -508,43 +524,43 @@ fn a_session_is_resumed_only_by_its_own_user_with_the_present_password() {
 
 #[test]
 fn xep_0198_5_a_session_that_is_not_resumed_gives_back_what_it_did_not_confirm() {
-    let mut place = Place::new();
-    let client = place.present(1, "r", 0);
-    place.enable(&client);
-    place.drop_stream(&client);
+    let mut fixture = Fixture::new();
+    let client = fixture.present(1, "r", 0);
+    fixture.enable(&client);
+    fixture.drop_stream(&client);
     let (chat, iq) = (
-        place.message(&bare()),
-        place.hear(&client.address(), "iq", "set"),
+        fixture.message(&bare()),
+        fixture.hear(&client.address(), "iq", "set"),
     );
-    assert_eq!(place.harness.waiting(1), [chat.clone(), iq.clone()]);
-    place.harness.expire(1, 1);
-    assert!(place.is_over(&client));
-    assert_eq!(place.offline(), [chat]);
+    assert_eq!(fixture.harness.waiting(1), [chat.clone(), iq.clone()]);
+    fixture.harness.expire(1, 1);
+    assert!(fixture.is_over(&client));
+    assert_eq!(fixture.offline(), [chat]);
     assert_eq!(
-        place.harness.waiting(BRIDGE),
+        fixture.harness.waiting(BRIDGE),
         [format!("{iq}!service-unavailable")]
     );
 }
 
 #[test]
 fn a_user_who_is_removed_takes_everything_along_and_senders_learn_it() {
-    let mut place = Place::new();
-    let stored = place.message(&bare());
-    let client = place.client(1, "r");
-    let queued = place.message(&client.address());
-    place
+    let mut fixture = Fixture::new();
+    let stored = fixture.message(&bare());
+    let client = fixture.client(1, "r");
+    let queued = fixture.message(&client.address());
+    fixture
         .harness
         .propose(1, &Command::RemoveUser { name: USER });
-    assert!(place.is_over(&client));
+    assert!(fixture.is_over(&client));
     let answers = [&queued, &stored].map(|id| format!("{id}!service-unavailable"));
-    assert_eq!(place.harness.waiting(BRIDGE), answers);
-    assert_eq!(place.harness.router.queued(), 0);
+    assert_eq!(fixture.harness.waiting(BRIDGE), answers);
+    assert_eq!(fixture.harness.router.queued(), 0);
 }
 
 #[test]
 fn what_is_asked_of_a_user_is_answered_to_the_own_clients_alone() {
-    let mut place = Place::new();
-    let client = place.client(1, "r");
+    let mut fixture = Fixture::new();
+    let client = fixture.client(1, "r");
     let ask = |payload: &str, kind: &str| {
         format!(
             "<iq from='{}' to='{}' id='q' type='{kind}'>{payload}</iq>",
@@ -568,8 +584,8 @@ fn what_is_asked_of_a_user_is_answered_to_the_own_clients_alone() {
         ("<query xmlns='jabber:iq:private'/>", "get", false),
         ("<ping xmlns='urn:xmpp:ping'/>", "set", false),
     ] {
-        place.send(&client, &ask(payload, kind));
-        let answer = place.harness.waiting(1).pop();
+        fixture.send(&client, &ask(payload, kind));
+        let answer = fixture.harness.waiting(1).pop();
         let expected = if answered {
             "q"
         } else {
@@ -577,39 +593,39 @@ fn what_is_asked_of_a_user_is_answered_to_the_own_clients_alone() {
         };
         assert_eq!(answer.as_deref(), Some(expected), "{payload}");
     }
-    let answer = &place.harness.queue(1)[0];
+    let answer = &fixture.harness.queue(1)[0];
     assert!(answer.contains(&format!("from='{}'", bare())), "{answer}");
 }
 
 #[test]
 fn client_and_bridge_talk_both_ways_and_each_error_comes_back() {
-    let mut place = Place::new();
-    let client = place.present(1, "r", 0);
+    let mut fixture = Fixture::new();
+    let client = fixture.present(1, "r", 0);
     let say = |to: &str, id: &str| {
         format!(
             "<message from='{}' to='{to}' id='{id}'><body>text</body></message>",
             client.address()
         )
     };
-    place.send(&client, &say(&format!("bot@a.{DOMAIN}"), "1"));
-    assert_eq!(place.harness.waiting(BRIDGE), ["1"]);
-    place.send(&client, &say("elsewhere.test", "2"));
-    place.send(&client, &say(&format!("b.{DOMAIN}"), "3"));
+    fixture.send(&client, &say(&format!("bot@a.{DOMAIN}"), "1"));
+    assert_eq!(fixture.harness.waiting(BRIDGE), ["1"]);
+    fixture.send(&client, &say("elsewhere.test", "2"));
+    fixture.send(&client, &say(&format!("b.{DOMAIN}"), "3"));
     let answers = ["2!remote-server-not-found", "3!remote-server-timeout"];
-    assert_eq!(place.harness.waiting(1), answers);
-    place.harness.detach(1, BRIDGE, place.bridge, false);
-    place.harness.expire(BRIDGE, 1);
-    assert_eq!(place.harness.waiting(1)[2..], ["1!remote-server-timeout"]);
+    assert_eq!(fixture.harness.waiting(1), answers);
+    fixture.harness.detach(1, BRIDGE, fixture.bridge, false);
+    fixture.harness.expire(BRIDGE, 1);
+    assert_eq!(fixture.harness.waiting(1)[2..], ["1!remote-server-timeout"]);
 }
 
 #[test]
 fn clients_users_and_what_waits_for_them_survive_a_snapshot() {
-    let mut place = Place::new();
-    let client = place.present(1, "r", -3);
-    place.enable(&client);
-    place.message(&bare());
-    place.message(&client.address());
-    let router = &place.harness.router;
+    let mut fixture = Fixture::new();
+    let client = fixture.present(1, "r", -3);
+    fixture.enable(&client);
+    fixture.message(&bare());
+    fixture.message(&client.address());
+    let router = &fixture.harness.router;
     let again = restored(&snapshot(router)).expect("whole");
     assert_eq!(&again, router);
     assert_eq!(again.digest(), router.digest());
@@ -622,20 +638,20 @@ fn what_waits_behind_a_full_resource_goes_to_another_when_that_one_ends() {
         queue_stanzas: 3,
         ..Limits::default()
     };
-    let mut place = Place::with_limits(limits);
-    let first = place.client(1, "first");
-    let direct = [0, 1].map(|_| place.message(&first.address()));
-    place.hear(&first.address(), "iq", "get");
-    let stored = place.message(&bare());
-    place.available(&first, 5);
-    let second = place.present(2, "second", 0);
-    place.read_all(&second);
-    assert_eq!(place.offline(), std::slice::from_ref(&stored));
+    let mut fixture = Fixture::with_limits(limits);
+    let first = fixture.client(1, "first");
+    let direct = [0, 1].map(|_| fixture.message(&first.address()));
+    fixture.hear(&first.address(), "iq", "get");
+    let stored = fixture.message(&bare());
+    fixture.available(&first, 5);
+    let second = fixture.present(2, "second", 0);
+    fixture.read_all(&second);
+    assert_eq!(fixture.offline(), std::slice::from_ref(&stored));
     // The unavailable presence of the first client takes one of three places, and its waiting
     // messages take the others.
-    place.drop_stream(&first);
-    assert_eq!(place.harness.waiting(second.session), direct);
-    assert_eq!(place.offline(), std::slice::from_ref(&stored));
-    place.read_all(&second);
-    assert_eq!(place.harness.waiting(second.session), [stored]);
+    fixture.drop_stream(&first);
+    assert_eq!(fixture.harness.waiting(second.session), direct);
+    assert_eq!(fixture.offline(), std::slice::from_ref(&stored));
+    fixture.read_all(&second);
+    assert_eq!(fixture.harness.waiting(second.session), [stored]);
 }

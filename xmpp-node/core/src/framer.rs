@@ -32,7 +32,7 @@ use bytes::{Buf, BytesMut};
 pub use self::element::Element;
 pub use self::header::StreamHeader;
 pub use self::limits::Limits;
-use self::scan::{Place, Scanner, Token, TokenKind};
+use self::scan::{Scanner, Token, TokenContext, TokenKind};
 use crate::check::{Checker, Header, Span, end_tag_name, start_tag_name};
 use crate::tag::is_empty_tag;
 use crate::text::{check_characters, check_text, is_space};
@@ -188,14 +188,16 @@ impl Framer {
                 self.skip_between()?;
             }
 
-            let place = match self.checker.depth() {
-                0 if matches!(self.stage, Stage::Beginning | Stage::Again) => Place::Beginning,
-                0 => Place::Between,
-                _ => Place::Inside,
+            let context = match self.checker.depth() {
+                0 if matches!(self.stage, Stage::Beginning | Stage::Again) => {
+                    TokenContext::Beginning
+                }
+                0 => TokenContext::Between,
+                _ => TokenContext::Inside,
             };
             let limit = self.limit();
             // Beyond the limit, the error is always the length, however many bytes have arrived.
-            let token = match self.scanner.next(&self.buffer, place) {
+            let token = match self.scanner.next(&self.buffer, context) {
                 Ok(Some(token)) if token.end <= limit => token,
                 Ok(None) if self.buffer.len() <= limit => return Ok(None),
                 Err(error) if self.scanner.at() <= limit => return Err(error),

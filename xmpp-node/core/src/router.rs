@@ -105,7 +105,7 @@ pub use level::{Level, Newer};
 pub use quota::{Budget, LimitChange};
 use routes::Routes;
 pub use routes::{
-    Inadmissible, LinkFailure, LinkFault, MAX_ROUTES, Route, RouteStep, RouteTotals, ping_id,
+    Inadmissible, LinkFailure, LinkFailureKind, MAX_ROUTES, Route, RouteStep, RouteTotals, ping_id,
     trial_ping_id,
 };
 use sessions::copies::Copies;
@@ -321,7 +321,7 @@ impl Router {
     }
 
     /// The id by which a receiver recognises a repeated stanza (XEP-0359). `index` and `offset` are
-    /// its place in the log. A restored stanza keeps the id that its first cluster gave it.
+    /// its position in the log. A restored stanza keeps the id that its first cluster gave it.
     #[must_use]
     pub fn stanza_id(&self, index: u64, offset: u32) -> String {
         let former = self.former.iter().find(|(_, end)| index < *end);

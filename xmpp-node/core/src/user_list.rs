@@ -20,8 +20,8 @@ impl Tally {
     pub(crate) fn add(&mut self, bytes: u64, most: (usize, u64)) -> bool {
         let fits = self.count < most.0 && self.bytes + bytes <= most.1;
         if fits {
-            self.count = self.count + 1;
-            self.bytes = self.bytes + bytes;
+            self.count += 1;
+            self.bytes += bytes;
         }
         fits
     }

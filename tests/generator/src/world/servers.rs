@@ -5,7 +5,7 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::federation::{self, Access};
 use xmpp_core::modules::invitations;
 use xmpp_core::ns;
-use xmpp_core::router::{Command, LinkFault, RouteStep, SessionId, StanzaPacker, ping_id};
+use xmpp_core::router::{Command, LinkFailureKind, RouteStep, SessionId, StanzaPacker, ping_id};
 use xmpp_core::stanza::{Kind, Stanza};
 
 use super::World;
@@ -25,7 +25,7 @@ impl World {
         let Some(mut stanza) = read(text) else {
             return;
         };
-        if stanza.to.is_none() && stanza.to_fault.is_none() {
+        if stanza.to.is_none() && stanza.to_error.is_none() {
             stanza.to = Jid::parse("ann@a.test").ok();
         }
         stanza.from = Some(from);
@@ -196,13 +196,13 @@ impl World {
                 stream,
                 position: confirmed + 1,
             },
-            "turns" => RouteStep::Turns {
+            "turns" => RouteStep::Interleave {
                 stream,
                 written: confirmed + choices.below(queued + 1) as u64,
             },
             _ => RouteStep::Failed {
                 stream,
-                cause: *choices.pick(&LinkFault::ALL),
+                cause: *choices.pick(&LinkFailureKind::ALL),
                 detail: "ä".repeat(choices.below(2) * 150),
                 written: confirmed + choices.below(queued + 1) as u64,
             },

@@ -274,7 +274,7 @@ fn xep_0441_a_user_says_with_whom() {
 
 #[test]
 fn nothing_is_archived_or_announced_until_it_is_switched_on() {
-    let mut chat = Chat(Place::new(), Model::default());
+    let mut chat = Chat(Fixture::new(), Model::default());
     let info = |chat: &mut Chat| {
         chat.answer(
             "ann",

@@ -3,7 +3,7 @@
 use super::*;
 use xmpp_core::router::testing::PUSHES;
 
-impl Place {
+impl Fixture {
     /// The answer to a client that requests the list with a version. Returns the `ver` of the
     /// answer, if it contains a list, and its items; then the roster pushes, each with its version.
     fn ask(&mut self, user: usize, ver: &str) -> (Option<String>, Vec<String>, Vec<[String; 2]>) {
@@ -48,17 +48,17 @@ fn version(stanza: &str) -> Option<String> {
 
 #[test]
 fn rfc_6121_2_6_a_client_that_kept_its_list_is_told_what_changed_since() {
-    let mut place = Place::new();
-    let (first, items, _) = place.ask(0, "");
+    let mut fixture = Fixture::new();
+    let (first, items, _) = fixture.ask(0, "");
     let first = first.expect("a version");
     assert_eq!(items, [""; 0]);
-    assert_eq!(place.ask(0, &first), (None, vec![], vec![]));
+    assert_eq!(fixture.ask(0, &first), (None, vec![], vec![]));
 
     for name in ["a", "b", "c"] {
-        place.set(0, &format!("<item jid='{name}@y.test'/>"));
+        fixture.set(0, &format!("<item jid='{name}@y.test'/>"));
     }
-    place.set(0, "<item jid='a@y.test' name='A'/>");
-    let (none, _, pushed) = place.ask(0, &first);
+    fixture.set(0, "<item jid='a@y.test' name='A'/>");
+    let (none, _, pushed) = fixture.ask(0, &first);
     assert_eq!(none, None, "it is not sent whole");
     let [b, c, a] = &pushed[..] else {
         panic!("{pushed:?}");
@@ -66,50 +66,52 @@ fn rfc_6121_2_6_a_client_that_kept_its_list_is_told_what_changed_since() {
     assert_eq!([&b[1], &c[1], &a[1]], ["b@y.test", "c@y.test", "a@y.test"]);
     // Each push carries a version from which the client can continue, even if it gets no further
     // pushes.
-    assert_eq!(place.ask(0, &b[0]).2, [c.clone(), a.clone()]);
-    assert_eq!(place.ask(0, &a[0]), (None, vec![], vec![]));
+    assert_eq!(fixture.ask(0, &b[0]).2, [c.clone(), a.clone()]);
+    assert_eq!(fixture.ask(0, &a[0]), (None, vec![], vec![]));
 
     // No version of the list contains a removal, so a client that missed one gets the whole list.
     let known = a[0].clone();
-    place.set(0, "<item jid='b@y.test' subscription='remove'/>");
-    let (version, items, pushed) = place.ask(0, &known);
+    fixture.set(0, "<item jid='b@y.test' subscription='remove'/>");
+    let (version, items, pushed) = fixture.ask(0, &known);
     assert_eq!((items.len(), pushed.len()), (2, 0));
     let version = version.expect("a list");
-    assert_eq!(place.ask(0, &version), (None, vec![], vec![]));
+    assert_eq!(fixture.ask(0, &version), (None, vec![], vec![]));
     // So does a client with an unknown or a future version.
     for other in [
         "ver7".to_owned(),
         format!("{version}0"),
         version.replace("cluster", "other"),
     ] {
-        assert_eq!(place.ask(0, &other).0.as_ref(), Some(&version), "{other}");
+        assert_eq!(fixture.ask(0, &other).0.as_ref(), Some(&version), "{other}");
     }
-    let router = &place.harness.router;
+    let router = &fixture.harness.router;
     assert_eq!(&restored(&snapshot(router)).expect("whole"), router);
 }
 
 #[test]
 fn whoever_missed_many_changes_gets_the_list() {
-    let mut place = Place::new();
-    let (known, _, _) = place.ask(0, "");
+    let mut fixture = Fixture::new();
+    let (known, _, _) = fixture.ask(0, "");
     let known = known.expect("a version");
     for number in 0..PUSHES {
-        place.set(0, &format!("<item jid='c{number}@y.test'/>"));
+        fixture.set(0, &format!("<item jid='c{number}@y.test'/>"));
     }
-    assert_eq!(place.ask(0, &known).2.len(), PUSHES);
-    place.set(0, "<item jid='more@y.test'/>");
-    let (version, items, pushed) = place.ask(0, &known);
+    assert_eq!(fixture.ask(0, &known).2.len(), PUSHES);
+    fixture.set(0, "<item jid='more@y.test'/>");
+    let (version, items, pushed) = fixture.ask(0, &known);
     assert!(version.is_some());
     assert_eq!((items.len(), pushed.len()), (PUSHES + 1, 0));
 }
 
 #[test]
 fn a_list_of_a_user_who_had_the_name_before_is_no_older_version_of_it() {
-    let mut place = Place::new();
-    place.set(0, "<item jid='old@y.test'/>");
-    let (known, _, _) = place.ask(0, "");
-    place.harness.propose(1, &Command::RemoveUser { name: "u" });
-    place.harness.propose(
+    let mut fixture = Fixture::new();
+    fixture.set(0, "<item jid='old@y.test'/>");
+    let (known, _, _) = fixture.ask(0, "");
+    fixture
+        .harness
+        .propose(1, &Command::RemoveUser { name: "u" });
+    fixture.harness.propose(
         1,
         &Command::PutUser {
             name: "u",
@@ -122,9 +124,9 @@ fn a_list_of_a_user_who_had_the_name_before_is_no_older_version_of_it() {
     if let Command::BindResource { generation, .. } = &mut again {
         *generation = 2;
     }
-    place.streams[0] = place.harness.propose(2, &again);
-    place.set(0, "<item jid='new@y.test'/>");
-    let (version, items, pushed) = place.ask(0, &known.expect("a version"));
+    fixture.streams[0] = fixture.harness.propose(2, &again);
+    fixture.set(0, "<item jid='new@y.test'/>");
+    let (version, items, pushed) = fixture.ask(0, &known.expect("a version"));
     assert!(version.is_some());
     assert_eq!(items, ["new@y.test"]);
     assert_eq!(pushed, [[""; 2]; 0]);
@@ -132,29 +134,29 @@ fn a_list_of_a_user_who_had_the_name_before_is_no_older_version_of_it() {
 
 #[test]
 fn a_client_that_could_not_be_told_a_change_learns_of_it_when_it_asks_again() {
-    let mut place = Place::with_limits(Limits {
+    let mut fixture = Fixture::with_limits(Limits {
         queue_stanzas: 4,
         ..Limits::default()
     });
     // Each change causes a push and a result. There is space for eight.
     for number in 0..6 {
-        place.request(0, "set", &format!("<item jid='c{number}@y.test'/>"));
+        fixture.request(0, "set", &format!("<item jid='c{number}@y.test'/>"));
     }
-    let queue = &place.harness.session(session(0)).queue;
+    let queue = &fixture.harness.session(session(0)).queue;
     let told: Vec<String> = queue.after(0).map(text).collect();
     let mut pushes = told.iter().filter_map(|text| version(text));
     let last = pushes.next_back().expect("pushes");
-    place.heard(0);
-    place.request(0, "set", "<item jid='more@y.test'/>");
+    fixture.heard(0);
+    fixture.request(0, "set", "<item jid='more@y.test'/>");
     assert_eq!(
-        place.heard(0),
+        fixture.heard(0),
         [format!("iq {} result", bare(0))],
         "a further push would hide that one is missing"
     );
-    let (none, _, pushed) = place.ask(0, &last);
+    let (none, _, pushed) = fixture.ask(0, &last);
     assert_eq!(none, None);
     let names: Vec<&str> = pushed.iter().map(|[_, name]| name.as_str()).collect();
     assert_eq!(names, ["c4@y.test", "c5@y.test", "more@y.test"]);
-    place.request(0, "set", "<item jid='last@y.test'/>");
-    assert_eq!(place.heard(0).len(), 2, "it is told again");
+    fixture.request(0, "set", "<item jid='last@y.test'/>");
+    assert_eq!(fixture.heard(0).len(), 2, "it is told again");
 }

@@ -9,7 +9,7 @@ fn request(name: &str, addresses: &[&str]) -> String {
     format!("<{name} xmlns='urn:xmpp:blocking'>{items}</{name}>")
 }
 
-impl Place {
+impl Fixture {
     fn set(&mut self, client: Client, name: &str, addresses: &[&str]) {
         let answer = self.ask(client, "set", &request(name, addresses));
         assert!(answer.contains("type='result'"), "{answer}");
@@ -34,23 +34,23 @@ impl Place {
 
 #[test]
 fn xep_0191_3_2_to_3_5_the_list_is_read_and_changed_and_other_clients_are_told() {
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     let (one, two, third) = (
-        place.client("u", "one"),
-        place.client("u", "two"),
-        place.client("u", "third"),
+        fixture.client("u", "one"),
+        fixture.client("u", "two"),
+        fixture.client("u", "third"),
     );
-    let list = |place: &mut Place, client| {
-        let answer = place.ask(client, "get", "<blocklist xmlns='urn:xmpp:blocking'/>");
+    let list = |fixture: &mut Fixture, client| {
+        let answer = fixture.ask(client, "get", "<blocklist xmlns='urn:xmpp:blocking'/>");
         let (_, list) = answer.split_once("<blocklist ").expect("a list");
         let items = list.split("jid='").skip(1);
         let items = items.map(|item| item.split('\'').next().unwrap_or_default().to_owned());
         items.collect::<Vec<String>>()
     };
-    assert_eq!(list(&mut place, one), [""; 0]);
-    assert_eq!(list(&mut place, two), [""; 0]);
+    assert_eq!(list(&mut fixture, one), [""; 0]);
+    assert_eq!(list(&mut fixture, two), [""; 0]);
     for client in [one, two, third] {
-        place.got(client);
+        fixture.got(client);
     }
     for (name, addresses, left) in [
         (
@@ -63,24 +63,24 @@ fn xep_0191_3_2_to_3_5_the_list_is_read_and_changed_and_other_clients_are_told()
         ("block", &["x.test"], &["a@b/c", "x.test"]),
         ("unblock", &[], &[]),
     ] {
-        place.set(one, name, addresses);
+        fixture.set(one, name, addresses);
         let mut sorted = addresses.to_vec();
         sorted.sort_unstable();
         let change = request(name, &sorted);
         for client in [one, two] {
-            let told = place.got(client);
+            let told = fixture.got(client);
             let push = told.first().expect("a push");
             assert!(
                 push.contains(" type='set'>") && push.contains(&change),
                 "{push}"
             );
         }
-        assert_eq!(place.got(third), [""; 0], "it did not request the list");
-        assert_eq!(list(&mut place, one), left);
-        place.got(one);
-        place.survives_a_snapshot();
+        assert_eq!(fixture.got(third), [""; 0], "it did not request the list");
+        assert_eq!(list(&mut fixture, one), left);
+        fixture.got(one);
+        fixture.survives_a_snapshot();
     }
-    assert_eq!(place.harness.router.persistent_bytes(), 0);
+    assert_eq!(fixture.harness.router.persistent_bytes(), 0);
 }
 
 #[test]
@@ -93,10 +93,10 @@ fn xep_0191_3_3_nothing_passes_between_a_user_and_a_blocked_address() {
         ),
         ("domain", format!("a.{DOMAIN}"), format!("b.{DOMAIN}")),
     ] {
-        let mut place = Place::new();
-        let client = place.present("u", "r", 0);
-        place.set(client, "block", &[&blocked]);
-        place.got(client);
+        let mut fixture = Fixture::new();
+        let client = fixture.present("u", "r", 0);
+        fixture.set(client, "block", &[&blocked]);
+        fixture.got(client);
         let from = format!("bot@a.{DOMAIN}/x");
         for (text, answer) in [
             (
@@ -115,12 +115,12 @@ fn xep_0191_3_3_nothing_passes_between_a_user_and_a_blocked_address() {
         ] {
             for to in [client.bare(), client.full()] {
                 let text = text.replacen(" id", &format!(" from='{from}' to='{to}' id"), 1);
-                place.harness.send(1, BRIDGE, place.bridge, &[&text]);
-                let got = place.harness.waiting(BRIDGE);
+                fixture.harness.send(1, BRIDGE, fixture.bridge, &[&text]);
+                let got = fixture.harness.waiting(BRIDGE);
                 assert_eq!(got.first().map(String::as_str), answer, "{name}: {text}");
-                let end = place.harness.session(BRIDGE).queue.end();
-                place.harness.acknowledge(1, BRIDGE, place.bridge, end);
-                assert_eq!(place.got(client), [""; 0], "{name}: {text}");
+                let end = fixture.harness.session(BRIDGE).queue.end();
+                fixture.harness.acknowledge(1, BRIDGE, fixture.bridge, end);
+                assert_eq!(fixture.got(client), [""; 0], "{name}: {text}");
             }
         }
         for (text, refused) in [
@@ -131,123 +131,131 @@ fn xep_0191_3_3_nothing_passes_between_a_user_and_a_blocked_address() {
             ("<iq id='5' type='result'/>", false),
         ] {
             let text = text.replacen(" id", &format!(" to='{from}' id"), 1);
-            place.send(client, &text);
-            let got = place.got(client);
+            fixture.send(client, &text);
+            let got = fixture.got(client);
             assert_eq!(got.len(), usize::from(refused), "{text}");
             let error = "<error type='cancel'><not-acceptable xmlns='urn:ietf:params:xml:ns:xmpp-stanzas'/>\
                          <blocked xmlns='urn:xmpp:blocking:errors'/></error>";
             assert!(got.iter().all(|text| text.contains(error)), "{got:?}");
-            assert_eq!(place.harness.waiting(BRIDGE), [""; 0], "{text}");
+            assert_eq!(fixture.harness.waiting(BRIDGE), [""; 0], "{text}");
         }
         let other = format!("<message to='{free}' id='6'/>");
-        place.send(client, &other);
-        assert!(!place.got(client).concat().contains("<blocked "), "{free}");
+        fixture.send(client, &other);
+        assert!(
+            !fixture.got(client).concat().contains("<blocked "),
+            "{free}"
+        );
     }
 }
 
 #[test]
 fn xep_0191_3_3_and_3_4_a_blocked_contact_sees_the_user_go_and_come_back() {
-    let mut place = Place::new();
-    let (user, contact) = (place.present("u", "r", 0), place.present("v", "r", 0));
-    place.befriend(user, contact);
-    let seen = |place: &mut Place, by: Client, of: Client| {
+    let mut fixture = Fixture::new();
+    let (user, contact) = (fixture.present("u", "r", 0), fixture.present("v", "r", 0));
+    fixture.befriend(user, contact);
+    let seen = |fixture: &mut Fixture, by: Client, of: Client| {
         let of = format!("from='{}", of.bare());
-        let got = place.got(by).into_iter();
+        let got = fixture.got(by).into_iter();
         let got = got.filter(|text| text.starts_with("<presence ") && text.contains(&of));
         got.map(|text| !text.contains("type='unavailable'"))
             .collect::<Vec<bool>>()
     };
-    place.set(user, "block", &[&contact.bare()]);
-    assert_eq!(seen(&mut place, contact, user), [false]);
+    fixture.set(user, "block", &[&contact.bare()]);
+    assert_eq!(seen(&mut fixture, contact, user), [false]);
     for (one, other) in [(user, contact), (contact, user)] {
-        place.available(one, 3);
-        assert_eq!(seen(&mut place, other, one), [false; 0]);
+        fixture.available(one, 3);
+        assert_eq!(seen(&mut fixture, other, one), [false; 0]);
     }
     // A new client of either sees nothing of the other.
     for (name, other) in [("u", contact), ("v", user)] {
-        let new = place.client(name, "new");
-        place.available(new, 0);
-        assert_eq!(seen(&mut place, new, other), [false; 0]);
-        place.harness.detach(2, new.session, new.stream, true);
+        let new = fixture.client(name, "new");
+        fixture.available(new, 0);
+        assert_eq!(seen(&mut fixture, new, other), [false; 0]);
+        fixture.harness.detach(2, new.session, new.stream, true);
     }
-    place.got(user);
-    place.got(contact);
-    place.set(user, "unblock", &[]);
-    assert_eq!(seen(&mut place, contact, user), [true]);
-    assert_eq!(seen(&mut place, user, contact), [true]);
+    fixture.got(user);
+    fixture.got(contact);
+    fixture.set(user, "unblock", &[]);
+    assert_eq!(seen(&mut fixture, contact, user), [true]);
+    assert_eq!(seen(&mut fixture, user, contact), [true]);
     // A contact that went while it was blocked is shown to be gone.
-    place.set(user, "block", &[&contact.bare()]);
-    place.send(contact, "<presence type='unavailable'/>");
-    place.got(user);
-    place.set(user, "unblock", &[&contact.bare()]);
-    assert_eq!(seen(&mut place, user, contact), [false]);
+    fixture.set(user, "block", &[&contact.bare()]);
+    fixture.send(contact, "<presence type='unavailable'/>");
+    fixture.got(user);
+    fixture.set(user, "unblock", &[&contact.bare()]);
+    assert_eq!(seen(&mut fixture, user, contact), [false]);
 }
 
 #[test]
 fn whoever_got_directed_presence_sees_the_user_go_once() {
-    let mut place = Place::new();
-    let user = place.present("u", "r", 0);
+    let mut fixture = Fixture::new();
+    let user = fixture.present("u", "r", 0);
     let room = format!("room@a.{DOMAIN}");
-    place.send(user, &format!("<presence to='{room}/nick'/>"));
-    place.set(user, "block", &[&room]);
-    let got = place.harness.queue(BRIDGE);
+    fixture.send(user, &format!("<presence to='{room}/nick'/>"));
+    fixture.set(user, "block", &[&room]);
+    let got = fixture.harness.queue(BRIDGE);
     assert_eq!(got.len(), 2, "{got:?}");
     assert!(got[1].contains("type='unavailable'"), "{got:?}");
-    place.send(user, "<presence type='unavailable'/>");
-    assert_eq!(place.harness.queue(BRIDGE).len(), 2);
+    fixture.send(user, "<presence type='unavailable'/>");
+    assert_eq!(fixture.harness.queue(BRIDGE).len(), 2);
 }
 
 #[test]
 fn nobody_is_locked_out_by_a_list() {
-    let mut place = Place::new();
-    let (one, two) = (place.present("u", "one", 0), place.present("u", "two", 0));
-    let other = place.present("v", "r", 0);
+    let mut fixture = Fixture::new();
+    let (one, two) = (
+        fixture.present("u", "one", 0),
+        fixture.present("u", "two", 0),
+    );
+    let other = fixture.present("v", "r", 0);
     for (addresses, condition) in [
         (&[][..], "bad-request"),
         (&["u@example.test"], "not-allowed"),
         (&["@"], "bad-request"),
     ] {
-        let answer = place.ask(one, "set", &request("block", addresses));
+        let answer = fixture.ask(one, "set", &request("block", addresses));
         assert!(answer.contains(&format!("<{condition} ")), "{answer}");
     }
     // The domain of the server stands for all users but the own one, and not for the server.
-    place.set(one, "block", &[DOMAIN]);
+    fixture.set(one, "block", &[DOMAIN]);
     let ping = "<ping xmlns='urn:xmpp:ping'/>";
     for to in [DOMAIN.to_owned(), one.bare()] {
-        let answer = place.ask_at(one, &to, "get", ping);
+        let answer = fixture.ask_at(one, &to, "get", ping);
         assert!(answer.contains("type='result'"), "{answer}");
     }
-    place.got(two);
-    place.send(one, &format!("<message to='{}'/>", two.full()));
-    assert_eq!(place.got(two).len(), 1);
-    place.send(other, &format!("<message to='{}' id='1'/>", one.full()));
+    fixture.got(two);
+    fixture.send(one, &format!("<message to='{}'/>", two.full()));
+    assert_eq!(fixture.got(two).len(), 1);
+    fixture.send(other, &format!("<message to='{}' id='1'/>", one.full()));
     assert_eq!(
-        place.harness.waiting(other.session),
+        fixture.harness.waiting(other.session),
         ["1!service-unavailable"]
     );
 }
 
 #[test]
 fn a_list_has_the_bounds_of_a_contact_list() {
-    let mut place = Place::new();
-    let client = place.client("u", "r");
+    let mut fixture = Fixture::new();
+    let client = fixture.client("u", "r");
     let addresses: Vec<String> = (0..=BLOCKED).map(|number| format!("{number}@x")).collect();
     let all: Vec<&str> = addresses.iter().map(String::as_str).collect();
     let full = "<resource-constraint ";
-    let answer = place.ask(client, "set", &request("block", &all));
+    let answer = fixture.ask(client, "set", &request("block", &all));
     assert!(answer.contains(full), "{answer}");
-    place.set(client, "block", &all[1..]);
-    place.set(client, "block", &all[1..3]);
-    let answer = place.ask(client, "set", &request("block", &all[..1]));
+    fixture.set(client, "block", &all[1..]);
+    fixture.set(client, "block", &all[1..3]);
+    let answer = fixture.ask(client, "set", &request("block", &all[..1]));
     assert!(answer.contains(full), "{answer}");
-    place.set(client, "unblock", &[]);
+    fixture.set(client, "unblock", &[]);
     let long = "x".repeat(1000);
     let long: Vec<String> = (0..200)
         .map(|number| format!("{number}@x/{long}"))
         .collect();
     let long: Vec<&str> = long.iter().map(String::as_str).collect();
-    let answer = place.ask(client, "set", &request("block", &long));
+    let answer = fixture.ask(client, "set", &request("block", &long));
     assert!(answer.contains(full), "{answer}");
-    place.harness.propose(1, &Command::RemoveUser { name: "u" });
-    assert_eq!(place.harness.router.persistent_bytes(), 0);
+    fixture
+        .harness
+        .propose(1, &Command::RemoveUser { name: "u" });
+    assert_eq!(fixture.harness.router.persistent_bytes(), 0);
 }

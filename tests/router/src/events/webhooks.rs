@@ -5,14 +5,14 @@ use xmpp_core::modules::events::{self, Delivery, Report};
 
 /// Three events wait, a minute apart. Returns their IDs.
 fn behind() -> (Harness, [RowId; 3]) {
-    let (mut place, _) = chat("message.created");
+    let (mut fixture, _) = chat("message.created");
     let ids = ["1", "2", "3"].map(|body| {
-        place.harness.wait(60);
-        write(&mut place, "bob", body);
-        feed(&place.harness).last
+        fixture.harness.wait(60);
+        write(&mut fixture, "bob", body);
+        feed(&fixture.harness).last
     });
 
-    (place.harness, ids)
+    (fixture.harness, ids)
 }
 
 fn report(

@@ -12,14 +12,14 @@ fn everyone(name: &str, is_on: bool) -> groups::Command {
     })
 }
 
-fn members(place: &Place) -> Vec<&str> {
-    members_of(&place.harness.router, DOMAIN, "sales")
+fn members(fixture: &Fixture) -> Vec<&str> {
+    members_of(&fixture.harness.router, DOMAIN, "sales")
         .filter_map(|it| it.split('@').next())
         .collect()
 }
 
-fn roster(place: &mut Place) -> String {
-    place.answer(
+fn roster(fixture: &mut Fixture) -> String {
+    fixture.answer(
         "ann",
         "get",
         "ann@example.test",
@@ -29,18 +29,18 @@ fn roster(place: &mut Place) -> String {
 
 #[test]
 fn it_has_all_who_can_log_in_whatever_their_other_groups() {
-    let mut place = office();
-    run(&mut place, everyone("sales", true));
+    let mut fixture = office();
+    run(&mut fixture, everyone("sales", true));
     assert_eq!(
-        attempt(&mut place, everyone("other", true)),
+        attempt(&mut fixture, everyone("other", true)),
         Err(ConfigureError::Exists)
     );
-    roster(&mut place);
+    roster(&mut fixture);
 
-    run(&mut place, admit("eve", None, "s"));
-    assert!(queue(&place, "ann").contains("eve@example.test"));
+    run(&mut fixture, admit("eve", None, "s"));
+    assert!(queue(&fixture, "ann").contains("eve@example.test"));
     run(
-        &mut place,
+        &mut fixture,
         Command::PutUser {
             name: "bot",
             expected: 0,
@@ -48,78 +48,78 @@ fn it_has_all_who_can_log_in_whatever_their_other_groups() {
             most: 9,
         },
     );
-    run(&mut place, set("bob", &["sports"]));
+    run(&mut fixture, set("bob", &["sports"]));
     run(
-        &mut place,
+        &mut fixture,
         Account::Disable(jid("cat"), DisabledBy::Administrator),
     );
-    renames::rename(&mut place, "dan", "don");
-    assert_eq!(members(&place), ["ann", "bob", "don", "eve"]);
-    assert_eq!(place.room().affiliations.len(), 4);
-    check(&mut place, "bob", Affiliation::Member, GIVEN);
+    renames::rename(&mut fixture, "dan", "don");
+    assert_eq!(members(&fixture), ["ann", "bob", "don", "eve"]);
+    assert_eq!(fixture.room().affiliations.len(), 4);
+    check(&mut fixture, "bob", Affiliation::Member, GIVEN);
 
-    run(&mut place, Account::Enable(jid("cat")));
-    renames::remove(&mut place, "don");
-    assert_eq!(members(&place), ["ann", "bob", "cat", "eve"]);
+    run(&mut fixture, Account::Enable(jid("cat")));
+    renames::remove(&mut fixture, "don");
+    assert_eq!(members(&fixture), ["ann", "bob", "cat", "eve"]);
     assert_eq!(
-        roster(&mut place).matches("<group>sales</group>").count(),
+        roster(&mut fixture).matches("<group>sales</group>").count(),
         3
     );
 }
 
 #[test]
 fn turning_it_off_leaves_the_members_who_were_added_by_name() {
-    let mut place = office();
-    run(&mut place, set("bob", &["sales"]));
-    run(&mut place, everyone("sales", true));
-    roster(&mut place);
+    let mut fixture = office();
+    run(&mut fixture, set("bob", &["sales"]));
+    run(&mut fixture, everyone("sales", true));
+    roster(&mut fixture);
 
-    run(&mut place, everyone("sales", false));
+    run(&mut fixture, everyone("sales", false));
     assert_eq!(
-        queue(&place, "ann")
+        queue(&fixture, "ann")
             .matches("subscription='remove'")
             .count(),
         3
     );
-    assert_eq!(members(&place), ["bob"]);
-    check(&mut place, "bob", Affiliation::Member, GIVEN);
-    check(&mut place, "cat", Affiliation::None, "");
+    assert_eq!(members(&fixture), ["bob"]);
+    check(&mut fixture, "bob", Affiliation::Member, GIVEN);
+    check(&mut fixture, "cat", Affiliation::None, "");
 }
 
 #[test]
 fn a_large_group_changes_in_steps_and_fills_its_vacancies() {
-    let mut place = office();
-    place.harness.twins = None;
+    let mut fixture = office();
+    fixture.harness.twins = None;
     let users =
         (rooms::USERS.len()..MEMBERS).map(|at| admit(&format!("u{at}"), None, "s").encode());
     let users: Vec<Bytes> = users.collect();
-    let header = place.harness.header(9, 1, users.len() as u32);
-    place.harness.chunk(header, &users);
+    let header = fixture.harness.header(9, 1, users.len() as u32);
+    fixture.harness.chunk(header, &users);
 
-    run(&mut place, everyone("sales", true));
-    assert!(members(&place).len() < MEMBERS / 4);
-    settle(&mut place);
+    run(&mut fixture, everyone("sales", true));
+    assert!(members(&fixture).len() < MEMBERS / 4);
+    settle(&mut fixture);
     assert_eq!(
-        [members(&place).len(), place.room().affiliations.len()],
+        [members(&fixture).len(), fixture.room().affiliations.len()],
         [MEMBERS; 2]
     );
 
     for name in ["x", "y", "z"] {
-        run(&mut place, admit(name, None, "s"));
+        run(&mut fixture, admit(name, None, "s"));
     }
     for name in ["u5", "u6"] {
-        renames::remove(&mut place, name);
+        renames::remove(&mut fixture, name);
     }
-    settle(&mut place);
-    assert_eq!(members(&place)[MEMBERS - 2..], ["x", "y"]);
+    settle(&mut fixture);
+    assert_eq!(members(&fixture)[MEMBERS - 2..], ["x", "y"]);
 
     run(
-        &mut place,
+        &mut fixture,
         groups::Command::Put(Change {
             remove_rooms: vec![hall()],
             ..group("sales")
         }),
     );
-    assert!(settle(&mut place) > 1);
-    assert_eq!(place.room().affiliations.len(), 1);
+    assert!(settle(&mut fixture) > 1);
+    assert_eq!(fixture.room().affiliations.len(), 1);
 }

@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn invented_resources_do_not_count_against_other_senders() {
-    let mut post = Post::of(Place::with_limits(Limits {
+    let mut post = Post::of(Fixture::with_limits(Limits {
         queue_stanzas: 2100,
         ..Limits::default()
     }));

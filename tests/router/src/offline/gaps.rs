@@ -52,7 +52,7 @@ fn rows_whose_erasure_was_in_a_gap_are_neither_delivered_nor_returned() {
 
 #[test]
 fn a_page_whose_erasure_was_in_a_gap_is_not_delivered_again() {
-    let mut post = Post::of(Place::with_limits(Limits {
+    let mut post = Post::of(Fixture::with_limits(Limits {
         queue_stanzas: 700,
         ..Limits::default()
     }));

@@ -101,7 +101,7 @@ fn xep_0398_3_1_the_avatar_is_the_photo_for_those_who_may_read_it() {
 
 #[test]
 fn xep_0398_4_presences_carry_the_present_hash() {
-    let mut world = World::of(Place::with_room(&["cat"]));
+    let mut world = World::of(Fixture::with_room(&["cat"]));
     world.befriend("bob");
     world.say("bob", "presence", ">");
     publish_avatar(&mut world, "one", "YWJj", OPEN);
@@ -134,7 +134,7 @@ fn xep_0398_4_presences_carry_the_present_hash() {
 
 #[test]
 fn occupants_see_a_public_avatar_through_the_room_and_nothing_else() {
-    let mut world = World::of(Place::with_room(&["ann", "bob"]));
+    let mut world = World::of(Fixture::with_room(&["ann", "bob"]));
     world.befriend("bob");
     let ann = format!("{ROOM}/ann");
     let items = |node: &str| format!("<items node='{node}'/>");
@@ -177,7 +177,7 @@ fn occupants_see_a_public_avatar_through_the_room_and_nothing_else() {
 
 #[test]
 fn xep_0486_an_owner_gives_a_room_an_avatar_which_ends_with_the_room() {
-    let mut world = World::of(Place::with_room(&["ann", "bob"]));
+    let mut world = World::of(Fixture::with_room(&["ann", "bob"]));
     let info = format!("<query xmlns='{}'/>", ns::DISCO_INFO);
     assert!(
         world

@@ -18,13 +18,13 @@ fn conference(content: &str) -> String {
 
 #[test]
 fn bookmarks_from_before_pep_are_in_all_three_views_and_stay_when_it_is_switched_off() {
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     let old = "<conference jid='a@m' name='A &amp; B' autojoin='true'><nick>N</nick><password>P</password></conference>";
     assert_eq!(
-        place.answer("ann", "set", ANN, &private(&format!("{PAGE}{old}"))),
+        fixture.answer("ann", "set", ANN, &private(&format!("{PAGE}{old}"))),
         ""
     );
-    let mut world = World::of(place);
+    let mut world = World::of(fixture);
     world.log_in("ann", &[LEGACY]);
     assert!(world.got("ann").iter().any(|it| content(it).contains(old)));
     let items = world.pubsub("ann", "get", ANN, &format!("<items node='{NODE}'/>"));

@@ -61,7 +61,7 @@ fn a_new_setting_applies_to_existing_items() {
 
 #[test]
 fn below_level_6_the_setting_is_ignored() {
-    let mut world = World::of(Place::new().at_level(Level(5)));
+    let mut world = World::of(Fixture::new().at_level(Level(5)));
     world.publish("n", "a", "<p/>", &[]);
     assert_eq!(configure(&mut world, "n", "1"), "");
     assert!(

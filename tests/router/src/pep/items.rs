@@ -7,10 +7,10 @@ const ITEMS: &str = "<pubsub xmlns='http://jabber.org/protocol/pubsub'><items no
 
 #[test]
 fn nothing_is_served_or_announced_until_it_is_switched_on() {
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     let info = format!("<query xmlns='{}'/>", ns::DISCO_INFO);
     for to in [ANN, DOMAIN, rooms::ROOMS] {
-        let answer = place.answer("ann", "get", to, &info);
+        let answer = fixture.answer("ann", "get", to, &info);
         assert!(
             !answer.contains("pubsub") && !answer.contains("vcard"),
             "{answer}"
@@ -18,12 +18,12 @@ fn nothing_is_served_or_announced_until_it_is_switched_on() {
     }
     for request in [ITEMS, "<vCard xmlns='vcard-temp'/>"] {
         assert_eq!(
-            place.answer("ann", "get", ANN, request),
+            fixture.answer("ann", "get", ANN, request),
             "service-unavailable"
         );
     }
-    assert!(!announce(&mut place, "ann", "h", &["n"]));
-    let mut world = World::of(place);
+    assert!(!announce(&mut fixture, "ann", "h", &["n"]));
+    let mut world = World::of(fixture);
     let answer = world.request("ann", "get", ANN, &info);
     assert!(
         answer.contains("<identity category='pubsub' type='pep'/>")
@@ -99,7 +99,7 @@ fn rows_leave_the_store_with_their_items_their_node_and_their_user() {
 
 /// Lets the store read its answer now. The returned command brings it.
 fn read_answer(world: &mut World) -> Command<'static> {
-    let journal = store::journal(&world.place.harness.router);
+    let journal = store::journal(&world.fixture.harness.router);
     let (number, lookup) = journal.lookups().next().expect("a lookup");
     store::Command::Answer(lookup.session, number, world.model.query(&lookup.query)).into()
 }
@@ -338,7 +338,7 @@ fn a_deferred_answer_has_the_item_and_the_access_of_its_delivery() {
     world.publish("n", "i", &payload("old", 5000), OPEN);
     world.got("bob");
     world.ask("bob", "get", ANN, ITEMS);
-    assert!(world.place.harness.defer(&world.model));
+    assert!(world.fixture.harness.defer(&world.model));
     assert!(world.harness.session(session("bob")).queue.cost() < 500);
     let delivered = |world: &World| {
         let read = |query: &store::Query| world.model.query(query);
@@ -358,7 +358,7 @@ fn errors_keep_their_released_texts_below_level_6() {
         (Level(5), "the most items must be a number"),
         (Level(6), "max_items must be a number"),
     ] {
-        let mut world = World::of(Place::new().at_level(level));
+        let mut world = World::of(Fixture::new().at_level(level));
         world.publish("n", "a", "<a xmlns='a'/>", &[]);
         let request =
             format!("<pubsub xmlns='{PUBSUB}'><items node='n' max_items='many'/></pubsub>");

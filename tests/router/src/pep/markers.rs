@@ -158,7 +158,7 @@ fn a_failed_store_refuses_reading_but_not_publishing() {
 
 #[test]
 fn markers_migrate_at_level_6_and_are_erased_with_their_user() {
-    let mut world = World::of(Place::new().at_level(Level(5)));
+    let mut world = World::of(Fixture::new().at_level(Level(5)));
     world.mark("a", "1");
     world.rest();
     assert_eq!(world.model.rows.len(), 0);
@@ -203,7 +203,7 @@ fn an_export_has_stored_markers_and_an_import_does_not_replace_them() {
 #[test]
 fn the_markers_of_a_user_with_much_in_memory_leave_it_too() {
     for level in [Level(5), Level(6)] {
-        let mut world = World::of(Place::new().at_level(level));
+        let mut world = World::of(Fixture::new().at_level(level));
         let text = "x".repeat(2000 - marker("").len());
         (0..130).for_each(|it| world.mark(&format!("c{it}"), &text));
         assert_eq!(world.model.rows.is_empty(), level == Level(6));
@@ -247,7 +247,7 @@ fn a_plain_read_of_stored_markers_is_deferred() {
     }
     let items = format!("<pubsub xmlns='{PUBSUB}'><items node='{NODE}'/></pubsub>");
     world.ask("ann", "get", ANN, &items);
-    assert!(world.place.harness.defer(&world.model));
+    assert!(world.fixture.harness.defer(&world.model));
     let read = |query: &store::Query| world.model.query(query);
     let replies = world.harness.completed(id(session("ann")), 0, read);
     let reply = String::from_utf8_lossy(&replies.last().expect("a reply").bytes).into_owned();

@@ -181,13 +181,13 @@ fn the_table_of_capabilities_is_bounded_and_keeps_those_in_use() {
 
 #[test]
 fn events_push_nobody_out_of_a_room() {
-    let mut place = Place::with_limits(Limits {
+    let mut fixture = Fixture::with_limits(Limits {
         queue_stanzas: 20,
         ..Limits::default()
     });
-    place.enter("bob");
-    place.configure("bob", &[]);
-    let mut world = World::of(place);
+    fixture.enter("bob");
+    fixture.configure("bob", &[]);
+    let mut world = World::of(fixture);
     world.befriend("bob");
     world.log_in("bob", &["n"]);
     for _ in 0..50 {

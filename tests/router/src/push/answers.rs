@@ -2,10 +2,10 @@
 
 use super::*;
 
-fn refuse(place: &mut Place, request: &str, kind: &str, condition: &str) {
+fn refuse(fixture: &mut Fixture, request: &str, kind: &str, condition: &str) {
     let condition = format!("<{condition} xmlns='{}'/>", ns::STANZA_ERRORS);
     reply(
-        place,
+        fixture,
         request,
         "error",
         &format!("<error type='{kind}'>{condition}</error>"),
@@ -13,36 +13,36 @@ fn refuse(place: &mut Place, request: &str, kind: &str, condition: &str) {
 }
 
 /// Bob sleeps, and this is the request for a message to him.
-fn asleep() -> (Place, String) {
-    let mut place = registered();
-    disconnect(&mut place, false);
-    write(&mut place, "<body>b</body>");
-    let request = one(sent(&mut place));
-    (place, request)
+fn asleep() -> (Fixture, String) {
+    let mut fixture = registered();
+    disconnect(&mut fixture, false);
+    write(&mut fixture, "<body>b</body>");
+    let request = one(sent(&mut fixture));
+    (fixture, request)
 }
 
-fn is_registered(place: &Place) -> bool {
-    testing::has_push(&place.harness.router, id(session("bob")))
+fn is_registered(fixture: &Fixture) -> bool {
+    testing::has_push(&fixture.harness.router, id(session("bob")))
 }
 
 #[test]
 fn a_dead_token_ends_the_registration_at_once() {
     for (kind, condition) in [("cancel", "item-not-found"), ("auth", "forbidden")] {
-        let (mut place, request) = asleep();
-        assert!(is_registered(&place));
-        refuse(&mut place, &request, kind, condition);
-        assert!(!is_registered(&place), "{condition}");
+        let (mut fixture, request) = asleep();
+        assert!(is_registered(&fixture));
+        refuse(&mut fixture, &request, kind, condition);
+        assert!(!is_registered(&fixture), "{condition}");
     }
 }
 
 #[test]
 fn a_blocked_token_gets_nothing_for_half_an_hour() {
-    let (mut place, request) = asleep();
-    refuse(&mut place, &request, "cancel", "policy-violation");
-    write(&mut place, "<body>b</body>");
-    write(&mut place, PROPOSE);
-    assert_eq!(after(&mut place, 1700).len(), 0);
-    assert_eq!(after(&mut place, 100).len(), 1);
+    let (mut fixture, request) = asleep();
+    refuse(&mut fixture, &request, "cancel", "policy-violation");
+    write(&mut fixture, "<body>b</body>");
+    write(&mut fixture, PROPOSE);
+    assert_eq!(after(&mut fixture, 1700).len(), 0);
+    assert_eq!(after(&mut fixture, 100).len(), 1);
 }
 
 #[test]
@@ -52,20 +52,20 @@ fn a_failed_notification_is_repeated_three_times_or_until_it_succeeds() {
         ("cancel", "internal-server-error"),
         ("cancel", "bad-request"),
     ] {
-        let (mut place, mut request) = asleep();
+        let (mut fixture, mut request) = asleep();
         for seconds in [5, 30, 120] {
-            refuse(&mut place, &request, kind, condition);
-            assert_eq!(after(&mut place, seconds - 4).len(), 0);
-            request = one(after(&mut place, 4));
+            refuse(&mut fixture, &request, kind, condition);
+            assert_eq!(after(&mut fixture, seconds - 4).len(), 0);
+            request = one(after(&mut fixture, 4));
         }
-        refuse(&mut place, &request, kind, condition);
-        assert_eq!(notified(&mut place).len(), 0);
-        write(&mut place, "<body>b</body>");
-        let request = one(sent(&mut place));
-        refuse(&mut place, &request, kind, condition);
-        let request = one(after(&mut place, 5));
-        reply(&mut place, &request, "result", "");
-        assert_eq!(notified(&mut place).len(), 0);
+        refuse(&mut fixture, &request, kind, condition);
+        assert_eq!(notified(&mut fixture).len(), 0);
+        write(&mut fixture, "<body>b</body>");
+        let request = one(sent(&mut fixture));
+        refuse(&mut fixture, &request, kind, condition);
+        let request = one(after(&mut fixture, 5));
+        reply(&mut fixture, &request, "result", "");
+        assert_eq!(notified(&mut fixture).len(), 0);
     }
 }
 
@@ -76,16 +76,16 @@ fn only_errors_that_last_for_days_and_are_not_temporary_end_a_registration() {
         ("bad-request", true, true),
         ("remote-server-timeout", false, true),
     ] {
-        let (mut place, request) = asleep();
+        let (mut fixture, request) = asleep();
         for _ in 0..20 {
-            refuse(&mut place, &request, "cancel", condition);
+            refuse(&mut fixture, &request, "cancel", condition);
         }
-        assert!(is_registered(&place));
+        assert!(is_registered(&fixture));
         if recovers {
-            reply(&mut place, &request, "result", "");
+            reply(&mut fixture, &request, "result", "");
         }
-        place.harness.index += 3 * 86_400;
-        refuse(&mut place, &request, "cancel", condition);
-        assert_eq!(is_registered(&place), stays, "{condition}");
+        fixture.harness.index += 3 * 86_400;
+        refuse(&mut fixture, &request, "cancel", condition);
+        assert_eq!(is_registered(&fixture), stays, "{condition}");
     }
 }

@@ -7,19 +7,21 @@ const LAPTOP: u128 = 50;
 const ANN: &str = "ann@example.test";
 
 /// Bob's phone sleeps. Returns the stream of his laptop, which is in the room too.
-fn with_laptop() -> (Place, u64) {
-    let mut place = registered();
-    place.harness.start_store();
-    place.harness.propose(1, &pep::Command::Enable(true).into());
+fn with_laptop() -> (Fixture, u64) {
+    let mut fixture = registered();
+    fixture.harness.start_store();
+    fixture
+        .harness
+        .propose(1, &pep::Command::Enable(true).into());
 
-    let stream = place.harness.propose(2, &client("bob", LAPTOP, "laptop"));
+    let stream = fixture.harness.propose(2, &client("bob", LAPTOP, "laptop"));
     let join = format!(
         "<presence from='{BOB}/laptop' to='{ROOM}/bob'><x xmlns='{}'/></presence>",
         ns::MUC
     );
-    place.harness.send(2, LAPTOP, stream, &[&join]);
-    disconnect(&mut place, false);
-    (place, stream)
+    fixture.harness.send(2, LAPTOP, stream, &[&join]);
+    disconnect(&mut fixture, false);
+    (fixture, stream)
 }
 
 fn marker(to: &str, kind: &str) -> String {
@@ -29,9 +31,9 @@ fn marker(to: &str, kind: &str) -> String {
     )
 }
 
-fn request(place: &mut Place) {
+fn request(fixture: &mut Fixture) {
     for kind in ["unsubscribe", "subscribe"] {
-        place.say("ann", "presence", &format!("to='{BOB}' type='{kind}'>"));
+        fixture.say("ann", "presence", &format!("to='{BOB}' type='{kind}'>"));
     }
 }
 
@@ -51,50 +53,50 @@ fn each_kind_of_read_marker_wakes_an_alerted_phone_once() {
         marker(ROOM, "groupchat"),
         published,
     ] {
-        let (mut place, laptop) = with_laptop();
-        write(&mut place, "<body>tea</body>");
-        place.chat("ann", "coffee");
-        assert_eq!(notified(&mut place).len(), 2);
+        let (mut fixture, laptop) = with_laptop();
+        write(&mut fixture, "<body>tea</body>");
+        fixture.chat("ann", "coffee");
+        assert_eq!(notified(&mut fixture).len(), 2);
 
-        place.harness.send(2, LAPTOP, laptop, &[&read]);
-        place.harness.router = restored(&snapshot(&place.harness.router)).expect("whole");
-        assert!(is_silent(&one(after(&mut place, 20))), "{read}");
+        fixture.harness.send(2, LAPTOP, laptop, &[&read]);
+        fixture.harness.router = restored(&snapshot(&fixture.harness.router)).expect("whole");
+        assert!(is_silent(&one(after(&mut fixture, 20))), "{read}");
 
         let other = marker("cat@example.test", "chat");
-        place.harness.send(2, LAPTOP, laptop, &[&read, &other]);
-        assert_eq!(after(&mut place, 30).len(), 0, "{read}");
+        fixture.harness.send(2, LAPTOP, laptop, &[&read, &other]);
+        assert_eq!(after(&mut fixture, 30).len(), 0, "{read}");
     }
 }
 
 #[test]
 fn a_contact_request_wakes_a_phone_that_has_not_confirmed_it() {
     for closed in [None, Some(false), Some(true)] {
-        let mut place = registered();
-        place.say("bob", "presence", ">");
-        request(&mut place);
-        place.heard("bob");
-        assert_eq!(after(&mut place, 30).len(), 0);
+        let mut fixture = registered();
+        fixture.say("bob", "presence", ">");
+        request(&mut fixture);
+        fixture.heard("bob");
+        assert_eq!(after(&mut fixture, 30).len(), 0);
 
         if let Some(closed) = closed {
-            disconnect(&mut place, closed);
+            disconnect(&mut fixture, closed);
         }
-        request(&mut place);
-        assert!(is_silent(&one(after(&mut place, 30))), "{closed:?}");
+        request(&mut fixture);
+        assert!(is_silent(&one(after(&mut fixture, 30))), "{closed:?}");
     }
 }
 
 #[test]
 fn wake_ups_beyond_the_rate_are_late_but_not_lost_and_delay_no_alert() {
-    let mut place = registered();
-    disconnect(&mut place, true);
+    let mut fixture = registered();
+    disconnect(&mut fixture, true);
     for expected in [1, 1, 1, 0, 0] {
-        request(&mut place);
-        assert_eq!(after(&mut place, 30).len(), expected);
+        request(&mut fixture);
+        assert_eq!(after(&mut fixture, 30).len(), expected);
     }
-    assert!(is_silent(&one(after(&mut place, 200))));
+    assert!(is_silent(&one(after(&mut fixture, 200))));
 
-    request(&mut place);
-    write(&mut place, "<body>tea</body>");
-    assert!(!is_silent(&one(sent(&mut place))));
-    assert_eq!(after(&mut place, 600).len(), 0);
+    request(&mut fixture);
+    write(&mut fixture, "<body>tea</body>");
+    assert!(!is_silent(&one(sent(&mut fixture))));
+    assert_eq!(after(&mut fixture, 600).len(), 0);
 }

@@ -13,15 +13,15 @@ fn request(extensions: &str) -> String {
     format!("<enable xmlns='urn:xmpp:push:0' jid='{SERVER}' node='n'>{extensions}</enable>")
 }
 
-fn siskin(filters: &str) -> Place {
-    let mut place = registered();
+fn siskin(filters: &str) -> Fixture {
+    let mut fixture = registered();
     let key = BASE64_STANDARD.encode(KEY);
     let extensions = format!(
         "{filters}<priority xmlns='tigase:push:priority:0'/><jingle xmlns='tigase:push:jingle:0'/>\
          <encrypt xmlns='tigase:push:encrypt:0' alg='aes-128-gcm' max-size='3072'>{key}</encrypt>"
     );
-    assert_eq!(place.answer("bob", "set", BOB, &request(&extensions)), "");
-    place
+    assert_eq!(fixture.answer("bob", "set", BOB, &request(&extensions)), "");
+    fixture
 }
 
 fn decrypted(request: &str) -> Value {
@@ -37,15 +37,15 @@ fn decrypted(request: &str) -> Value {
 
 #[test]
 fn texts_and_senders_are_only_in_the_ciphertext_and_the_key_is_not_printed() {
-    let mut place = siskin("");
-    disconnect(&mut place, false);
-    write(&mut place, "<body>tea &amp; \"cake\"</body>");
-    place.chat("ann", &"é".repeat(200));
+    let mut fixture = siskin("");
+    disconnect(&mut fixture, false);
+    write(&mut fixture, "<body>tea &amp; \"cake\"</body>");
+    fixture.chat("ann", &"é".repeat(200));
     write(
-        &mut place,
+        &mut fixture,
         "<body>fallback</body><encrypted xmlns='urn:xmpp:omemo:2'><payload/></encrypted>",
     );
-    let requests = notified(&mut place);
+    let requests = notified(&mut fixture);
     let ann = "ann@example.test";
     assert_eq!(
         requests.iter().map(|it| decrypted(it)).collect::<Vec<_>>(),
@@ -64,21 +64,21 @@ fn texts_and_senders_are_only_in_the_ciphertext_and_the_key_is_not_printed() {
             "{request}"
         );
     }
-    let printed = format!("{:?}", place.harness.router);
+    let printed = format!("{:?}", fixture.harness.router);
     assert!(!printed.contains(&format!("{:?}", KEY.as_bytes())));
     assert!(!printed.contains(&BASE64_STANDARD.encode(KEY)));
 }
 
 #[test]
 fn a_call_rings_at_once_and_its_retraction_is_silent() {
-    let mut place = siskin("");
-    disconnect(&mut place, true);
+    let mut fixture = siskin("");
+    disconnect(&mut fixture, true);
     let retract = "<retract xmlns='urn:xmpp:jingle-message:0' id='c'/>";
     write_together(
-        &mut place,
+        &mut fixture,
         &["<body>1</body>", "<body>2</body>", PROPOSE, retract],
     );
-    let [first, ring, hang_up] = &sent(&mut place)[..] else {
+    let [first, ring, hang_up] = &sent(&mut fixture)[..] else {
         panic!("not three")
     };
     assert_eq!(decrypted(first)["message"], "1");
@@ -92,17 +92,17 @@ fn a_call_rings_at_once_and_its_retraction_is_silent() {
         json!({"unread": 1, "sender": full("ann"), "type": "call", "sid": "c"})
     );
     assert!(!hang_up.contains("type='voip'") && !hang_up.contains("<priority"));
-    assert_eq!(decrypted(&one(notified(&mut place)))["message"], "2");
+    assert_eq!(decrypted(&one(notified(&mut fixture)))["message"], "2");
 }
 
 #[test]
 fn a_connected_device_gets_a_voip_push_only_for_a_call_that_it_does_not_confirm() {
-    let mut place = siskin("");
-    write(&mut place, PROPOSE);
-    place.heard("bob");
-    assert_eq!(notified(&mut place).len(), 0);
-    write_together(&mut place, &["<body>1</body>", PROPOSE, "<body>2</body>"]);
-    assert_eq!(decrypted(&one(after(&mut place, 1)))["type"], "call");
+    let mut fixture = siskin("");
+    write(&mut fixture, PROPOSE);
+    fixture.heard("bob");
+    assert_eq!(notified(&mut fixture).len(), 0);
+    write_together(&mut fixture, &["<body>1</body>", PROPOSE, "<body>2</body>"]);
+    assert_eq!(decrypted(&one(after(&mut fixture, 1)))["type"], "call");
 }
 
 #[test]
@@ -116,21 +116,21 @@ fn filters_leave_out_muted_contacts_and_all_rooms_that_they_do_not_list() {
         ),
         (format!("<room jid='{ROOM}' allow='always'/>"), 2),
     ] {
-        let mut place = siskin(&format!(
+        let mut fixture = siskin(&format!(
             "<groupchat xmlns='tigase:push:filter:groupchat:0'>{rule}</groupchat>\
              <muted xmlns='tigase:push:filter:muted:0'><item jid='Ann@example.test'/></muted>"
         ));
-        disconnect(&mut place, false);
-        write(&mut place, "<body>b</body>");
-        place.chat("ann", "tea");
-        place.chat("ann", "tea, Bobby?");
-        assert_eq!(notified(&mut place).len(), expected, "{rule}");
-        place.say(
+        disconnect(&mut fixture, false);
+        write(&mut fixture, "<body>b</body>");
+        fixture.chat("ann", "tea");
+        fixture.chat("ann", "tea, Bobby?");
+        assert_eq!(notified(&mut fixture).len(), expected, "{rule}");
+        fixture.say(
             "cat",
             "message",
             &format!("to='{BOB}' type='chat'><body>b</body>"),
         );
-        assert_eq!(notified(&mut place).len(), 1);
+        assert_eq!(notified(&mut fixture).len(), 1);
     }
 }
 
@@ -146,10 +146,10 @@ fn an_unusable_key_is_refused_and_level_5_has_no_extensions() {
             "<encrypt xmlns='tigase:push:encrypt:0' {attributes}>{key}</encrypt>"
         ));
         for (level, expected) in [(Level(6), condition), (Level(5), "")] {
-            let mut place = registered().at_level(level);
-            assert_eq!(place.answer("bob", "set", BOB, &enable), expected);
+            let mut fixture = registered().at_level(level);
+            assert_eq!(fixture.answer("bob", "set", BOB, &enable), expected);
             let query = format!("<query xmlns='{}'/>", ns::DISCO_INFO);
-            let features = place.answer("bob", "get", BOB, &query);
+            let features = fixture.answer("bob", "get", BOB, &query);
             assert_eq!(features.contains("tigase:push"), level == Level(6));
         }
     }
@@ -158,17 +158,17 @@ fn an_unusable_key_is_refused_and_level_5_has_no_extensions() {
 #[test]
 fn a_waiting_notification_loses_the_text_of_a_retracted_message() {
     for (to, kind) in [(full("bob"), "chat"), (ROOM.to_owned(), "groupchat")] {
-        let mut place = siskin("");
+        let mut fixture = siskin("");
         let retract = "<retract xmlns='urn:xmpp:message-retract:1' id='m'/>";
         for (id, content) in [("m", "<body>secret</body>"), ("r", retract)] {
-            place.say(
+            fixture.say(
                 "ann",
                 "message",
                 &format!("to='{to}' type='{kind}' id='{id}'>{content}"),
             );
         }
 
-        let request = one(notified(&mut place));
+        let request = one(notified(&mut fixture));
         assert!(
             request.contains("summary") && !request.contains(" iv="),
             "{request}"
@@ -179,16 +179,16 @@ fn a_waiting_notification_loses_the_text_of_a_retracted_message() {
 #[test]
 fn a_waiting_notification_loses_its_text_when_its_recipient_is_banned() {
     for is_absent_member in [false, true] {
-        let mut place = siskin("");
+        let mut fixture = siskin("");
         if is_absent_member {
-            place.administrate("ann", &format!("<item jid='{BOB}' affiliation='member'/>"));
-            place.configure("ann", &[("membersonly", "1"), ("persistentroom", "1")]);
-            place.leave("bob");
+            fixture.administrate("ann", &format!("<item jid='{BOB}' affiliation='member'/>"));
+            fixture.configure("ann", &[("membersonly", "1"), ("persistentroom", "1")]);
+            fixture.leave("bob");
         }
-        place.chat("ann", "secret");
-        place.administrate("ann", &format!("<item jid='{BOB}' affiliation='outcast'/>"));
+        fixture.chat("ann", "secret");
+        fixture.administrate("ann", &format!("<item jid='{BOB}' affiliation='outcast'/>"));
 
-        let request = one(notified(&mut place));
+        let request = one(notified(&mut fixture));
         assert!(!request.contains(" iv="), "{request}");
     }
 }

@@ -7,49 +7,49 @@ use xmpp_core::modules::{archive, password};
 /// Ann also has a second client with carbons, whose session is this.
 const LAPTOP: u128 = 50;
 
-fn with_archive_and_laptop() -> Place {
-    let mut place = federated();
-    place.harness.start_store();
+fn with_archive_and_laptop() -> Fixture {
+    let mut fixture = federated();
+    fixture.harness.start_store();
     let settings = archive::Settings {
         is_on: true,
         ..archive::Settings::default()
     };
-    place
+    fixture
         .harness
         .propose(1, &archive::Command::Set(settings).into());
-    let stream = place
+    let stream = fixture
         .harness
         .propose(2, &rooms::client("ann", LAPTOP, "laptop"));
     let enable = format!(
         "<iq from='{ANN}/laptop' to='{ANN}' type='set' id='c'><enable xmlns='{}'/></iq>",
         ns::CARBONS
     );
-    place.harness.send(2, LAPTOP, stream, &[&enable]);
-    place.harness.acknowledge(2, LAPTOP, stream, 1);
-    place
+    fixture.harness.send(2, LAPTOP, stream, &[&enable]);
+    fixture.harness.acknowledge(2, LAPTOP, stream, 1);
+    fixture
 }
 
 #[test]
 fn messages_and_calls_are_archived_and_copied_in_both_directions() {
     let propose = "type='chat' id='m'><propose xmlns='urn:xmpp:jingle-message:0' id='c'/>";
     for rest in [BODY, propose] {
-        let mut place = with_archive_and_laptop();
-        place.say("ann", "message", &format!("to='{FAR}' {rest}"));
-        let sent = routed(&mut place);
+        let mut fixture = with_archive_and_laptop();
+        fixture.say("ann", "message", &format!("to='{FAR}' {rest}"));
+        let sent = routed(&mut fixture);
         assert_eq!(brief(&sent), [format!("chat {ANN}/r>{FAR}")]);
         assert!(!sent[0].contains("stanza-id"), "{sent:?}");
-        assert_eq!(answers(&mut place, "message", FAR_PHONE, ANN, rest), "");
-        let received = got(&mut place, "ann");
+        assert_eq!(answers(&mut fixture, "message", FAR_PHONE, ANN, rest), "");
+        let received = got(&mut fixture, "ann");
         assert!(
             received.len() == 1 && received[0].contains(&format!("by='{ANN}'")),
             "{received:?}"
         );
-        let copies = place.harness.queue(LAPTOP);
+        let copies = fixture.harness.queue(LAPTOP);
         assert!(
             matches!(&copies[..], [one, two] if one.contains("<sent ") && two.contains("<received ")),
             "{copies:?}"
         );
-        let records = store::journal(&place.harness.router).after(0);
+        let records = store::journal(&fixture.harness.router).after(0);
         let peers = records.filter_map(|it| match &it.change {
             Record::Put(_, row) => Some(row.peer.as_str()),
             _ => None,
@@ -60,42 +60,54 @@ fn messages_and_calls_are_archived_and_copied_in_both_directions() {
 
 #[test]
 fn jingle_passes_between_full_jids() {
-    let mut place = federated();
+    let mut fixture = federated();
     let jingle =
         "type='set' id='j'><jingle xmlns='urn:xmpp:jingle:1' action='session-initiate' sid='s'/>";
     assert_eq!(
-        answers(&mut place, "iq", FAR_PHONE, &full("ann"), jingle),
+        answers(&mut fixture, "iq", FAR_PHONE, &full("ann"), jingle),
         ""
     );
     assert_eq!(
-        brief(&got(&mut place, "ann")),
+        brief(&got(&mut fixture, "ann")),
         [format!("set {FAR_PHONE}>{ANN}/r")]
     );
-    place.say(
+    fixture.say(
         "ann",
         "iq",
         &format!("to='{FAR_PHONE}' type='result' id='j'>"),
     );
     assert_eq!(
-        brief(&routed(&mut place)),
+        brief(&routed(&mut fixture)),
         [format!("result {ANN}/r>{FAR_PHONE}")]
     );
-    let gone = answers(&mut place, "iq", FAR_PHONE, &format!("{ANN}/gone"), jingle);
+    let gone = answers(
+        &mut fixture,
+        "iq",
+        FAR_PHONE,
+        &format!("{ANN}/gone"),
+        jingle,
+    );
     assert_eq!(gone, "service-unavailable");
 }
 
 #[test]
 fn xep_0424_only_the_remote_author_retracts_an_offline_message() {
-    let mut place = federated();
+    let mut fixture = federated();
     let (bob, retract) = (
         "bob@example.test",
         "type='chat' id='r'><retract xmlns='urn:xmpp:message-retract:1' id='m'/>",
     );
-    place.say("ann", "message", &format!("to='{bob}' {BODY}"));
-    receive(&mut place, "message", FAR_PHONE, bob, BODY);
-    receive(&mut place, "message", "ann@other.test/phone", bob, retract);
-    receive(&mut place, "message", FAR_PHONE, bob, retract);
-    let offline = &place.harness.router.user("bob").expect("there").offline;
+    fixture.say("ann", "message", &format!("to='{bob}' {BODY}"));
+    receive(&mut fixture, "message", FAR_PHONE, bob, BODY);
+    receive(
+        &mut fixture,
+        "message",
+        "ann@other.test/phone",
+        bob,
+        retract,
+    );
+    receive(&mut fixture, "message", FAR_PHONE, bob, retract);
+    let offline = &fixture.harness.router.user("bob").expect("there").offline;
     let left: Vec<String> = offline
         .items()
         .map(text)
@@ -130,16 +142,16 @@ fn forged_ids_delays_and_carbons_are_removed() {
 
 #[test]
 fn a_remote_namesake_gets_no_service_of_the_local_user() {
-    let mut place = with_archive_and_laptop();
-    super::super::pep::use_pep(&mut place);
-    upload::use_upload(&mut place);
+    let mut fixture = with_archive_and_laptop();
+    super::super::pep::use_pep(&mut fixture);
+    upload::use_upload(&mut fixture);
     for command in [
         password::Command::Enable(true).into(),
         xmpp_core::modules::push::Command::Enable(true).into(),
     ] {
-        place.harness.propose(1, &command);
+        fixture.harness.propose(1, &command);
     }
-    got(&mut place, "ann");
+    got(&mut fixture, "ann");
     let (client, unavailable) = (full("ann"), "service-unavailable");
     let roster = "<query xmlns='jabber:iq:roster'><item jid='eve@remote.test'/></query>";
     let register =
@@ -200,28 +212,34 @@ fn a_remote_namesake_gets_no_service_of_the_local_user() {
     ] {
         let rest = format!("type='{kind}' id='q'>{payload}");
         assert_eq!(
-            answers(&mut place, "iq", "ann@remote.test/r", to, &rest),
+            answers(&mut fixture, "iq", "ann@remote.test/r", to, &rest),
             expected,
             "{payload}"
         );
     }
-    assert_eq!(got(&mut place, "ann"), [""; 0]);
+    assert_eq!(got(&mut fixture, "ann"), [""; 0]);
 
-    let slots = |place: &Place| {
-        xmpp_core::modules::upload::uploads(&place.harness.router)
+    let slots = |fixture: &Fixture| {
+        xmpp_core::modules::upload::uploads(&fixture.harness.router)
             .slots()
             .len()
     };
-    let before = slots(&place);
+    let before = slots(&fixture);
     let request =
         "type='get' id='q'><request xmlns='urn:xmpp:http:upload:0' filename='a' size='1'/>";
-    receive(&mut place, "iq", FAR_PHONE, "upload.example.test", request);
-    assert_eq!(slots(&place), before);
+    receive(
+        &mut fixture,
+        "iq",
+        FAR_PHONE,
+        "upload.example.test",
+        request,
+    );
+    assert_eq!(slots(&fixture), before);
 }
 
 #[test]
 fn an_anonymous_user_exchanges_nothing_with_other_servers() {
-    let mut place = federated();
+    let mut fixture = federated();
 
     let bind = Command::BindTemporary {
         session: id(60),
@@ -230,32 +248,35 @@ fn an_anonymous_user_exchanges_nothing_with_other_servers() {
         most: 3,
         most_of_origin: 2,
     };
-    let stream = place.harness.propose(2, &bind);
-    let client = &place.harness.session(60).name.to_string();
-    assert_eq!(answers(&mut place, "message", FAR_PHONE, client, BODY), "");
-    assert_eq!(place.harness.queue(60), [""; 0]);
-    let presence = format!("<presence from='{client}' to='{FAR}'/>");
-    place.harness.send(2, 60, stream, &[&presence]);
+    let stream = fixture.harness.propose(2, &bind);
+    let client = &fixture.harness.session(60).name.to_string();
     assert_eq!(
-        brief(&place.harness.queue(60)),
+        answers(&mut fixture, "message", FAR_PHONE, client, BODY),
+        ""
+    );
+    assert_eq!(fixture.harness.queue(60), [""; 0]);
+    let presence = format!("<presence from='{client}' to='{FAR}'/>");
+    fixture.harness.send(2, 60, stream, &[&presence]);
+    assert_eq!(
+        brief(&fixture.harness.queue(60)),
         [format!("not-allowed {FAR}>{client}")]
     );
-    place.harness.detach(2, 60, stream, true);
-    assert_eq!(routed(&mut place), [""; 0]);
+    fixture.harness.detach(2, 60, stream, true);
+    assert_eq!(routed(&mut fixture), [""; 0]);
 }
 
 #[test]
 fn service_discovery_shows_another_server_only_what_it_can_reach() {
-    let mut place = federated();
-    let items = |place: &mut Place| {
+    let mut fixture = federated();
+    let items = |fixture: &mut Fixture| {
         let query = format!("type='get' id='q'><query xmlns='{}'/>", ns::DISCO_ITEMS);
-        receive(place, "iq", FAR_PHONE, DOMAIN, &query);
-        routed(place).concat()
+        receive(fixture, "iq", FAR_PHONE, DOMAIN, &query);
+        routed(fixture).concat()
     };
-    assert!(!items(&mut place).contains("<item "));
+    assert!(!items(&mut fixture).contains("<item "));
     let open = Change::Service(rooms::ROOMS.to_owned(), true);
-    place.harness.change_federation(vec![open]);
-    let listed = items(&mut place);
+    fixture.harness.change_federation(vec![open]);
+    let listed = items(&mut fixture);
     assert!(
         listed.matches("<item ").count() == 1 && listed.contains(rooms::ROOMS),
         "{listed}"
@@ -271,22 +292,22 @@ fn a_block_covers_the_other_spellings_of_a_remote_user_from_level_7() {
         ("müller", "muller", Level::NEWEST, ""),
         ("weiss", "weiß", Level::FEDERATION, ""),
     ] {
-        let mut place = federated();
-        block(&mut place, "block", &format!("{blocked}@{REMOTE}"));
-        testing::set_level(&mut place.harness.router, level);
+        let mut fixture = federated();
+        block(&mut fixture, "block", &format!("{blocked}@{REMOTE}"));
+        testing::set_level(&mut fixture.harness.router, level);
         let from = format!("{sender}@{REMOTE}/r");
-        assert_eq!(answers(&mut place, "message", &from, ANN, BODY), answer);
+        assert_eq!(answers(&mut fixture, "message", &from, ANN, BODY), answer);
     }
 }
 
 #[test]
 fn a_block_of_another_spelling_withdraws_the_presence() {
-    let mut place = federated();
-    place.say("ann", "presence", &format!("to='weiss@{REMOTE}/r'>"));
-    routed(&mut place);
+    let mut fixture = federated();
+    fixture.say("ann", "presence", &format!("to='weiss@{REMOTE}/r'>"));
+    routed(&mut fixture);
 
-    block(&mut place, "block", &format!("weiß@{REMOTE}"));
-    let sent = routed(&mut place);
+    block(&mut fixture, "block", &format!("weiß@{REMOTE}"));
+    let sent = routed(&mut fixture);
     assert!(
         matches!(&sent[..], [it] if it.contains("unavailable")),
         "{sent:?}"

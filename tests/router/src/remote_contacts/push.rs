@@ -6,40 +6,40 @@ use xmpp_core::modules::{push, sleep};
 
 const DEN: &str = "den@rooms.other.test";
 
-fn enable(place: &mut Place, service: &str) -> String {
-    place
+fn enable(fixture: &mut Fixture, service: &str) -> String {
+    fixture
         .harness
         .propose(1, &push::Command::Enable(true).into());
     let request = format!("<enable xmlns='urn:xmpp:push:0' jid='{service}' node='n'/>");
-    place.answer("ann", "set", ANN, &request)
+    fixture.answer("ann", "set", ANN, &request)
 }
 
 /// Ann's phone has joined a remote room and registered, and then lost its stream.
-fn asleep(limits: Limits) -> Place {
-    let mut place = federated_with(limits);
-    place.presence("ann", &format!("{DEN}/annie"), "");
-    assert_eq!(enable(&mut place, REMOTE), "");
-    let (phone, stream) = (session("ann"), place.streams[0]);
+fn asleep(limits: Limits) -> Fixture {
+    let mut fixture = federated_with(limits);
+    fixture.presence("ann", &format!("{DEN}/annie"), "");
+    assert_eq!(enable(&mut fixture, REMOTE), "");
+    let (phone, stream) = (session("ann"), fixture.streams[0]);
     let timeout = Command::DetachTimeout {
         session: id(phone),
         stream,
         seconds: sleep::DEFAULT_DETACH_SECONDS,
     };
-    place.harness.propose(2, &timeout);
-    place.harness.detach(2, phone, stream, false);
-    assert!(sleep::is_asleep(&place.harness.router, id(phone)));
-    place
+    fixture.harness.propose(2, &timeout);
+    fixture.harness.detach(2, phone, stream, false);
+    assert!(sleep::is_asleep(&fixture.harness.router, id(phone)));
+    fixture
 }
 
-fn write(place: &mut Place) {
-    place.say("bob", "message", &format!("to='{ANN}' {BODY}"));
+fn write(fixture: &mut Fixture) {
+    fixture.say("bob", "message", &format!("to='{ANN}' {BODY}"));
 }
 
 /// The number of notifications after so many seconds.
-fn notifications(place: &mut Place, seconds: u64) -> usize {
-    place.harness.index += seconds;
-    place.harness.propose(1, &Command::Tick);
-    let all = brief(&routed(place));
+fn notifications(fixture: &mut Fixture, seconds: u64) -> usize {
+    fixture.harness.index += seconds;
+    fixture.harness.propose(1, &Command::Tick);
+    let all = brief(&routed(fixture));
     all.iter()
         .filter(|it| **it == format!("set {DOMAIN}>{REMOTE}"))
         .count()
@@ -47,38 +47,38 @@ fn notifications(place: &mut Place, seconds: u64) -> usize {
 
 #[test]
 fn an_app_server_must_be_reachable_by_the_policy() {
-    let mut place = federated();
-    let mode = |place: &mut Place, mode| {
+    let mut fixture = federated();
+    let mode = |fixture: &mut Fixture, mode| {
         let change = Change::Mode(DOMAIN.to_owned(), mode);
-        place.harness.change_federation(vec![change]);
+        fixture.harness.change_federation(vec![change]);
     };
-    assert_eq!(enable(&mut place, "push@remote.test"), "");
-    mode(&mut place, Mode::Push);
-    assert_eq!(enable(&mut place, REMOTE), "");
-    assert_eq!(enable(&mut place, "push@remote.test"), "not-allowed");
-    mode(&mut place, Mode::List);
-    assert_eq!(enable(&mut place, REMOTE), "not-allowed");
-    mode(&mut place, Mode::Off);
-    assert_eq!(enable(&mut place, REMOTE), "remote-server-not-found");
+    assert_eq!(enable(&mut fixture, "push@remote.test"), "");
+    mode(&mut fixture, Mode::Push);
+    assert_eq!(enable(&mut fixture, REMOTE), "");
+    assert_eq!(enable(&mut fixture, "push@remote.test"), "not-allowed");
+    mode(&mut fixture, Mode::List);
+    assert_eq!(enable(&mut fixture, REMOTE), "not-allowed");
+    mode(&mut fixture, Mode::Off);
+    assert_eq!(enable(&mut fixture, REMOTE), "remote-server-not-found");
 }
 
 #[test]
 fn only_the_app_server_ends_a_registration_also_in_the_mode_push() {
     for mode in [Mode::Open, Mode::Push] {
-        let mut place = asleep(Limits::default());
+        let mut fixture = asleep(Limits::default());
         let change = Change::Mode(DOMAIN.to_owned(), mode);
-        place.harness.change_federation(vec![change]);
-        write(&mut place);
-        let request = stanza(&routed(&mut place).concat()).to_routed();
+        fixture.harness.change_federation(vec![change]);
+        write(&mut fixture);
+        let request = stanza(&routed(&mut fixture).concat()).to_routed();
         let error = format!(
             "type='error' id='{}'><error type='cancel'><item-not-found xmlns='{}'/></error>",
             request.id().expect("an id"),
             ns::STANZA_ERRORS
         );
         for (from, stays) in [("other.test", true), (REMOTE, false)] {
-            receive(&mut place, "iq", from, DOMAIN, &error);
+            receive(&mut fixture, "iq", from, DOMAIN, &error);
             assert_eq!(
-                testing::has_push(&place.harness.router, id(session("ann"))),
+                testing::has_push(&fixture.harness.router, id(session("ann"))),
                 stays
             );
         }
@@ -87,28 +87,28 @@ fn only_the_app_server_ends_a_registration_also_in_the_mode_push() {
 
 #[test]
 fn a_dead_link_causes_a_retry_and_never_ends_a_registration() {
-    let mut place = federated();
-    assert_eq!(enable(&mut place, REMOTE), "");
-    place
+    let mut fixture = federated();
+    assert_eq!(enable(&mut fixture, REMOTE), "");
+    fixture
         .harness
-        .detach(2, session("ann"), place.streams[0], true);
+        .detach(2, session("ann"), fixture.streams[0], true);
     for _ in 0..10 {
-        place.harness.index += 12 * 3600;
-        write(&mut place);
-        place.harness.give_up(DOMAIN, REMOTE);
-        assert_eq!(notifications(&mut place, 5), 1);
+        fixture.harness.index += 12 * 3600;
+        write(&mut fixture);
+        fixture.harness.give_up(DOMAIN, REMOTE);
+        assert_eq!(notifications(&mut fixture, 5), 1);
     }
 }
 
 #[test]
 fn a_remote_room_wakes_only_the_addressed_device_and_not_for_own_messages() {
-    let mut place = asleep(Limits::default());
-    let stream = place
+    let mut fixture = asleep(Limits::default());
+    let stream = fixture
         .harness
         .propose(2, &rooms::client("ann", 50, "laptop"));
     let (phone, laptop) = (full("ann"), format!("{ANN}/laptop"));
     let join = format!("<presence from='{laptop}' to='{DEN}/annie'/>");
-    place.harness.send(2, 50, stream, &[&join]);
+    fixture.harness.send(2, 50, stream, &[&join]);
     let said = "type='groupchat'><body>b</body>";
     let whispered = format!("{BODY}<x xmlns='{}'/>", ns::MUC_USER);
     for (nick, to, rest, expected) in [
@@ -118,30 +118,34 @@ fn a_remote_room_wakes_only_the_addressed_device_and_not_for_own_messages() {
         ("eve", &phone, said, 1),
         ("eve", &phone, &whispered, 1),
     ] {
-        receive(&mut place, "message", &format!("{DEN}/{nick}"), to, rest);
-        assert_eq!(notifications(&mut place, 2), expected, "{nick} {to} {rest}");
+        receive(&mut fixture, "message", &format!("{DEN}/{nick}"), to, rest);
+        assert_eq!(
+            notifications(&mut fixture, 2),
+            expected,
+            "{nick} {to} {rest}"
+        );
     }
 }
 
 #[test]
 fn only_a_joined_remote_room_can_fill_the_queue_of_a_sleeping_phone() {
     for (room, survives) in [("fake@rooms.other.test", true), (DEN, false)] {
-        let mut place = asleep(Limits {
+        let mut fixture = asleep(Limits {
             queue_stanzas: 100,
             ..Limits::default()
         });
         for _ in 0..45 {
             let said = "type='groupchat'><body>b</body>";
             receive(
-                &mut place,
+                &mut fixture,
                 "message",
                 &format!("{room}/eve"),
                 &full("ann"),
                 said,
             );
         }
-        place.harness.propose(1, &Command::Tick);
-        let phone = place.harness.router.session(id(session("ann")));
+        fixture.harness.propose(1, &Command::Tick);
+        let phone = fixture.harness.router.session(id(session("ann")));
         assert_eq!(phone.is_some(), survives, "{room}");
     }
 }

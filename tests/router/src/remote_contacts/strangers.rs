@@ -6,27 +6,27 @@ use xmpp_core::modules::spam_reports::{self, Reason, reports};
 const EVE: &str = "eve@remote.test";
 const FULL: &str = "resource-constraint";
 
-pub(super) fn report(place: &mut Place, user: &str, jid: &str, content: &str) {
+pub(super) fn report(fixture: &mut Fixture, user: &str, jid: &str, content: &str) {
     let block = format!(
         "<block xmlns='{}'><item jid='{jid}'><report xmlns='urn:xmpp:reporting:1' reason='urn:xmpp:reporting:spam'>{content}</report></item></block>",
         ns::BLOCKING
     );
     assert_eq!(
-        place.answer(user, "set", &format!("{user}@{DOMAIN}"), &block),
+        fixture.answer(user, "set", &format!("{user}@{DOMAIN}"), &block),
         ""
     );
 }
 
 #[test]
 fn the_strangers_of_a_domain_share_a_small_part_of_an_offline_queue() {
-    let mut place = federated_with(Limits {
+    let mut fixture = federated_with(Limits {
         queue_stanzas: 80,
         ..Limits::default()
     });
-    befriend(&mut place);
-    let round = |place: &mut Place| {
-        place.say("ann", "presence", "type='unavailable'>");
-        routed(place);
+    befriend(&mut fixture);
+    let round = |fixture: &mut Fixture| {
+        fixture.say("ann", "presence", "type='unavailable'>");
+        routed(fixture);
         [
             "a@remote.test",
             "b@x.remote.test",
@@ -34,18 +34,18 @@ fn the_strangers_of_a_domain_share_a_small_part_of_an_offline_queue() {
             FAR,
             "d@other.test",
         ]
-        .map(|from| answers(place, "message", from, ANN, BODY))
+        .map(|from| answers(fixture, "message", from, ANN, BODY))
     };
-    assert_eq!(round(&mut place), ["", "", FULL, "", ""]);
-    place.say("ann", "presence", ">");
-    got(&mut place, "ann");
+    assert_eq!(round(&mut fixture), ["", "", FULL, "", ""]);
+    fixture.say("ann", "presence", ">");
+    got(&mut fixture, "ann");
     assert_eq!(
-        round(&mut place),
+        round(&mut fixture),
         ["", "", FULL, "", ""],
         "delivered messages do not count"
     );
 
-    let mut write = |from: &str| answers(&mut place, "message", from, ANN, BODY);
+    let mut write = |from: &str| answers(&mut fixture, "message", from, ANN, BODY);
     let stored = (0..50).take_while(|it| write(&format!("e@d{it}.test")).is_empty());
     assert_eq!(
         stored.count() + 4,
@@ -57,42 +57,42 @@ fn the_strangers_of_a_domain_share_a_small_part_of_an_offline_queue() {
 
 #[test]
 fn remote_requests_leave_space_for_other_domains_and_local_users() {
-    let mut place = federated();
-    let ask = |place: &mut Place, from: String| {
-        answers(place, "presence", &from, ANN, "type='subscribe'>")
+    let mut fixture = federated();
+    let ask = |fixture: &mut Fixture, from: String| {
+        answers(fixture, "presence", &from, ANN, "type='subscribe'>")
     };
     for domain in 0..8 {
         let all = (0..25).map(|it| {
             format!("<presence from='u{it}@d{domain}.test' to='{ANN}' type='subscribe'/>")
         });
         let all: Vec<String> = all.collect();
-        place
+        fixture
             .harness
             .receive(&all.iter().map(String::as_str).collect::<Vec<_>>());
-        assert_eq!(ask(&mut place, format!("more@sub.d{domain}.test")), FULL);
-        assert_eq!(ask(&mut place, format!("u0@d{domain}.test")), "");
-        assert_eq!(got(&mut place, "ann").len(), 25);
+        assert_eq!(ask(&mut fixture, format!("more@sub.d{domain}.test")), FULL);
+        assert_eq!(ask(&mut fixture, format!("u0@d{domain}.test")), "");
+        assert_eq!(got(&mut fixture, "ann").len(), 25);
     }
-    assert_eq!(ask(&mut place, EVE.to_owned()), FULL);
-    place.say("bob", "presence", &format!("to='{ANN}' type='subscribe'>"));
-    block_domain(&mut place, "d3.test", true);
-    assert_eq!(ask(&mut place, EVE.to_owned()), "");
-    assert_eq!(got(&mut place, "ann").len(), 2);
+    assert_eq!(ask(&mut fixture, EVE.to_owned()), FULL);
+    fixture.say("bob", "presence", &format!("to='{ANN}' type='subscribe'>"));
+    block_domain(&mut fixture, "d3.test", true);
+    assert_eq!(ask(&mut fixture, EVE.to_owned()), "");
+    assert_eq!(got(&mut fixture, "ann").len(), 2);
 }
 
 #[test]
 fn the_switch_refuses_strangers_but_not_contacts_replies_rooms_or_requests() {
-    let mut place = federated();
-    befriend(&mut place);
+    let mut fixture = federated();
+    befriend(&mut fixture);
     let refuse = Change::RefuseStrangers(DOMAIN.to_owned(), true);
-    place.harness.change_federation(vec![refuse]);
+    fixture.harness.change_federation(vec![refuse]);
     let (client, den, refused) = (full("ann"), "den@remote.test", "policy-violation");
     let invitation = |from| format!("><x xmlns='{}'><invite from='{from}'/></x>", ns::MUC_USER);
     let said = "type='groupchat'><body>b</body>";
-    let passes = |place: &mut Place, kind, from: &str, rest: &str| {
-        let answer = answers(place, kind, from, &client, rest);
+    let passes = |fixture: &mut Fixture, kind, from: &str, rest: &str| {
+        let answer = answers(fixture, kind, from, &client, rest);
         assert_eq!(
-            got(place, "ann").len(),
+            got(fixture, "ann").len(),
             usize::from(answer.is_empty()),
             "{rest}"
         );
@@ -119,50 +119,53 @@ fn the_switch_refuses_strangers_but_not_contacts_replies_rooms_or_requests() {
         ),
     ] {
         assert_eq!(
-            passes(&mut place, kind, from, rest),
+            passes(&mut fixture, kind, from, rest),
             expected,
             "{from} {rest}"
         );
     }
     assert_eq!(
-        answers(&mut place, "message", EVE, "nobody@example.test", BODY),
+        answers(&mut fixture, "message", EVE, "nobody@example.test", BODY),
         refused
     );
 
-    place.presence("ann", "den@remote.test/ann", "");
-    place.ask(
+    fixture.presence("ann", "den@remote.test/ann", "");
+    fixture.ask(
         "ann",
         "set",
         "old@remote.test",
         "<query xmlns='urn:xmpp:mam:2'/>",
     );
-    place.ask("ann", "get", EVE, "<vCard xmlns='vcard-temp'/>");
-    place.say(
+    fixture.ask("ann", "get", EVE, "<vCard xmlns='vcard-temp'/>");
+    fixture.say(
         "ann",
         "message",
         &format!("to='{EVE}'><received xmlns='{}' id='m'/>", ns::RECEIPTS),
     );
-    routed(&mut place);
+    routed(&mut fixture);
     assert_eq!(
-        passes(&mut place, "message", "den@remote.test/eve", said),
+        passes(&mut fixture, "message", "den@remote.test/eve", said),
         ""
     );
     assert_eq!(
         passes(
-            &mut place,
+            &mut fixture,
             "message",
             "old@remote.test",
             "><result xmlns='urn:xmpp:mam:2'/>"
         ),
         ""
     );
-    assert_eq!(passes(&mut place, "message", EVE, BODY), refused);
-    place.say("ann", "message", &format!("to='{EVE}' {BODY}"));
-    routed(&mut place);
-    assert_eq!(passes(&mut place, "message", "eve@remote.test/x", BODY), "");
-    place.say("bob", "message", &format!("to='{client}' {BODY}"));
+    assert_eq!(passes(&mut fixture, "message", EVE, BODY), refused);
+    fixture.say("ann", "message", &format!("to='{EVE}' {BODY}"));
+    routed(&mut fixture);
     assert_eq!(
-        got(&mut place, "ann").len(),
+        passes(&mut fixture, "message", "eve@remote.test/x", BODY),
+        ""
+    );
+    fixture.say("bob", "message", &format!("to='{client}' {BODY}"));
+    assert_eq!(
+        got(&mut fixture, "ann").len(),
         1,
         "local users are no strangers"
     );
@@ -170,21 +173,21 @@ fn the_switch_refuses_strangers_but_not_contacts_replies_rooms_or_requests() {
 
 #[test]
 fn xep_0377_a_report_is_kept_until_it_is_dismissed_or_expires() {
-    let mut place = federated();
-    block(&mut place, "block", FAR);
-    report(&mut place, "ann", EVE, "<text>replaced</text>");
+    let mut fixture = federated();
+    block(&mut fixture, "block", FAR);
+    report(&mut fixture, "ann", EVE, "<text>replaced</text>");
     let id = format!("<stanza-id xmlns='{}' by='{ANN}' id='7'/>", ns::STANZA_ID);
     report(
-        &mut place,
+        &mut fixture,
         "ann",
         EVE,
         &format!("{}<text>{}</text>", id.repeat(9), "ä".repeat(600)),
     );
     assert_eq!(
-        answers(&mut place, "message", EVE, ANN, BODY),
+        answers(&mut fixture, "message", EVE, ANN, BODY),
         "service-unavailable"
     );
-    let all: Vec<_> = reports(&place.harness.router)
+    let all: Vec<_> = reports(&fixture.harness.router)
         .map(|(number, it)| (number, it.clone()))
         .collect();
     let [(number, kept)] = &all[..] else {
@@ -199,37 +202,37 @@ fn xep_0377_a_report_is_kept_until_it_is_dismissed_or_expires() {
         (1024, "7".repeat(8))
     );
 
-    report(&mut place, "bob", EVE, "");
+    report(&mut fixture, "bob", EVE, "");
     let dismiss = spam_reports::Command::Dismiss(vec![*number, 99]);
-    place.harness.propose(1, &dismiss.into());
+    fixture.harness.propose(1, &dismiss.into());
     for (days, left) in [(89, 1), (1, 0)] {
-        place.harness.index += days * 86_400;
-        place.harness.propose(1, &Command::Tick);
-        assert_eq!(reports(&place.harness.router).len(), left);
+        fixture.harness.index += days * 86_400;
+        fixture.harness.propose(1, &Command::Tick);
+        assert_eq!(reports(&fixture.harness.router).len(), left);
     }
 }
 
 #[test]
 fn one_reporter_displaces_only_its_own_reports() {
-    let mut place = Place::new();
-    report(&mut place, "bob", EVE, "");
+    let mut fixture = Fixture::new();
+    report(&mut fixture, "bob", EVE, "");
     for number in 0..52 {
-        report(&mut place, "ann", &format!("u{number}@{REMOTE}"), "");
+        report(&mut fixture, "ann", &format!("u{number}@{REMOTE}"), "");
     }
-    let all = reports(&place.harness.router).map(|(_, it)| it.reported.as_str());
+    let all = reports(&fixture.harness.router).map(|(_, it)| it.reported.as_str());
     let all: Vec<&str> = all.collect();
     assert_eq!((all.len(), &all[..2]), (51, &[EVE, "u2@remote.test"][..]));
 }
 
 #[test]
 fn the_oldest_report_gives_way_at_the_maximum_and_one_request_makes_at_most_fifty() {
-    let mut place = Place::new();
-    report(&mut place, "bob", EVE, "");
+    let mut fixture = Fixture::new();
+    report(&mut fixture, "bob", EVE, "");
     let item =
         |it| format!("<item jid='s{it}@{REMOTE}'><report xmlns='urn:xmpp:reporting:1'/></item>");
     let items = (0..51).map(item).collect::<Vec<_>>().concat();
     for number in 0..20 {
-        let oldest = reports(&place.harness.router).next().expect("a report").1;
+        let oldest = reports(&fixture.harness.router).next().expect("a report").1;
         assert_eq!(oldest.reported.as_str(), EVE);
         let (name, session) = (format!("u{number}"), 100 + number);
         let put = Command::PutUser {
@@ -238,7 +241,7 @@ fn the_oldest_report_gives_way_at_the_maximum_and_one_request_makes_at_most_fift
             sealed: b"sealed",
             most: 99,
         };
-        place.harness.propose(1, &put);
+        fixture.harness.propose(1, &put);
         let bind = Command::BindResource {
             session: id(session),
             username: &name,
@@ -247,14 +250,14 @@ fn the_oldest_report_gives_way_at_the_maximum_and_one_request_makes_at_most_fift
             on_conflict: OnConflict::Replace,
             most: 9,
         };
-        let stream = place.harness.propose(2, &bind);
+        let stream = fixture.harness.propose(2, &bind);
         let request = format!(
             "<iq from='{name}@{DOMAIN}/r' to='{name}@{DOMAIN}' type='set' id='b'><block xmlns='{}'>{items}</block></iq>",
             ns::BLOCKING
         );
-        place.harness.send(2, session, stream, &[&request]);
+        fixture.harness.send(2, session, stream, &[&request]);
     }
-    let all: Vec<_> = reports(&place.harness.router).map(|(_, it)| it).collect();
+    let all: Vec<_> = reports(&fixture.harness.router).map(|(_, it)| it).collect();
     assert_eq!(all.len(), spam_reports::MAX_REPORTS);
     let ends = [all[0], all[999]].map(|it| format!("{} {}", it.reporter, it.reported));
     assert_eq!(

@@ -13,85 +13,88 @@ fn out(kind: &str) -> String {
 
 #[test]
 fn rfc_6121_3_1_subscriptions_use_bare_jids_and_bring_presence() {
-    let mut place = federated();
-    place.say("ann", "presence", &format!("to='{FAR_PHONE}' {SUBSCRIBE}"));
-    assert_eq!(brief(&routed(&mut place)), [out("subscribe")]);
-    receive(&mut place, "presence", FAR, ANN, "type='subscribed'>");
-    receive(&mut place, "presence", FAR_PHONE, ANN, ">");
-    receive(&mut place, "presence", FAR_PHONE, &full("ann"), SUBSCRIBE);
+    let mut fixture = federated();
+    fixture.say("ann", "presence", &format!("to='{FAR_PHONE}' {SUBSCRIBE}"));
+    assert_eq!(brief(&routed(&mut fixture)), [out("subscribe")]);
+    receive(&mut fixture, "presence", FAR, ANN, "type='subscribed'>");
+    receive(&mut fixture, "presence", FAR_PHONE, ANN, ">");
+    receive(&mut fixture, "presence", FAR_PHONE, &full("ann"), SUBSCRIBE);
     let expected = [
         format!("subscribed {FAR}>{ANN}"),
         format!("available {FAR_PHONE}>{ANN}"),
         format!("subscribe {FAR}>{ANN}"),
     ];
-    assert_eq!(brief(&got(&mut place, "ann")), expected);
+    assert_eq!(brief(&got(&mut fixture, "ann")), expected);
     assert_eq!(
-        (subscription(&place, FAR), routed(&mut place).len()),
+        (subscription(&fixture, FAR), routed(&mut fixture).len()),
         ("to", 0)
     );
 
-    place.say("ann", "presence", &format!("to='{FAR}' type='subscribed'>"));
+    fixture.say("ann", "presence", &format!("to='{FAR}' type='subscribed'>"));
     let shown = format!("available {ANN}/r>{FAR}");
     assert_eq!(
-        brief(&routed(&mut place)),
+        brief(&routed(&mut fixture)),
         [out("subscribed"), shown.clone()]
     );
-    place.say("ann", "presence", "type='unavailable'>");
-    assert_eq!(brief(&routed(&mut place)), [format!("un{shown}")]);
-    place.say("ann", "presence", ">");
+    fixture.say("ann", "presence", "type='unavailable'>");
+    assert_eq!(brief(&routed(&mut fixture)), [format!("un{shown}")]);
+    fixture.say("ann", "presence", ">");
     let probe = format!("probe {ANN}/r>{FAR}");
-    assert_eq!(brief(&routed(&mut place)), [shown, probe]);
+    assert_eq!(brief(&routed(&mut fixture)), [shown, probe]);
 }
 
 #[test]
 fn rfc_6121_4_3_2_only_a_subscriber_learns_presence_and_last_activity() {
-    let mut place = federated();
+    let mut fixture = federated();
     let last = "type='get' id='q'><query xmlns='jabber:iq:last'/>";
     for to in [ANN, "nobody@example.test"] {
         assert_eq!(
-            answers(&mut place, "presence", FAR, to, PROBE),
+            answers(&mut fixture, "presence", FAR, to, PROBE),
             "unsubscribed"
         );
-        assert_eq!(answers(&mut place, "iq", FAR_PHONE, to, last), "forbidden");
+        assert_eq!(
+            answers(&mut fixture, "iq", FAR_PHONE, to, last),
+            "forbidden"
+        );
     }
-    befriend(&mut place);
+    befriend(&mut fixture);
     assert_eq!(
-        answers(&mut place, "presence", FAR, ANN, PROBE),
+        answers(&mut fixture, "presence", FAR, ANN, PROBE),
         "available"
     );
-    assert_eq!(answers(&mut place, "iq", FAR_PHONE, ANN, last), "result");
+    assert_eq!(answers(&mut fixture, "iq", FAR_PHONE, ANN, last), "result");
     // A disabled user keeps its subscriptions.
     let user = Jid::parse(ANN).expect("a JID");
     let disable = accounts::Command::Disable(user, DisabledBy::Administrator);
-    place.harness.propose(1, &disable.into());
+    fixture.harness.propose(1, &disable.into());
     assert_eq!(
-        brief(&routed(&mut place)),
+        brief(&routed(&mut fixture)),
         [format!("unavailable {ANN}/r>{FAR}")]
     );
     assert_eq!(
-        answers(&mut place, "presence", FAR, ANN, PROBE),
+        answers(&mut fixture, "presence", FAR, ANN, PROBE),
         "unavailable"
     );
 }
 
 #[test]
 fn subscriptions_recover_after_the_other_server_has_lost_them() {
-    let mut place = federated();
-    befriend(&mut place);
-    let again = answers(&mut place, "presence", FAR, ANN, SUBSCRIBE);
+    let mut fixture = federated();
+    befriend(&mut fixture);
+    let again = answers(&mut fixture, "presence", FAR, ANN, SUBSCRIBE);
     assert_eq!(again, "subscribed available");
-    assert_eq!(got(&mut place, "ann"), [""; 0]);
+    assert_eq!(got(&mut fixture, "ann"), [""; 0]);
     // That is its answer to a probe.
-    receive(&mut place, "presence", FAR, ANN, "type='unsubscribed'>");
-    assert_eq!(subscription(&place, FAR), "from");
+    receive(&mut fixture, "presence", FAR, ANN, "type='unsubscribed'>");
+    assert_eq!(subscription(&fixture, FAR), "from");
 }
 
 #[test]
 fn rfc_6121_3_1_2_an_undelivered_request_is_reported_and_repeated_until_it_is_answered() {
-    let mut place = federated();
-    place.say("ann", "presence", &format!("to='{FAR}' {SUBSCRIBE}"));
-    place.harness.give_up(DOMAIN, REMOTE);
-    let [error] = &brief(&got(&mut place, "ann"))[..] else {
+    let mut fixture = federated();
+    fixture.say("ann", "presence", &format!("to='{FAR}' {SUBSCRIBE}"));
+    fixture.harness.give_up(DOMAIN, REMOTE);
+    let [error] = &brief(&got(&mut fixture, "ann"))[..] else {
         panic!("not one error")
     };
     assert!(
@@ -99,53 +102,53 @@ fn rfc_6121_3_1_2_an_undelivered_request_is_reported_and_repeated_until_it_is_an
         "{error}"
     );
     // The other server is back.
-    receive(&mut place, "presence", FAR, ANN, "type='unavailable'>");
-    log_in_again(&mut place);
-    assert_eq!(brief(&routed(&mut place)), [out("subscribe")]);
-    receive(&mut place, "presence", FAR, ANN, "type='unsubscribed'>");
-    log_in_again(&mut place);
-    assert_eq!(routed(&mut place), [""; 0]);
+    receive(&mut fixture, "presence", FAR, ANN, "type='unavailable'>");
+    log_in_again(&mut fixture);
+    assert_eq!(brief(&routed(&mut fixture)), [out("subscribe")]);
+    receive(&mut fixture, "presence", FAR, ANN, "type='unsubscribed'>");
+    log_in_again(&mut fixture);
+    assert_eq!(routed(&mut fixture), [""; 0]);
 }
 
 #[test]
 fn a_removed_user_cancels_its_subscriptions() {
-    let mut place = federated();
-    befriend(&mut place);
-    place
+    let mut fixture = federated();
+    befriend(&mut fixture);
+    fixture
         .harness
         .propose(1, &Command::RemoveUser { name: "ann" });
-    let told = brief(&routed(&mut place));
+    let told = brief(&routed(&mut fixture));
     for expected in [out("unsubscribe"), out("unsubscribed")] {
         assert!(told.contains(&expected), "{told:?}");
     }
     assert_eq!(
-        answers(&mut place, "presence", FAR, ANN, SUBSCRIBE),
+        answers(&mut fixture, "presence", FAR, ANN, SUBSCRIBE),
         "unsubscribed"
     );
 }
 
 #[test]
 fn a_renamed_user_subscribes_again_and_approves_its_former_subscribers() {
-    let mut place = federated();
-    befriend(&mut place);
-    renames::rename(&mut place, "ann", "annabel");
+    let mut fixture = federated();
+    befriend(&mut fixture);
+    renames::rename(&mut fixture, "ann", "annabel");
     let expected = [
         format!("unavailable {ANN}/r>{FAR}"),
         out("unsubscribe"),
         out("unsubscribed"),
         format!("subscribe annabel@{DOMAIN}>{FAR}"),
     ];
-    assert_eq!(brief(&routed(&mut place)), expected);
+    assert_eq!(brief(&routed(&mut fixture)), expected);
     let new = "annabel@example.test";
     assert_eq!(
-        answers(&mut place, "presence", FAR, new, SUBSCRIBE),
+        answers(&mut fixture, "presence", FAR, new, SUBSCRIBE),
         "subscribed"
     );
 }
 
 #[test]
 fn imported_contacts_work_without_a_new_request() {
-    let mut place = federated();
+    let mut fixture = federated();
     let contact = |to, pending_out| {
         let mut contact = Contact::default();
         contact.listed = true;
@@ -160,58 +163,58 @@ fn imported_contacts_work_without_a_new_request() {
     ];
     let user = Jid::parse(ANN).expect("a JID");
     let import = transfer::Command::Add(user, transfer::Part::Contacts(contacts));
-    place.harness.propose(1, &import.into());
-    assert_eq!(routed(&mut place), [""; 0]);
-    log_in_again(&mut place);
+    fixture.harness.propose(1, &import.into());
+    assert_eq!(routed(&mut fixture), [""; 0]);
+    log_in_again(&mut fixture);
     let expected = [
         format!("available {ANN}/r>{FAR}"),
         format!("probe {ANN}/r>{FAR}"),
         format!("subscribe {ANN}>bob@{REMOTE}"),
     ];
-    assert_eq!(brief(&routed(&mut place)), expected);
+    assert_eq!(brief(&routed(&mut fixture)), expected);
 }
 
 #[test]
 fn a_domain_that_was_blocked_by_mistake_keeps_its_contacts_and_requests() {
-    let mut place = federated();
-    befriend(&mut place);
-    receive(&mut place, "presence", "eve@remote.test", ANN, SUBSCRIBE);
+    let mut fixture = federated();
+    befriend(&mut fixture);
+    receive(&mut fixture, "presence", "eve@remote.test", ANN, SUBSCRIBE);
     let request = format!("subscribe eve@{REMOTE}>{ANN}");
-    block_domain(&mut place, REMOTE, true);
-    log_in_again(&mut place);
-    assert_eq!(routed(&mut place), [""; 0]);
-    assert!(!brief(&got(&mut place, "ann")).contains(&request));
-    place.say("ann", "presence", &format!("to='new@{REMOTE}' {SUBSCRIBE}"));
-    assert!(brief(&got(&mut place, "ann"))[0].starts_with("not-allowed"));
-    assert_eq!(subscription(&place, "new@remote.test"), "absent");
+    block_domain(&mut fixture, REMOTE, true);
+    log_in_again(&mut fixture);
+    assert_eq!(routed(&mut fixture), [""; 0]);
+    assert!(!brief(&got(&mut fixture, "ann")).contains(&request));
+    fixture.say("ann", "presence", &format!("to='new@{REMOTE}' {SUBSCRIBE}"));
+    assert!(brief(&got(&mut fixture, "ann"))[0].starts_with("not-allowed"));
+    assert_eq!(subscription(&fixture, "new@remote.test"), "absent");
 
-    block_domain(&mut place, REMOTE, false);
-    log_in_again(&mut place);
+    block_domain(&mut fixture, REMOTE, false);
+    log_in_again(&mut fixture);
     assert_eq!(
-        (subscription(&place, FAR), routed(&mut place).len()),
+        (subscription(&fixture, FAR), routed(&mut fixture).len()),
         ("both", 2)
     );
-    assert!(brief(&got(&mut place, "ann")).contains(&request));
+    assert!(brief(&got(&mut fixture, "ann")).contains(&request));
 }
 
 #[test]
 fn xep_0191_a_blocked_domain_gets_no_presence_and_reaches_nothing() {
-    let mut place = federated();
-    befriend(&mut place);
-    block(&mut place, "block", REMOTE);
+    let mut fixture = federated();
+    befriend(&mut fixture);
+    block(&mut fixture, "block", REMOTE);
     assert_eq!(
-        brief(&routed(&mut place)),
+        brief(&routed(&mut fixture)),
         [format!("unavailable {ANN}/r>{FAR}")]
     );
-    log_in_again(&mut place);
-    got(&mut place, "ann");
-    assert_eq!(answers(&mut place, "presence", FAR, ANN, PROBE), "");
+    log_in_again(&mut fixture);
+    got(&mut fixture, "ann");
+    assert_eq!(answers(&mut fixture, "presence", FAR, ANN, PROBE), "");
     assert_eq!(
-        answers(&mut place, "presence", "eve@remote.test", ANN, SUBSCRIBE),
+        answers(&mut fixture, "presence", "eve@remote.test", ANN, SUBSCRIBE),
         ""
     );
     assert_eq!(
-        answers(&mut place, "message", FAR_PHONE, ANN, BODY),
+        answers(&mut fixture, "message", FAR_PHONE, ANN, BODY),
         "service-unavailable"
     );
     let invitation = format!(
@@ -219,22 +222,22 @@ fn xep_0191_a_blocked_domain_gets_no_presence_and_reaches_nothing() {
         ns::MUC_USER
     );
     let answer = answers(
-        &mut place,
+        &mut fixture,
         "message",
         "den@rooms.other.test",
         ANN,
         &invitation,
     );
     assert_eq!(answer, "service-unavailable");
-    assert_eq!(got(&mut place, "ann"), [""; 0]);
-    block(&mut place, "unblock", REMOTE);
+    assert_eq!(got(&mut fixture, "ann"), [""; 0]);
+    block(&mut fixture, "unblock", REMOTE);
     let expected = ["available", "probe"].map(|it| format!("{it} {ANN}/r>{FAR}"));
-    assert_eq!(brief(&routed(&mut place)), expected);
+    assert_eq!(brief(&routed(&mut fixture)), expected);
 }
 
 #[test]
 fn xep_0379_a_token_from_another_server_approves_its_sender_once() {
-    let mut place = federated();
+    let mut fixture = federated();
     let hash = xmpp_core::modules::invitations::TokenHash::of("t").0;
     let command = format!(
         "<command xmlns='{}' node='urn:xmpp:invite#invite'><ticket nonce='1' hash='{hash}' registration='false'/></command>",
@@ -242,19 +245,19 @@ fn xep_0379_a_token_from_another_server_approves_its_sender_once() {
     );
     let forged = format!("type='set' id='q'>{command}");
     assert_eq!(
-        answers(&mut place, "iq", FAR_PHONE, DOMAIN, &forged),
+        answers(&mut fixture, "iq", FAR_PHONE, DOMAIN, &forged),
         "forbidden"
     );
     assert!(
-        place
+        fixture
             .answer("ann", "set", DOMAIN, &command)
             .contains("completed")
     );
     let request = format!("{SUBSCRIBE}<preauth xmlns='{}' token='t'/>", ns::PREAUTH);
-    let first = answers(&mut place, "presence", FAR, ANN, &request);
+    let first = answers(&mut fixture, "presence", FAR, ANN, &request);
     assert_eq!(first, "subscribe subscribed available");
     assert_eq!(
-        answers(&mut place, "presence", "eve@remote.test", ANN, &request),
+        answers(&mut fixture, "presence", "eve@remote.test", ANN, &request),
         ""
     );
 }

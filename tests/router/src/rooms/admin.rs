@@ -4,13 +4,13 @@ use super::*;
 
 /// A room with an owner (`ann`), an admin (`bob`), a moderator without affiliation (`cat`) and a
 /// participant (`dan`).
-fn ranks() -> Place {
-    let mut place = Place::with_room(&USERS);
+fn ranks() -> Fixture {
+    let mut fixture = Fixture::with_room(&USERS);
     let items =
         "<item affiliation='admin' jid='BOB@example.test/x'/><item role='moderator' nick='cat'/>";
-    assert_eq!(place.administrate("ann", items), "");
-    place.forget();
-    place
+    assert_eq!(fixture.administrate("ann", items), "");
+    fixture.forget();
+    fixture
 }
 
 #[test]
@@ -63,20 +63,20 @@ fn each_change_needs_its_rank() {
         ("ann", "affiliation='owner' jid='dan@example.test'", ""),
         ("ann", "affiliation='member' jid='@'", "bad-request"),
     ] {
-        let mut place = ranks();
-        let before = place.room().clone();
-        let answer = place.administrate(who, &format!("<item {item}/>"));
+        let mut fixture = ranks();
+        let before = fixture.room().clone();
+        let answer = fixture.administrate(who, &format!("<item {item}/>"));
         assert_eq!(answer, expected, "{who} {item}");
         assert_eq!(
-            *place.room() == before,
+            *fixture.room() == before,
             !expected.is_empty(),
             "{who} {item}"
         );
         // If one of several changes is refused, none has an effect.
-        let mut place = ranks();
+        let mut fixture = ranks();
         let both = format!("<item affiliation='member' jid='x@example.test'/><item {item}/>");
-        let both = place.administrate(who, &both);
-        let known = place.harness.router.affiliation("hall", "x@example.test");
+        let both = fixture.administrate(who, &both);
+        let known = fixture.harness.router.affiliation("hall", "x@example.test");
         assert_eq!(
             both.is_empty(),
             known == Affiliation::Member,
@@ -109,31 +109,31 @@ fn everybody_is_told_of_a_change() {
             "+dan none visitor dan@example.test/r 110",
         ),
     ] {
-        let mut place = Place::with_room(&USERS);
+        let mut fixture = Fixture::with_room(&USERS);
         assert_eq!(
-            place.administrate("ann", &format!("<item {item}</item>")),
+            fixture.administrate("ann", &format!("<item {item}</item>")),
             ""
         );
-        assert_eq!(place.heard("bob"), [told]);
-        assert_eq!(place.heard("dan"), [own]);
+        assert_eq!(fixture.heard("bob"), [told]);
+        assert_eq!(fixture.heard("dan"), [own]);
     }
 }
 
 #[test]
 fn who_is_no_member_any_more_leaves_a_members_only_room() {
-    let mut place = Place::with_room(&["ann", "bob", "cat"]);
+    let mut fixture = Fixture::with_room(&["ann", "bob", "cat"]);
     let member = "<item affiliation='member' jid='cat@example.test'/>";
-    place.administrate("ann", member);
-    place.forget();
-    place.configure("ann", &[("membersonly", "1")]);
+    fixture.administrate("ann", member);
+    fixture.forget();
+    fixture.configure("ann", &[("membersonly", "1")]);
     assert_eq!(
-        place.heard("bob"),
+        fixture.heard("bob"),
         ["-bob none none bob@example.test/r 110 322"]
     );
-    assert_eq!(place.heard("cat"), ["-bob none none 322", "room:  104"]);
-    place.administrate("ann", &member.replace("member", "none"));
+    assert_eq!(fixture.heard("cat"), ["-bob none none 322", "room:  104"]);
+    fixture.administrate("ann", &member.replace("member", "none"));
     assert_eq!(
-        place.heard("cat"),
+        fixture.heard("cat"),
         ["-cat none none cat@example.test/r 110 321"]
     );
 }
@@ -156,11 +156,14 @@ fn lists_are_shown_to_who_may_see_them() {
 
 #[test]
 fn a_removed_user_leaves_no_affiliation_to_the_next_one_of_this_name() {
-    let mut place = ranks();
-    place
+    let mut fixture = ranks();
+    fixture
         .harness
         .propose(1, &Command::RemoveUser { name: "bob" });
-    let rank = place.harness.router.affiliation("hall", "bob@example.test");
+    let rank = fixture
+        .harness
+        .router
+        .affiliation("hall", "bob@example.test");
     assert_eq!(rank, Affiliation::None);
-    assert_eq!(place.heard("dan"), ["-bob admin none"]);
+    assert_eq!(fixture.heard("dan"), ["-bob admin none"]);
 }

@@ -3,7 +3,7 @@
 use super::*;
 
 fn put(
-    place: &mut Place,
+    fixture: &mut Fixture,
     expected: Option<RoomSettings>,
     affiliations: &[(&str, Affiliation)],
 ) -> Result<(), ConfigureError> {
@@ -20,8 +20,8 @@ fn put(
         settings,
         affiliations: affiliations.collect(),
     });
-    place.harness.take_events();
-    place.harness.propose(
+    fixture.harness.take_events();
+    fixture.harness.propose(
         1,
         &xmpp_core::modules::muc::Command::Put {
             room: "hall".to_owned(),
@@ -29,7 +29,7 @@ fn put(
         }
         .into(),
     );
-    let mut results = place
+    let mut results = fixture
         .harness
         .take_events()
         .into_iter()
@@ -42,37 +42,37 @@ fn put(
 
 #[test]
 fn a_new_room_is_open_to_its_members_at_once() {
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     assert_eq!(
-        put(&mut place, None, &[("ann", Affiliation::Member)]),
+        put(&mut fixture, None, &[("ann", Affiliation::Member)]),
         Ok(())
     );
-    place.enter("ann");
-    place.enter("bob");
+    fixture.enter("ann");
+    fixture.enter("bob");
     assert_eq!(
-        place.heard("ann")[0],
+        fixture.heard("ann")[0],
         "+ann member participant ann@example.test/r 110"
     );
-    assert_eq!(place.heard("bob"), ["bob!registration-required"]);
+    assert_eq!(fixture.heard("bob"), ["bob!registration-required"]);
 }
 
 #[test]
 fn occupants_are_told_of_a_change_and_new_members_stay() {
-    let mut place = Place::with_room(&["ann", "bob", "cat", "dan"]);
-    let now = Some(place.room().settings.clone());
+    let mut fixture = Fixture::with_room(&["ann", "bob", "cat", "dan"]);
+    let now = Some(fixture.room().settings.clone());
     let changes = [("bob", Affiliation::Member), ("cat", Affiliation::Outcast)];
-    assert_eq!(put(&mut place, now, &changes), Ok(()));
+    assert_eq!(put(&mut fixture, now, &changes), Ok(()));
     assert_eq!(
-        place.room().occupants.keys().collect::<Vec<_>>(),
+        fixture.room().occupants.keys().collect::<Vec<_>>(),
         ["ann", "bob"]
     );
     assert!(
-        place
+        fixture
             .heard("cat")
             .contains(&"-cat outcast none cat@example.test/r 110 301".to_owned())
     );
     assert!(
-        place
+        fixture
             .heard("dan")
             .contains(&"-dan none none dan@example.test/r 110 322".to_owned())
     );
@@ -84,22 +84,22 @@ fn a_refused_change_changes_nothing() {
         moderated: true,
         ..RoomSettings::default()
     };
-    let room = || Place::with_room(&["ann"]);
-    for (mut place, expected, error) in [
+    let room = || Fixture::with_room(&["ann"]);
+    for (mut fixture, expected, error) in [
         (room(), None, ConfigureError::Exists),
         (room(), Some(other.clone()), ConfigureError::Changed),
-        (Place::new(), Some(other), ConfigureError::Unknown),
+        (Fixture::new(), Some(other), ConfigureError::Unknown),
         (
-            Place::new().at_level(Level::CONFORMANCE),
+            Fixture::new().at_level(Level::CONFORMANCE),
             None,
             ConfigureError::LevelTooLow,
         ),
     ] {
-        let before = testing::module_states(&place.harness.router);
+        let before = testing::module_states(&fixture.harness.router);
         assert_eq!(
-            put(&mut place, expected, &[("bob", Affiliation::Owner)]),
+            put(&mut fixture, expected, &[("bob", Affiliation::Owner)]),
             Err(error)
         );
-        assert!(testing::module_states(&place.harness.router) == before);
+        assert!(testing::module_states(&fixture.harness.router) == before);
     }
 }

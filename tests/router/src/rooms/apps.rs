@@ -4,21 +4,21 @@
 use super::*;
 
 /// What `story` ends with at level 5 and at level 6, in a room of these users.
-fn at_both<T>(users: &[&str], story: impl Fn(&mut Place) -> T) -> [T; 2] {
-    [Level(5), Level(6)].map(|level| story(&mut Place::with_room(users).at_level(level)))
+fn at_both<T>(users: &[&str], story: impl Fn(&mut Fixture) -> T) -> [T; 2] {
+    [Level(5), Level(6)].map(|level| story(&mut Fixture::with_room(users).at_level(level)))
 }
 
 #[test]
 fn the_first_configuration_is_announced_if_it_changes_something() {
     let whois = "<field var='muc#roomconfig_whois'><value>anyone</value></field>";
     for (fields, expected) in [(whois, [false, true]), ("", [false, false])] {
-        let found = at_both(&[], |place| {
-            place.enter("ann");
-            place.forget();
+        let found = at_both(&[], |fixture| {
+            fixture.enter("ann");
+            fixture.forget();
             let form = format!("<x xmlns='jabber:x:data' type='submit'>{fields}</x>");
             let query = format!("<query xmlns='{}'>{form}</query>", ns::MUC_OWNER);
-            place.ask("ann", "set", ROOM, &query);
-            place.heard("ann").iter().any(|it| it == "room:  172")
+            fixture.ask("ann", "set", ROOM, &query);
+            fixture.heard("ann").iter().any(|it| it == "room:  172")
         });
         assert_eq!(found, expected, "{fields}");
     }
@@ -26,16 +26,16 @@ fn the_first_configuration_is_announced_if_it_changes_something() {
 
 #[test]
 fn in_a_semi_anonymous_room_a_participant_sees_only_its_own_address() {
-    let found = at_both(&["ann", "cat"], |place| {
-        place.enter("bob");
-        place.presence("bob", &format!("{ROOM}/robert"), "");
-        place.say(
+    let found = at_both(&["ann", "cat"], |fixture| {
+        fixture.enter("bob");
+        fixture.presence("bob", &format!("{ROOM}/robert"), "");
+        fixture.say(
             "bob",
             "presence",
             &format!("to='{ROOM}/robert' type='unavailable'>"),
         );
-        assert!(!place.heard("cat").concat().contains('@'));
-        let heard = place.heard("bob");
+        assert!(!fixture.heard("cat").concat().contains('@'));
+        let heard = fixture.heard("bob");
         let shown = heard.iter().filter(|it| it.contains('@'));
         assert!(
             shown
@@ -49,10 +49,10 @@ fn in_a_semi_anonymous_room_a_participant_sees_only_its_own_address() {
 
 #[test]
 fn the_description_of_a_room_has_its_name() {
-    let found = at_both(&["ann"], |place| {
-        place.configure("ann", &[("roomname", "Family")]);
+    let found = at_both(&["ann"], |fixture| {
+        fixture.configure("ann", &[("roomname", "Family")]);
         let query = format!("<query xmlns='{}'/>", ns::DISCO_INFO);
-        let info = place.answer("bob", "get", ROOM, &query);
+        let info = fixture.answer("bob", "get", ROOM, &query);
         info.contains("'muc#roomconfig_roomname'") && info.contains("<value>Family</value>")
     });
     assert_eq!(found, [false, true]);
@@ -70,15 +70,15 @@ fn an_invitation_is_also_a_direct_one_and_has_a_body() {
     );
     let own = format!("<body>Come</body>{direct}");
     for (added, expected) in [("", [0, 1]), (own.as_str(), [1, 1])] {
-        let found = at_both(&["ann"], |place| {
-            place.configure(
+        let found = at_both(&["ann"], |fixture| {
+            fixture.configure(
                 "ann",
                 &[("passwordprotectedroom", "1"), ("roomsecret", "a&amp;b")],
             );
-            place.say("bob", "presence", ">");
-            place.forget();
-            place.say("ann", "message", &format!("to='{ROOM}'>{invite}{added}"));
-            let mut queue = place.harness.session(session("bob")).queue.after(0);
+            fixture.say("bob", "presence", ">");
+            fixture.forget();
+            fixture.say("ann", "message", &format!("to='{ROOM}'>{invite}{added}"));
+            let mut queue = fixture.harness.session(session("bob")).queue.after(0);
             let message = text(queue.next().expect("an invitation"));
             let bodies = message.matches("<body>").count();
             assert_eq!(message.matches(&direct).count(), bodies, "{message}");

@@ -2,12 +2,12 @@
 
 use super::*;
 
-fn set(place: &mut Place, name: &str, address: &str) {
+fn set(fixture: &mut Fixture, name: &str, address: &str) {
     let request = format!(
         "<{name} xmlns='{}'><item jid='{address}'/></{name}>",
         ns::BLOCKING
     );
-    place.say(
+    fixture.say(
         "bob",
         "iq",
         &format!("id='b' type='set' to='bob@{DOMAIN}'>{request}"),
@@ -26,39 +26,39 @@ fn an_occupant_a_room_or_all_rooms_are_blocked_but_no_real_address_gives_a_nick_
         (Level(5), "test", &both),
         (Level::CONFORMANCE, &*ann, &both),
     ] {
-        let mut place = Place::with_room(&["ann", "bob", "cat"]).at_level(level);
-        set(&mut place, "block", blocked);
-        place.harness.acknowledge(
+        let mut fixture = Fixture::with_room(&["ann", "bob", "cat"]).at_level(level);
+        set(&mut fixture, "block", blocked);
+        fixture.harness.acknowledge(
             2,
             session("bob"),
-            place.streams[1],
-            place.harness.session(session("bob")).queue.end(),
+            fixture.streams[1],
+            fixture.harness.session(session("bob")).queue.end(),
         );
-        place.chat("ann", "one");
-        place.chat("cat", "two");
-        assert_eq!(place.heard("bob"), heard, "{blocked}");
+        fixture.chat("ann", "one");
+        fixture.chat("cat", "two");
+        assert_eq!(fixture.heard("bob"), heard, "{blocked}");
     }
 }
 
 #[test]
 fn history_and_presence_of_a_blocked_occupant_are_left_out_until_it_is_unblocked() {
-    let mut place = Place::with_room(&["ann"]);
-    place.chat("ann", "one");
-    place.say(
+    let mut fixture = Fixture::with_room(&["ann"]);
+    fixture.chat("ann", "one");
+    fixture.say(
         "ann",
         "message",
         &format!("to='{ROOM}' type='groupchat'><subject>s</subject>"),
     );
     let ann = format!("{ROOM}/ann");
-    set(&mut place, "block", &ann);
-    place.enter("bob");
+    set(&mut fixture, "block", &ann);
+    fixture.enter("bob");
     assert_eq!(
-        place.heard("bob")[1..],
+        fixture.heard("bob")[1..],
         ["+bob none participant bob@example.test/r 110", "room: "]
     );
-    set(&mut place, "unblock", &ann);
+    set(&mut fixture, "unblock", &ann);
     assert!(
-        place
+        fixture
             .heard("bob")
             .contains(&"+ann owner moderator".to_owned())
     );

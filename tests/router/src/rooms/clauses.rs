@@ -4,22 +4,22 @@
 use super::*;
 
 /// What `story` ends with in a room of ann, bob and cat, at level 4 and at level 5.
-fn at_both<T>(story: impl Fn(&mut Place) -> T) -> [T; 2] {
+fn at_both<T>(story: impl Fn(&mut Fixture) -> T) -> [T; 2] {
     [Level::CONFORMANCE, Level(5)]
-        .map(|level| story(&mut Place::with_room(&["ann", "bob", "cat"]).at_level(level)))
+        .map(|level| story(&mut Fixture::with_room(&["ann", "bob", "cat"]).at_level(level)))
 }
 
 #[test]
 fn xep_0045_9_5_members_of_a_semi_anonymous_room_get_no_lists() {
     for (whois, open) in [("moderators", [true, false]), ("anyone", [true, true])] {
-        let found = at_both(|place| {
-            place.administrate("ann", "<item jid='bob@example.test' affiliation='member'/>");
-            place.configure("ann", &[("membersonly", "1"), ("whois", whois)]);
+        let found = at_both(|fixture| {
+            fixture.administrate("ann", "<item jid='bob@example.test' affiliation='member'/>");
+            fixture.configure("ann", &[("membersonly", "1"), ("whois", whois)]);
             let query = format!(
                 "<query xmlns='{}'><item affiliation='owner'/></query>",
                 ns::MUC_ADMIN
             );
-            place.answer("bob", "get", ROOM, &query).contains("ann@")
+            fixture.answer("bob", "get", ROOM, &query).contains("ann@")
         });
         assert_eq!(found, open, "{whois}");
     }
@@ -29,47 +29,47 @@ fn xep_0045_9_5_members_of_a_semi_anonymous_room_get_no_lists() {
 fn xep_0045_17_4_an_item_with_role_and_affiliation_is_refused() {
     let item = "<item nick='bob' role='none' affiliation='outcast'/>";
     assert_eq!(
-        at_both(|place| place.administrate("ann", item)),
+        at_both(|fixture| fixture.administrate("ann", item)),
         ["", "bad-request"]
     );
 }
 
 #[test]
 fn xep_0045_9_5_the_nick_of_a_new_member_is_reserved() {
-    let found = at_both(|place| {
-        place.administrate(
+    let found = at_both(|fixture| {
+        fixture.administrate(
             "ann",
             "<item jid='eve@example.test' affiliation='member' nick='dan'/>",
         );
-        place.enter("dan");
-        place.heard("dan") == ["dan!conflict"]
+        fixture.enter("dan");
+        fixture.heard("dan") == ["dan!conflict"]
     });
     assert_eq!(found, [false, true]);
 }
 
 #[test]
 fn xep_0045_8_4_nobody_takes_the_voice_of_an_equal() {
-    let found = at_both(|place| {
-        place.administrate("ann", "<item nick='bob' role='moderator'/>");
-        place.administrate("bob", "<item nick='cat' role='visitor'/>")
+    let found = at_both(|fixture| {
+        fixture.administrate("ann", "<item nick='bob' role='moderator'/>");
+        fixture.administrate("bob", "<item nick='cat' role='visitor'/>")
     });
     assert_eq!(found, ["", "not-allowed"]);
 }
 
 #[test]
 fn xep_0045_7_2_18_a_presence_of_somebody_outside_is_answered_by_a_kick() {
-    let found = at_both(|place| {
-        place.presence("dan", &format!("{ROOM}/dan"), "");
-        place.heard("dan").concat()
+    let found = at_both(|fixture| {
+        fixture.presence("dan", &format!("{ROOM}/dan"), "");
+        fixture.heard("dan").concat()
     });
     assert_eq!(found, ["dan!item-not-found", "-dan none none 110 307 333"]);
 }
 
 #[test]
 fn xep_0045_17_1_a_blank_nick_is_refused() {
-    let found = at_both(|place| {
-        place.presence("dan", &format!("{ROOM}/\u{2800}"), X);
-        place.heard("dan") == ["\u{2800}!not-acceptable"]
+    let found = at_both(|fixture| {
+        fixture.presence("dan", &format!("{ROOM}/\u{2800}"), X);
+        fixture.heard("dan") == ["\u{2800}!not-acceptable"]
     });
     assert_eq!(found, [false, true]);
 }
@@ -91,14 +91,14 @@ fn hints_decide_what_the_history_keeps_and_a_thread_has_its_own_subject() {
         ),
         ("<subject>a</subject><thread>t</thread>", [true, false]),
     ] {
-        let found = at_both(|place| {
-            place.say(
+        let found = at_both(|fixture| {
+            fixture.say(
                 "ann",
                 "message",
                 &format!("to='{ROOM}' type='groupchat'>{content}"),
             );
-            place.enter("dan");
-            place
+            fixture.enter("dan");
+            fixture
                 .heard("dan")
                 .iter()
                 .any(|it| it.starts_with("ann: (late)"))
@@ -109,14 +109,14 @@ fn hints_decide_what_the_history_keeps_and_a_thread_has_its_own_subject() {
 
 #[test]
 fn xep_0045_16_5_forms_have_the_registered_types() {
-    let found = at_both(|place| {
-        let form = place.answer(
+    let found = at_both(|fixture| {
+        let form = fixture.answer(
             "ann",
             "get",
             ROOM,
             &format!("<query xmlns='{}'/>", ns::MUC_OWNER),
         );
-        let about = place.answer(
+        let about = fixture.answer(
             "ann",
             "get",
             ROOM,
@@ -133,22 +133,22 @@ fn xep_0045_16_5_forms_have_the_registered_types() {
 #[test]
 fn a_room_that_nobody_configures_opens_after_a_minute() {
     for (level, opens) in [(Level::CONFORMANCE, false), (Level(5), true)] {
-        let mut place = Place::new().at_level(level);
-        place.enter("ann");
-        place.enter("bob");
-        assert_eq!(place.heard("bob"), ["bob!item-not-found"]);
+        let mut fixture = Fixture::new().at_level(level);
+        fixture.enter("ann");
+        fixture.enter("bob");
+        assert_eq!(fixture.heard("bob"), ["bob!item-not-found"]);
         // The harness lets a second pass with each entry.
-        place.harness.index += 60;
-        place.enter("bob");
-        assert_eq!(place.room().occupants.contains_key("bob"), opens);
+        fixture.harness.index += 60;
+        fixture.enter("bob");
+        assert_eq!(fixture.room().occupants.contains_key("bob"), opens);
     }
 }
 
 #[test]
 fn xep_0045_6_3_the_list_of_rooms_comes_in_pages() {
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     for name in ["a", "b", "c"] {
-        place.presence("ann", &format!("{name}@{ROOMS}/ann"), X);
+        fixture.presence("ann", &format!("{name}@{ROOMS}/ann"), X);
     }
     for (set, expected) in [
         (
@@ -171,7 +171,7 @@ fn xep_0045_6_3_the_list_of_rooms_comes_in_pages() {
             ns::DISCO_ITEMS,
             ns::RESULT_SET
         );
-        let answer = place.answer("ann", "get", ROOMS, &query);
+        let answer = fixture.answer("ann", "get", ROOMS, &query);
         assert!(answer.contains(expected), "{set}: {answer}");
     }
 }

@@ -6,10 +6,10 @@ use super::*;
 fn rooms_are_found_from_the_domain_of_the_cluster_on() {
     let items = format!("<query xmlns='{}'/>", ns::DISCO_ITEMS);
     let info = format!("<query xmlns='{}'/>", ns::DISCO_INFO);
-    let mut place = Place::with_room(&["ann", "bob"]);
-    place.configure("ann", &[("roomname", "The hall"), ("membersonly", "1")]);
-    place.enter("ann");
-    let mut hidden = |to: &str, query: &str| place.answer("dan", "get", to, query);
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
+    fixture.configure("ann", &[("roomname", "The hall"), ("membersonly", "1")]);
+    fixture.enter("ann");
+    let mut hidden = |to: &str, query: &str| fixture.answer("dan", "get", to, query);
     for (to, query, parts) in [
         (
             DOMAIN,
@@ -37,8 +37,16 @@ fn rooms_are_found_from_the_domain_of_the_cluster_on() {
     }
     // Its occupants are shown to themselves only, and a hidden room is not in the list.
     let occupant = format!("{ROOM}/ann");
-    assert!(!place.answer("dan", "get", ROOM, &items).contains(&occupant));
-    assert!(place.answer("ann", "get", ROOM, &items).contains(&occupant));
-    place.configure("ann", &[("membersonly", "0"), ("publicroom", "0")]);
-    assert!(!place.answer("dan", "get", ROOMS, &items).contains(ROOM));
+    assert!(
+        !fixture
+            .answer("dan", "get", ROOM, &items)
+            .contains(&occupant)
+    );
+    assert!(
+        fixture
+            .answer("ann", "get", ROOM, &items)
+            .contains(&occupant)
+    );
+    fixture.configure("ann", &[("membersonly", "0"), ("publicroom", "0")]);
+    assert!(!fixture.answer("dan", "get", ROOMS, &items).contains(ROOM));
 }

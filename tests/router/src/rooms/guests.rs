@@ -12,7 +12,7 @@ struct Guest {
 
 impl Guest {
     /// Lets a guest come who may enter one room, or all.
-    fn come(place: &mut Place, session: u128, room: Option<&str>, identity: &str) -> Self {
+    fn come(fixture: &mut Fixture, session: u128, room: Option<&str>, identity: &str) -> Self {
         let username = format!("t{session}");
         let command = Command::BindTemporary {
             session: id(session),
@@ -25,8 +25,8 @@ impl Guest {
             most: 9,
             most_of_origin: 9,
         };
-        let stream = place.harness.propose(2, &command);
-        let address = place.harness.session(session).name.as_str().to_owned();
+        let stream = fixture.harness.propose(2, &command);
+        let address = fixture.harness.session(session).name.as_str().to_owned();
         Self {
             session,
             stream,
@@ -36,27 +36,27 @@ impl Guest {
 
     /// Sends a stanza; `rest` is what follows `from` in it. Returns the last one that waits for the
     /// guest then.
-    fn say(&self, place: &mut Place, kind: &str, rest: &str) -> String {
+    fn say(&self, fixture: &mut Fixture, kind: &str, rest: &str) -> String {
         let text = format!("<{kind} from='{}' {rest}</{kind}>", self.address);
-        place.harness.send(2, self.session, self.stream, &[&text]);
-        let last = place.harness.queue(self.session).pop();
+        fixture.harness.send(2, self.session, self.stream, &[&text]);
+        let last = fixture.harness.queue(self.session).pop();
         last.expect("an answer")
     }
 
-    fn ask(&self, place: &mut Place, kind: &str, to: &str, payload: &str) -> String {
+    fn ask(&self, fixture: &mut Fixture, kind: &str, to: &str, payload: &str) -> String {
         let rest = format!("to='{to}' id='q' type='{kind}'>{payload}");
-        self.say(place, "iq", &rest)
+        self.say(fixture, "iq", &rest)
     }
 }
 
 #[test]
 fn a_guest_is_nobody_else_when_it_leaves() {
-    let mut place = Place::with_room(&["ann"]);
-    let guest = Guest::come(&mut place, 11, None, "");
-    guest.say(&mut place, "presence", &format!("to='{ROOM}/g'>{X}"));
+    let mut fixture = Fixture::with_room(&["ann"]);
+    let guest = Guest::come(&mut fixture, 11, None, "");
+    guest.say(&mut fixture, "presence", &format!("to='{ROOM}/g'>{X}"));
     let leave = format!("to='{ROOM}/g' type='unavailable'><identity/><status>bye</status>");
-    guest.say(&mut place, "presence", &leave);
-    let last = place.harness.queue(session("ann")).pop().expect("told");
+    guest.say(&mut fixture, "presence", &leave);
+    let last = fixture.harness.queue(session("ann")).pop().expect("told");
     assert!(last.contains("bye") && !last.contains("identity"), "{last}");
 }
 
@@ -66,11 +66,11 @@ fn a_guest_is_only_who_the_token_says() {
     let hidden = "<identity xmlns='urn:x'><user><name>Ann</name></user></identity>";
     let identity = "<identity><user><name>Eve</name></user></identity>";
     for (number, identity) in [(11, identity), (12, "")] {
-        let mut place = Place::with_room(&["ann"]);
-        let guest = Guest::come(&mut place, number, None, identity);
+        let mut fixture = Fixture::with_room(&["ann"]);
+        let guest = Guest::come(&mut fixture, number, None, identity);
         let enter = format!("to='{ROOM}/g'>{X}{forged}{hidden}");
-        guest.say(&mut place, "presence", &enter);
-        let seen = place.harness.queue(session("ann")).pop();
+        guest.say(&mut fixture, "presence", &enter);
+        let seen = fixture.harness.queue(session("ann")).pop();
         let seen = seen.expect("she sees the guest");
         assert!(seen.contains(identity), "{seen}");
         assert!(!seen.contains("<name>Ann</name>"), "{seen}");
@@ -85,11 +85,11 @@ fn a_guest_of_one_room_learns_nothing_of_others() {
         (12, Some("hall"), true),
         (13, None, true),
     ] {
-        let mut place = Place::with_room(&["ann"]);
-        let guest = Guest::come(&mut place, number, only, "");
-        let rooms = guest.ask(&mut place, "get", ROOMS, &items);
+        let mut fixture = Fixture::with_room(&["ann"]);
+        let guest = Guest::come(&mut fixture, number, only, "");
+        let rooms = guest.ask(&mut fixture, "get", ROOMS, &items);
         assert!(!rooms.contains(ROOM), "no guest can list rooms: {rooms}");
-        let people = guest.ask(&mut place, "get", ROOM, &items);
+        let people = guest.ask(&mut fixture, "get", ROOM, &items);
         assert_eq!(people.contains(&format!("{ROOM}/ann")), knows, "{people}");
         assert_eq!(people.contains("<not-allowed "), !knows, "{people}");
     }
@@ -97,38 +97,38 @@ fn a_guest_of_one_room_learns_nothing_of_others() {
 
 #[test]
 fn a_guest_leaves_nothing_behind() {
-    let mut place = Place::new();
-    let guest = Guest::come(&mut place, 11, None, "");
-    guest.say(&mut place, "presence", &format!("to='{ROOM}/g'>{X}"));
+    let mut fixture = Fixture::new();
+    let guest = Guest::come(&mut fixture, 11, None, "");
+    guest.say(&mut fixture, "presence", &format!("to='{ROOM}/g'>{X}"));
     for (persistent, refused) in [("1", true), ("0", false)] {
         let form = format!(
             "<query xmlns='{}'><x xmlns='jabber:x:data' type='submit'>\
              <field var='muc#roomconfig_persistentroom'><value>{persistent}</value></field></x></query>",
             ns::MUC_OWNER
         );
-        let answer = guest.ask(&mut place, "set", ROOM, &form);
+        let answer = guest.ask(&mut fixture, "set", ROOM, &form);
         assert_eq!(answer.contains("<not-allowed "), refused, "{answer}");
     }
     let register = format!(
         "<query xmlns='{}'><username>g</username></query>",
         ns::REGISTER
     );
-    let answer = guest.ask(&mut place, "set", ROOM, &register);
+    let answer = guest.ask(&mut fixture, "set", ROOM, &register);
     assert!(answer.contains("<not-allowed "), "{answer}");
     let Guest {
         session, stream, ..
     } = guest;
-    place.harness.detach(2, session, stream, true);
-    assert_eq!(place.harness.router.rooms().count(), 0);
+    fixture.harness.detach(2, session, stream, true);
+    assert_eq!(fixture.harness.router.rooms().count(), 0);
 }
 
 #[test]
 fn a_guest_is_in_few_rooms_at_once() {
-    let mut place = Place::new();
-    let guest = Guest::come(&mut place, 11, None, "");
+    let mut fixture = Fixture::new();
+    let guest = Guest::come(&mut fixture, 11, None, "");
     for number in 0..=ROOMS_OF_ANONYMOUS {
         let enter = format!("to='r{number}@{ROOMS}/g'>{X}");
-        let last = guest.say(&mut place, "presence", &enter);
+        let last = guest.say(&mut fixture, "presence", &enter);
         let refused = last.contains("<resource-constraint ");
         assert_eq!(refused, number == ROOMS_OF_ANONYMOUS, "{last}");
     }

@@ -35,7 +35,7 @@ fn event() -> impl Strategy<Value = Event> {
 
 /// What each user has read, and what was said in the room while the user was there.
 struct Story {
-    place: Place,
+    fixture: Fixture,
     read: Vec<Vec<String>>,
     said: Vec<Vec<String>>,
     number: u32,
@@ -47,12 +47,12 @@ impl Story {
             queue_stanzas: if narrow { 12 } else { 10_000 },
             ..Limits::default()
         };
-        let mut place = Place::with_limits(limits);
-        place.enter("ann");
-        place.configure("ann", &[("persistentroom", "1")]);
-        place.forget();
+        let mut fixture = Fixture::with_limits(limits);
+        fixture.enter("ann");
+        fixture.configure("ann", &[("persistentroom", "1")]);
+        fixture.forget();
         Self {
-            place,
+            fixture,
             read: vec![Vec::new(); USERS.len()],
             said: vec![Vec::new(); USERS.len()],
             number: 0,
@@ -60,7 +60,7 @@ impl Story {
     }
 
     fn alive(&self, user: usize) -> bool {
-        self.place
+        self.fixture
             .harness
             .router
             .session(id(session(USERS[user])))
@@ -68,16 +68,20 @@ impl Story {
     }
 
     fn attached(&self, user: usize) -> bool {
-        let session = self.place.harness.router.session(id(session(USERS[user])));
+        let session = self
+            .fixture
+            .harness
+            .router
+            .session(id(session(USERS[user])));
         session.is_some_and(|session| session.attached.is_some())
     }
 
     fn inside(&self, user: usize) -> bool {
-        self.place.room().occupants.contains_key(USERS[user])
+        self.fixture.room().occupants.contains_key(USERS[user])
     }
 
     fn waits(&self, user: usize, body: &str) -> bool {
-        let queue = &self.place.harness.session(session(USERS[user])).queue;
+        let queue = &self.fixture.harness.session(session(USERS[user])).queue;
         queue
             .after(0)
             .any(|item| item.stanza.id().as_deref() == Some(body))
@@ -88,15 +92,15 @@ impl Story {
         match *event {
             Event::Enter(user) if self.attached(user) && !self.inside(user) => {
                 let no_history = format!("<x xmlns='{}'><history maxstanzas='0'/></x>", ns::MUC);
-                self.place
+                self.fixture
                     .presence(name(user), &format!("{ROOM}/{}", name(user)), &no_history);
             }
-            Event::Leave(user) if self.attached(user) => self.place.leave(name(user)),
+            Event::Leave(user) if self.attached(user) => self.fixture.leave(name(user)),
             Event::Say(user) if self.attached(user) && self.inside(user) => {
                 self.number += 1;
                 let body = format!("m{}", self.number);
                 let there: Vec<bool> = (0..USERS.len()).map(|one| self.inside(one)).collect();
-                self.place.chat(name(user), &body);
+                self.fixture.chat(name(user), &body);
                 for (one, there) in there.into_iter().enumerate() {
                     // Whoever has no space leaves instead, either for the message or for what
                     // follows from it.
@@ -108,27 +112,27 @@ impl Story {
             Event::Kick(who, whom) if self.attached(who) && who != whom => {
                 let item = format!("<item nick='{}' role='none'/>", name(whom));
                 let query = format!("<query xmlns='{}'>{item}</query>", ns::MUC_ADMIN);
-                self.place.ask(name(who), "set", ROOM, &query);
+                self.fixture.ask(name(who), "set", ROOM, &query);
             }
             Event::Lose(user) if self.attached(user) => {
-                let stream = self.place.streams[user];
-                self.place
+                let stream = self.fixture.streams[user];
+                self.fixture
                     .harness
                     .detach(2, session(name(user)), stream, false);
             }
             Event::Return(user) if !self.attached(user) => self.come_back(user),
             Event::Expire(user) if self.alive(user) && !self.attached(user) => {
-                let epoch = self.place.harness.session(session(name(user))).epoch;
-                self.place.harness.expire(session(name(user)), epoch);
+                let epoch = self.fixture.harness.session(session(name(user))).epoch;
+                self.fixture.harness.expire(session(name(user)), epoch);
                 self.said[user].truncate(self.read[user].len());
             }
             Event::Read(user) if self.attached(user) => self.read(user),
             Event::Restart => {
-                let router = &self.place.harness.router;
+                let router = &self.fixture.harness.router;
                 let again = restored(&snapshot(router)).expect("whole");
                 assert_eq!(again, *router);
                 assert_eq!(again.digest(), router.digest());
-                self.place.harness.router = again;
+                self.fixture.harness.router = again;
             }
             _ => {}
         }
@@ -136,9 +140,9 @@ impl Story {
 
     fn come_back(&mut self, user: usize) {
         let number = session(USERS[user]);
-        self.place.streams[user] = match self.alive(user) {
+        self.fixture.streams[user] = match self.alive(user) {
             true => {
-                let h = self.place.harness.session(number).queue.confirmed() as u32;
+                let h = self.fixture.harness.session(number).queue.confirmed() as u32;
                 let name = format!("{}@{DOMAIN}", USERS[user]);
                 let resume = Command::Resume {
                     session: id(number),
@@ -146,11 +150,11 @@ impl Story {
                     generation: 1,
                     h,
                 };
-                self.place.harness.propose(2, &resume)
+                self.fixture.harness.propose(2, &resume)
             }
             false => {
                 let stream = self
-                    .place
+                    .fixture
                     .harness
                     .propose(2, &client(USERS[user], number, "r"));
                 let enable = Command::Enable {
@@ -158,14 +162,14 @@ impl Story {
                     stream,
                     written: 0,
                 };
-                self.place.harness.propose(2, &enable);
+                self.fixture.harness.propose(2, &enable);
                 stream
             }
         };
     }
 
     fn read(&mut self, user: usize) {
-        let heard = self.place.heard(USERS[user]);
+        let heard = self.fixture.heard(USERS[user]);
         let said = heard.iter().filter_map(|told| told.split_once(": m"));
         self.read[user].extend(said.map(|(_, number)| format!("m{number}")));
     }

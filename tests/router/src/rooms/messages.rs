@@ -4,50 +4,57 @@ use super::*;
 
 #[test]
 fn all_occupants_share_one_stanza() {
-    let mut place = Place::with_room(&["ann", "bob", "cat"]);
-    let before = place.harness.router.ledger();
-    place.chat("bob", "hi");
-    let of = |place: &Place, user| {
-        let queue = &place.harness.session(session(user)).queue;
+    let mut fixture = Fixture::with_room(&["ann", "bob", "cat"]);
+    let before = fixture.harness.router.ledger();
+    fixture.chat("bob", "hi");
+    let of = |fixture: &Fixture, user| {
+        let queue = &fixture.harness.session(session(user)).queue;
         queue
             .after(0)
             .map(|item| item.stanza.bytes.clone())
             .collect::<Vec<Bytes>>()
     };
-    let (ann, bob, cat) = (of(&place, "ann"), of(&place, "bob"), of(&place, "cat"));
+    let (ann, bob, cat) = (
+        of(&fixture, "ann"),
+        of(&fixture, "bob"),
+        of(&fixture, "cat"),
+    );
     assert_eq!((ann.len(), ann.clone()), (1, bob.clone()));
     assert_eq!(
         (ann[0].as_ptr(), ann[0].as_ptr()),
         (bob[0].as_ptr(), cat[0].as_ptr())
     );
-    let after = place.harness.router.ledger();
+    let after = fixture.harness.router.ledger();
     assert_eq!(after.delivered - before.delivered, 1);
     assert_eq!(after.replies - before.replies, 3);
     // The entry may be dropped from the log, and the stanza is still shared.
     for user in ["ann", "bob"] {
-        place
+        fixture
             .harness
             .router
-            .unpin(id(session(user)), place.harness.index);
+            .unpin(id(session(user)), fixture.harness.index);
     }
-    assert_eq!(of(&place, "ann")[0].as_ptr(), of(&place, "bob")[0].as_ptr());
+    assert_eq!(
+        of(&fixture, "ann")[0].as_ptr(),
+        of(&fixture, "bob")[0].as_ptr()
+    );
 }
 
 #[test]
 fn a_delivered_stanza_has_the_address_of_its_recipient() {
-    let mut place = Place::with_room(&["ann", "bob"]);
-    place.chat("bob", "hi");
-    place.say(
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
+    fixture.chat("bob", "hi");
+    fixture.say(
         "bob",
         "message",
         &format!("to='{ROOM}/ann' type='chat' id='p'><body>psst</body>"),
     );
-    place.say(
+    fixture.say(
         "bob",
         "message",
         &format!("to='{}' id='n'><body>direct</body>", full("ann")),
     );
-    let session = place.harness.session(session("ann"));
+    let session = fixture.harness.session(session("ann"));
     for (item, from) in
         session
             .queue
@@ -66,28 +73,28 @@ fn a_delivered_stanza_has_the_address_of_its_recipient() {
 
 #[test]
 fn an_owner_chooses_who_may_send_private_messages() {
-    let mut place = Place::with_room(&["ann", "bob", "cat"]);
+    let mut fixture = Fixture::with_room(&["ann", "bob", "cat"]);
     for (who, by_bob, by_ann) in [
         ("anyone", true, true),
         ("participants", true, true),
         ("moderators", false, true),
         ("none", false, false),
     ] {
-        place.configure("ann", &[("allowpm", who)]);
-        place.forget();
+        fixture.configure("ann", &[("allowpm", who)]);
+        fixture.forget();
         for (writer, may) in [("bob", by_bob), ("ann", by_ann)] {
             let rest = format!("to='{ROOM}/cat' type='chat'><body>psst</body>");
-            place.say(writer, "message", &rest);
+            fixture.say(writer, "message", &rest);
             let expected = match may {
                 true => (vec![format!("{writer}: psst")], vec![]),
                 false => (vec![], vec!["cat!forbidden".to_owned()]),
             };
-            let heard = (place.heard("cat"), place.heard(writer));
+            let heard = (fixture.heard("cat"), fixture.heard(writer));
             assert_eq!(heard, expected, "{who} {writer}");
         }
         let ping = "<ping xmlns='urn:xmpp:ping'/>";
-        place.ask("bob", "get", &format!("{ROOM}/cat"), ping);
-        assert_eq!(place.heard("cat"), ["bob get"], "requests always pass");
+        fixture.ask("bob", "get", &format!("{ROOM}/cat"), ping);
+        assert_eq!(fixture.heard("cat"), ["bob get"], "requests always pass");
     }
 }
 
@@ -108,19 +115,19 @@ fn only_occupants_with_the_right_to_speak_are_heard() {
             "bob: x",
         ),
     ] {
-        let mut place = Place::with_room(&["ann"]);
-        place.configure(
+        let mut fixture = Fixture::with_room(&["ann"]);
+        fixture.configure(
             "ann",
             &[("moderatedroom", moderated), ("changesubject", open)],
         );
-        place.enter("bob");
-        place.forget();
+        fixture.enter("bob");
+        fixture.forget();
         let rest = format!("to='{ROOM}' type='groupchat'>{content}");
-        place.say(speaker, "message", &rest);
-        assert_eq!(place.heard(speaker), [expected], "{speaker} {content}");
+        fixture.say(speaker, "message", &rest);
+        assert_eq!(fixture.heard(speaker), [expected], "{speaker} {content}");
         let heard = usize::from(!expected.contains('!') || speaker == "ann");
         assert_eq!(
-            place.heard("ann").len(),
+            fixture.heard("ann").len(),
             heard * usize::from(speaker != "ann")
         );
     }
@@ -128,7 +135,7 @@ fn only_occupants_with_the_right_to_speak_are_heard() {
 
 #[test]
 fn nobody_speaks_for_the_room() {
-    let mut place = Place::with_room(&["ann", "bob"]);
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
     let forged = format!(
         "<body>x</body><x xmlns='{}'><status code='110'/></x><stanza-id xmlns='{}' id='f' by='{ROOM}'/>\
          <delay xmlns='{}' from='{ROOM}' stamp='2000-01-01T00:00:00Z'/><delay xmlns='{}' from='other' stamp='2000-01-01T00:00:00Z'/>",
@@ -137,12 +144,12 @@ fn nobody_speaks_for_the_room() {
         ns::DELAY,
         ns::DELAY
     );
-    place.say(
+    fixture.say(
         "bob",
         "message",
         &format!("to='{ROOM}' type='groupchat' id='m'>{forged}"),
     );
-    let got = &place.harness.queue(session("ann"))[0];
+    let got = &fixture.harness.queue(session("ann"))[0];
     assert!(!got.contains("status") && !got.contains("id='f'"), "{got}");
     assert_eq!(got.matches("<stanza-id ").count(), 1, "{got}");
     assert_eq!(got.matches("<delay ").count(), 1, "{got}");
@@ -151,10 +158,10 @@ fn nobody_speaks_for_the_room() {
 
 #[test]
 fn requests_and_answers_pass_through_the_room() {
-    let mut place = Place::with_room(&["ann", "bob"]);
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
     let payload = "<jingle xmlns='urn:xmpp:jingle:1'/>";
-    let asked = place.ask("ann", "set", &format!("{ROOM}/bob"), payload);
-    let got = place.harness.queue(session("bob"));
+    let asked = fixture.ask("ann", "set", &format!("{ROOM}/bob"), payload);
+    let got = fixture.harness.queue(session("bob"));
     assert_eq!(got.len(), 1);
     assert!(
         got[0].starts_with(&format!("<iq from='{ROOM}/ann'")),
@@ -162,13 +169,13 @@ fn requests_and_answers_pass_through_the_room() {
         got[0]
     );
     assert!(got[0].ends_with(&format!("{payload}</iq>")), "{}", got[0]);
-    place.say(
+    fixture.say(
         "bob",
         "iq",
         &format!("to='{ROOM}/ann' id='{asked}' type='result'>"),
     );
-    assert_eq!(place.harness.waiting(session("ann")), [asked]);
-    assert_eq!(place.heard("ann"), ["bob result"]);
+    assert_eq!(fixture.harness.waiting(session("ann")), [asked]);
+    assert_eq!(fixture.heard("ann"), ["bob result"]);
 }
 
 #[test]
@@ -185,54 +192,54 @@ fn what_cannot_pass_through_the_room_is_answered() {
         // XEP-0045, 6.6.
         ("dan", "/ann", &info, "bad-request"),
     ] {
-        let mut place = Place::with_room(&["ann", "bob"]);
+        let mut fixture = Fixture::with_room(&["ann", "bob"]);
         assert_eq!(
-            place.answer(user, "get", &format!("{ROOM}{to}"), payload),
+            fixture.answer(user, "get", &format!("{ROOM}{to}"), payload),
             expected
         );
     }
-    let mut place = Place::with_room(&["ann", "bob"]);
-    place.say(
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
+    fixture.say(
         "dan",
         "message",
         &format!("to='{ROOM}/ann' type='chat'><body>x</body>"),
     );
-    place.say(
+    fixture.say(
         "ann",
         "message",
         &format!("to='{ROOM}/nobody' type='chat'><body>x</body>"),
     );
-    place.say(
+    fixture.say(
         "ann",
         "message",
         &format!("to='{ROOM}/bob' type='groupchat'><body>x</body>"),
     );
-    assert_eq!(place.heard("dan"), ["ann!not-acceptable"]);
+    assert_eq!(fixture.heard("dan"), ["ann!not-acceptable"]);
     assert_eq!(
-        place.heard("ann"),
+        fixture.heard("ann"),
         ["nobody!item-not-found", "bob!bad-request"]
     );
 }
 
 #[test]
 fn an_error_for_a_lost_message_comes_from_the_address_in_the_room() {
-    let mut place = Place::with_room(&["ann", "bob"]);
-    let stream = place.streams[1];
-    place.say(
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
+    let stream = fixture.streams[1];
+    fixture.say(
         "ann",
         "message",
         &format!("to='{ROOM}/bob' type='chat' id='m'><body>x</body>"),
     );
-    place.ask("ann", "get", &format!("{ROOM}/bob"), "<q xmlns='urn:q'/>");
-    place.harness.detach(2, session("bob"), stream, false);
+    fixture.ask("ann", "get", &format!("{ROOM}/bob"), "<q xmlns='urn:q'/>");
+    fixture.harness.detach(2, session("bob"), stream, false);
     assert_eq!(
-        place.heard("ann"),
+        fixture.heard("ann"),
         [""; 0],
         "nobody sees that a stream is lost"
     );
-    place.harness.expire(session("bob"), 1);
+    fixture.harness.expire(session("bob"), 1);
     assert_eq!(
-        place.heard("ann"),
+        fixture.heard("ann"),
         [
             "-bob none none bob@example.test/r",
             "bob!service-unavailable",
@@ -243,7 +250,7 @@ fn an_error_for_a_lost_message_comes_from_the_address_in_the_room() {
 
 #[test]
 fn no_forged_id_passes_in_any_spelling_or_kind_of_stanza() {
-    let mut place = Place::with_room(&["ann", "bob"]);
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
     let loud = ROOM.to_uppercase();
     let mut forged = format!(
         "<delay xmlns='{}' from='{loud}' stamp='forged'/>",
@@ -255,14 +262,14 @@ fn no_forged_id_passes_in_any_spelling_or_kind_of_stanza() {
             ns::STANZA_ID
         );
     }
-    place.say(
+    fixture.say(
         "bob",
         "message",
         &format!("to='{ROOM}' type='groupchat'>{forged}"),
     );
-    place.say("bob", "message", &format!("to='{ROOM}/ann'>{forged}"));
-    place.presence("bob", &format!("{ROOM}/bob"), &forged);
-    let got = place.harness.queue(session("ann"));
+    fixture.say("bob", "message", &format!("to='{ROOM}/ann'>{forged}"));
+    fixture.presence("bob", &format!("{ROOM}/bob"), &forged);
+    let got = fixture.harness.queue(session("ann"));
     assert!(
         got.len() == 3 && !got.concat().contains("forged"),
         "{got:?}"

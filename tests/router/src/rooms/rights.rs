@@ -16,7 +16,7 @@ fn senders(all: &[&str]) -> ServicePolicy {
     }
 }
 
-impl Place {
+impl Fixture {
     /// Replaces the rules of the service. Its owners are also its creators.
     pub(crate) fn set_service(&mut self, owners: &[&str], policy: ServicePolicy) {
         let service = RoomService::new(ROOMS, 7, owners, owners);
@@ -40,17 +40,17 @@ impl Place {
 #[test]
 fn xep_0045_5_1_2_voice_follows_the_membership_of_a_user_or_its_domain() {
     for jid in [BOB, DOMAIN] {
-        let mut place = Place::with_room(&["ann"]);
-        place.configure("ann", &[("moderatedroom", "1")]);
-        place.enter("bob");
-        place.set_affiliation(jid, "member");
-        assert_eq!(place.role_of("bob"), Role::Participant, "{jid}");
+        let mut fixture = Fixture::with_room(&["ann"]);
+        fixture.configure("ann", &[("moderatedroom", "1")]);
+        fixture.enter("bob");
+        fixture.set_affiliation(jid, "member");
+        assert_eq!(fixture.role_of("bob"), Role::Participant, "{jid}");
 
-        place.forget();
-        place.set_affiliation(jid, "none");
-        place.chat("bob", "tea");
+        fixture.forget();
+        fixture.set_affiliation(jid, "none");
+        fixture.chat("bob", "tea");
         assert_eq!(
-            place.heard("bob"),
+            fixture.heard("bob"),
             ["+bob none visitor bob@example.test/r 110", "room!forbidden"]
         );
     }
@@ -58,73 +58,73 @@ fn xep_0045_5_1_2_voice_follows_the_membership_of_a_user_or_its_domain() {
 
 #[test]
 fn moderation_silences_the_strangers_inside_until_it_ends() {
-    let mut place = Place::with_room(&USERS);
-    place.set_affiliation(BOB, "member");
-    place.administrate("ann", "<item nick='cat' role='moderator'/>");
+    let mut fixture = Fixture::with_room(&USERS);
+    fixture.set_affiliation(BOB, "member");
+    fixture.administrate("ann", "<item nick='cat' role='moderator'/>");
 
     for (value, stranger) in [("1", Role::Visitor), ("0", Role::Participant)] {
-        place.configure("ann", &[("moderatedroom", value)]);
+        fixture.configure("ann", &[("moderatedroom", value)]);
         let expected = [
             Role::Moderator,
             Role::Participant,
             Role::Moderator,
             stranger,
         ];
-        assert_eq!(USERS.map(|it| place.role_of(it)), expected);
+        assert_eq!(USERS.map(|it| fixture.role_of(it)), expected);
     }
 }
 
 #[test]
 fn an_occupant_whom_the_senders_exclude_leaves_at_once_or_when_the_level_rises() {
     for level in [Level(6), Level::NEWEST] {
-        let mut place = Place::with_room_at(level, &["ann", "bob"]);
-        place.set_service(&[], senders(&[ANN]));
+        let mut fixture = Fixture::with_room_at(level, &["ann", "bob"]);
+        fixture.set_service(&[], senders(&[ANN]));
         if level == Level(6) {
-            assert_eq!(place.role_of("bob"), Role::Participant);
-            place.harness.propose(1, &Command::Raise { to: Level(7) });
+            assert_eq!(fixture.role_of("bob"), Role::Participant);
+            fixture.harness.propose(1, &Command::Raise { to: Level(7) });
         }
 
-        place.chat("ann", "tea");
+        fixture.chat("ann", "tea");
         let reason = "The room service no longer admits this user";
         assert_eq!(
-            place.heard("bob"),
+            fixture.heard("bob"),
             [format!("-bob none none {BOB}/r '{reason}' 110 307")]
         );
-        check(&place.harness.router);
+        check(&fixture.harness.router);
     }
 }
 
 #[test]
 fn a_former_owner_of_all_rooms_loses_its_role_its_place_and_its_nick() {
     for (members_only, role) in [("0", Role::Participant), ("1", Role::None)] {
-        let mut place = Place::with_room(&["ann", "bob"]);
-        place.set_service(&[BOB], senders(&[]));
-        place.configure("ann", &[("membersonly", members_only)]);
-        assert_eq!(place.role_of("bob"), Role::Moderator);
-        assert_eq!(registration::register(&mut place, "bob", "b"), "");
+        let mut fixture = Fixture::with_room(&["ann", "bob"]);
+        fixture.set_service(&[BOB], senders(&[]));
+        fixture.configure("ann", &[("membersonly", members_only)]);
+        assert_eq!(fixture.role_of("bob"), Role::Moderator);
+        assert_eq!(registration::register(&mut fixture, "bob", "b"), "");
 
-        place.harness.propose(1, &serve(ROOMS));
-        assert_eq!(place.role_of("bob"), role);
-        assert!(place.room().reserved_nicks.is_empty());
+        fixture.harness.propose(1, &serve(ROOMS));
+        assert_eq!(fixture.role_of("bob"), role);
+        assert!(fixture.room().reserved_nicks.is_empty());
     }
 }
 
 #[test]
 fn a_removed_user_leaves_the_lists_of_a_service_which_stay_closed() {
     for level in [Level(6), Level::NEWEST] {
-        let mut place = Place::new().at_level(level);
-        place.set_service(&[BOB], senders(&[BOB]));
-        place
+        let mut fixture = Fixture::new().at_level(level);
+        fixture.set_service(&[BOB], senders(&[BOB]));
+        fixture
             .harness
             .propose(1, &Command::RemoveUser { name: "bob" });
-        place.harness.propose(1, &Command::Raise { to: Level(7) });
+        fixture.harness.propose(1, &Command::Raise { to: Level(7) });
 
-        let service = place.harness.router.room_service().expect("there");
+        let service = fixture.harness.router.room_service().expect("there");
         assert!(service.owners.is_empty());
         assert_eq!(service.creators, ["nobody.invalid"]);
         assert_eq!(service.policy.senders, ["nobody.invalid"]);
-        place.enter("ann");
-        assert_eq!(place.heard("ann"), ["ann!forbidden"]);
+        fixture.enter("ann");
+        assert_eq!(fixture.heard("ann"), ["ann!forbidden"]);
     }
 }
 

@@ -31,7 +31,7 @@ fn there_are_no_rooms_below_level_2() {
 
 #[test]
 fn rooms_and_bridges_cannot_have_the_same_name() {
-    let mut cluster = Place::new().harness;
+    let mut cluster = Fixture::new().harness;
     for (command, expected) in [
         (serve("a.example.test"), Err(ConfigureError::Exists)),
         (serve(DOMAIN), Err(ConfigureError::Exists)),
@@ -59,34 +59,34 @@ fn rooms_and_bridges_cannot_have_the_same_name() {
 #[test]
 fn all_rooms_end_when_their_domain_changes() {
     for domain in ["", "rooms.example.test"] {
-        let mut place = Place::with_room(&["ann", "bob"]);
-        assert_eq!(decided(&mut place.harness, &serve(domain)), Ok(()));
-        assert_eq!(place.harness.router.rooms().count(), 0);
-        assert_eq!(place.heard("ann"), ["-ann none none 110 332"]);
-        assert_eq!(place.heard("bob"), ["-bob none none 110 332"]);
+        let mut fixture = Fixture::with_room(&["ann", "bob"]);
+        assert_eq!(decided(&mut fixture.harness, &serve(domain)), Ok(()));
+        assert_eq!(fixture.harness.router.rooms().count(), 0);
+        assert_eq!(fixture.heard("ann"), ["-ann none none 110 332"]);
+        assert_eq!(fixture.heard("bob"), ["-bob none none 110 332"]);
     }
-    let mut place = Place::with_room(&["ann", "bob"]);
-    assert_eq!(decided(&mut place.harness, &serve(ROOMS)), Ok(()));
-    assert_eq!(place.room().occupants.len(), 2);
-    assert_eq!(place.heard("ann"), [""; 0]);
+    let mut fixture = Fixture::with_room(&["ann", "bob"]);
+    assert_eq!(decided(&mut fixture.harness, &serve(ROOMS)), Ok(()));
+    assert_eq!(fixture.room().occupants.len(), 2);
+    assert_eq!(fixture.heard("ann"), [""; 0]);
 }
 
 #[test]
 fn an_administrator_destroys_a_room() {
-    let mut place = Place::with_room(&["ann"]);
+    let mut fixture = Fixture::with_room(&["ann"]);
     let destroy = |room| Command::DestroyRoom { room };
     assert_eq!(
-        decided(&mut place.harness, &destroy("hal")),
+        decided(&mut fixture.harness, &destroy("hal")),
         Err(ConfigureError::Unknown)
     );
-    assert_eq!(decided(&mut place.harness, &destroy("hall")), Ok(()));
-    assert_eq!(place.heard("ann"), ["-ann none none 110"]);
-    assert_eq!(place.harness.router.rooms().count(), 0);
+    assert_eq!(decided(&mut fixture.harness, &destroy("hall")), Ok(()));
+    assert_eq!(fixture.heard("ann"), ["-ann none none 110"]);
+    assert_eq!(fixture.harness.router.rooms().count(), 0);
 }
 
 #[test]
 fn only_configured_creators_create_rooms_and_owners_of_all_configure_every_room() {
-    let mut place = Place::new();
+    let mut fixture = Fixture::new();
     let (ann, bob) = (format!("ann@{DOMAIN}"), format!("bob@{DOMAIN}"));
     let mut command = serve(ROOMS);
     if let Command::ServeRooms {
@@ -96,16 +96,16 @@ fn only_configured_creators_create_rooms_and_owners_of_all_configure_every_room(
         creators.push(&ann);
         owners.push(&bob);
     }
-    assert_eq!(decided(&mut place.harness, &command), Ok(()));
-    place.enter("cat");
-    assert_eq!(place.heard("cat"), ["cat!not-allowed"]);
-    place.enter("ann");
-    place.configure("ann", &[("persistentroom", "1"), ("roomsecret", "s")]);
-    place.leave("ann");
-    place.enter("bob");
+    assert_eq!(decided(&mut fixture.harness, &command), Ok(()));
+    fixture.enter("cat");
+    assert_eq!(fixture.heard("cat"), ["cat!not-allowed"]);
+    fixture.enter("ann");
+    fixture.configure("ann", &[("persistentroom", "1"), ("roomsecret", "s")]);
+    fixture.leave("ann");
+    fixture.enter("bob");
     assert_eq!(
-        place.heard("bob")[0],
+        fixture.heard("bob")[0],
         "+bob owner moderator bob@example.test/r 110"
     );
-    assert_eq!(place.configure("bob", &[("whois", "anyone")]), "");
+    assert_eq!(fixture.configure("bob", &[("whois", "anyone")]), "");
 }

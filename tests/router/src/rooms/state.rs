@@ -6,22 +6,22 @@ use xmpp_core::modules::muc::ROOMS as MOST_ROOMS;
 /// A room in which every field has a value.
 pub(crate) fn everything() -> Router {
     // The frozen snapshots contain the counters of queues, and later levels send more stanzas.
-    let mut place = Place::with_room_at(Level(5), &["ann", "bob"]);
-    place.configure(
+    let mut fixture = Fixture::with_room_at(Level(5), &["ann", "bob"]);
+    fixture.configure(
         "ann",
         &[("roomname", "n"), ("roomdesc", "d"), ("roomsecret", "s")],
     );
-    place.administrate("ann", "<item affiliation='member' jid='cat@example.test'/>");
+    fixture.administrate("ann", "<item affiliation='member' jid='cat@example.test'/>");
     let register = format!(
         "<query xmlns='{}'><username>b</username></query>",
         ns::REGISTER
     );
-    assert_eq!(place.answer("bob", "set", ROOM, &register), "");
-    place.chat("bob", "one");
-    place.chat("ann", "two");
+    assert_eq!(fixture.answer("bob", "set", ROOM, &register), "");
+    fixture.chat("bob", "one");
+    fixture.chat("ann", "two");
     let subject = format!("to='{ROOM}' type='groupchat'><subject>tea</subject>");
-    place.say("ann", "message", &subject);
-    place.harness.router
+    fixture.say("ann", "message", &subject);
+    fixture.harness.router
 }
 
 #[test]
@@ -56,23 +56,18 @@ fn the_digest_shows_every_difference_of_a_room() {
 
 #[test]
 fn there_is_a_most_of_rooms_and_of_rooms_of_one_address() {
-    let mut place = Place::new();
-    let enter = |place: &mut Place, number: usize| {
-        place.presence("ann", &format!("r{number}@{ROOMS}/ann"), X);
-        place.heard("ann")[0].clone()
+    let mut fixture = Fixture::new();
+    let enter = |fixture: &mut Fixture, number: usize| {
+        fixture.presence("ann", &format!("r{number}@{ROOMS}/ann"), X);
+        fixture.heard("ann")[0].clone()
     };
     for number in 0..100 {
-        assert!(enter(&mut place, number).starts_with("+ann"));
+        assert!(enter(&mut fixture, number).starts_with("+ann"));
     }
-    assert_eq!(enter(&mut place, 100), "ann!resource-constraint");
-    let router = &mut place.harness.router;
-    let room = Room {
-        settings: RoomSettings {
-            persistent: true,
-            ..RoomSettings::default()
-        },
-        ..Room::default()
-    };
+    assert_eq!(enter(&mut fixture, 100), "ann!resource-constraint");
+    let router = &mut fixture.harness.router;
+    let mut room = Room::default();
+    room.settings.persistent = true;
     for number in router.rooms().count()..MOST_ROOMS {
         testing::charge_room(router, &room);
         testing::insert_room(
@@ -81,24 +76,24 @@ fn there_is_a_most_of_rooms_and_of_rooms_of_one_address() {
             room.clone(),
         );
     }
-    place.presence("bob", &format!("new@{ROOMS}/bob"), X);
-    assert_eq!(place.heard("bob"), ["bob!resource-constraint"]);
+    fixture.presence("bob", &format!("new@{ROOMS}/bob"), X);
+    assert_eq!(fixture.heard("bob"), ["bob!resource-constraint"]);
 }
 
 #[test]
 fn a_message_to_many_counts_once_and_is_once_in_a_snapshot() {
-    let mut place = Place::with_room(&USERS);
+    let mut fixture = Fixture::with_room(&USERS);
     let before = (
-        place.harness.router.queued_bytes(),
-        snapshot(&place.harness.router).len(),
+        fixture.harness.router.queued_bytes(),
+        snapshot(&fixture.harness.router).len(),
     );
     let body = "x".repeat(10_000);
-    place.say(
+    fixture.say(
         "ann",
         "message",
         &format!("to='{ROOM}' type='groupchat'><subject>{body}</subject>"),
     );
-    let router = &place.harness.router;
+    let router = &fixture.harness.router;
     let (queued, written) = (
         router.queued_bytes() - before.0,
         snapshot(router).len() - before.1,
@@ -113,9 +108,9 @@ fn a_message_to_many_counts_once_and_is_once_in_a_snapshot() {
     };
     assert_eq!((text("ann"), text("ann")), (text("bob"), text("dan")));
     for (number, user) in USERS.iter().enumerate() {
-        let left = place.harness.router.queued_bytes() - before.0;
+        let left = fixture.harness.router.queued_bytes() - before.0;
         assert!(left >= 10_000, "{number}: {left}");
-        place.heard(user);
+        fixture.heard(user);
     }
-    assert_eq!(place.harness.router.queued_bytes(), before.0);
+    assert_eq!(fixture.harness.router.queued_bytes(), before.0);
 }

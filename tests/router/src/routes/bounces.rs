@@ -7,20 +7,20 @@ use xmpp_core::modules::store::Model;
 const FAILED: &str = "1!remote-server-not-found";
 const ANN: &str = "ann@example.test";
 
-fn log_out(place: &mut Place) {
-    let stream = place.streams[0];
-    place.harness.detach(2, session("ann"), stream, true);
+fn log_out(fixture: &mut Fixture) {
+    let stream = fixture.streams[0];
+    fixture.harness.detach(2, session("ann"), stream, true);
 }
 
 /// Ann becomes available with another resource, as session 50.
-fn log_in(place: &mut Place) {
-    let stream = place.harness.propose(2, &rooms::client("ann", 50, "new"));
+fn log_in(fixture: &mut Fixture) {
+    let stream = fixture.harness.propose(2, &rooms::client("ann", 50, "new"));
     let presence = format!("<presence from='{ANN}/new'/>");
-    place.harness.send(2, 50, stream, &[&presence]);
+    fixture.harness.send(2, 50, stream, &[&presence]);
 }
 
-fn stored(place: &Place) -> u64 {
-    let ann = place.harness.router.user("ann");
+fn stored(fixture: &Fixture) -> u64 {
+    let ann = fixture.harness.router.user("ann");
     ann.expect("a user").offline_messages()
 }
 
@@ -33,20 +33,20 @@ fn error(from: &str, to: &str, id: &str) -> String {
 
 #[test]
 fn the_error_for_a_message_waits_for_the_next_login() {
-    let mut place = open();
-    write(&mut place, BOB, "1");
+    let mut fixture = open();
+    write(&mut fixture, BOB, "1");
     let typing = "><composing xmlns='http://jabber.org/protocol/chatstates'/>";
-    place.say("ann", "message", &format!("to='{BOB}' type='chat'{typing}"));
-    place.ask("ann", "get", REMOTE, PING);
-    place.presence("ann", BOB, "");
-    write(&mut place, BOB, "2");
-    log_out(&mut place);
-    place.harness.give_up(DOMAIN, REMOTE);
-    assert_eq!(stored(&place), 2);
-    log_in(&mut place);
+    fixture.say("ann", "message", &format!("to='{BOB}' type='chat'{typing}"));
+    fixture.ask("ann", "get", REMOTE, PING);
+    fixture.presence("ann", BOB, "");
+    write(&mut fixture, BOB, "2");
+    log_out(&mut fixture);
+    fixture.harness.give_up(DOMAIN, REMOTE);
+    assert_eq!(stored(&fixture), 2);
+    log_in(&mut fixture);
     let expected = [FAILED, "2!remote-server-not-found"];
-    assert_eq!(place.harness.waiting(50), expected);
-    let queue = &place.harness.session(50).queue;
+    assert_eq!(fixture.harness.waiting(50), expected);
+    let queue = &fixture.harness.session(50).queue;
     let errors = queue.items().filter(|it| it.stanza.kind == Kind::Message);
     let positions: BTreeSet<_> = errors.map(|it| (it.index, it.offset)).collect();
     assert_eq!(positions.len(), 2, "each has its own id");
@@ -54,96 +54,99 @@ fn the_error_for_a_message_waits_for_the_next_login() {
 
 #[test]
 fn an_unconfirmed_error_outlives_its_session() {
-    let mut place = open();
-    write(&mut place, BOB, "1");
-    let (ann, stream) = (session("ann"), place.streams[0]);
-    place.harness.detach(2, ann, stream, false);
-    place.harness.give_up(DOMAIN, REMOTE);
-    place.harness.receive(&[&error(BOB, &full("ann"), "2")]);
-    let epoch = place.harness.session(ann).epoch;
-    place.harness.expire(ann, epoch);
-    log_in(&mut place);
-    assert_eq!(place.harness.waiting(50), [FAILED, "2!service-unavailable"]);
+    let mut fixture = open();
+    write(&mut fixture, BOB, "1");
+    let (ann, stream) = (session("ann"), fixture.streams[0]);
+    fixture.harness.detach(2, ann, stream, false);
+    fixture.harness.give_up(DOMAIN, REMOTE);
+    fixture.harness.receive(&[&error(BOB, &full("ann"), "2")]);
+    let epoch = fixture.harness.session(ann).epoch;
+    fixture.harness.expire(ann, epoch);
+    log_in(&mut fixture);
+    assert_eq!(
+        fixture.harness.waiting(50),
+        [FAILED, "2!service-unavailable"]
+    );
 }
 
 #[test]
 fn an_error_moves_to_the_store_and_back() {
-    let (mut place, mut model) = (open(), Model::default());
-    place.harness.start_store();
-    write(&mut place, BOB, "1");
-    log_out(&mut place);
-    place.harness.give_up(DOMAIN, REMOTE);
-    place.harness.wait(120);
-    place.harness.serve_store(&mut model);
+    let (mut fixture, mut model) = (open(), Model::default());
+    fixture.harness.start_store();
+    write(&mut fixture, BOB, "1");
+    log_out(&mut fixture);
+    fixture.harness.give_up(DOMAIN, REMOTE);
+    fixture.harness.wait(120);
+    fixture.harness.serve_store(&mut model);
     assert_eq!(model.rows.len(), 1);
-    log_in(&mut place);
-    place.harness.serve_store(&mut model);
-    assert_eq!(place.harness.waiting(50), [FAILED]);
+    log_in(&mut fixture);
+    fixture.harness.serve_store(&mut model);
+    assert_eq!(fixture.harness.waiting(50), [FAILED]);
 }
 
 #[test]
 fn an_error_of_the_remote_server_waits_too_and_wakes_no_phone() {
-    let mut place = open();
+    let mut fixture = open();
     let enable = push::Command::Enable(true);
-    place.harness.propose(1, &enable.into());
+    fixture.harness.propose(1, &enable.into());
     let request = "<enable xmlns='urn:xmpp:push:0' jid='push.test' node='n'/>";
-    assert_eq!(place.answer("ann", "set", ANN, request), "");
-    log_out(&mut place);
-    place.harness.receive(&[
+    assert_eq!(fixture.answer("ann", "set", ANN, request), "");
+    log_out(&mut fixture);
+    fixture.harness.receive(&[
         &error(BOB, &full("ann"), "1"),
         &error(BOB, ANN, "event"),
         &error(BOB, "nobody@example.test/r", "unknown"),
     ]);
-    place.harness.wait(60);
-    assert_eq!(queued(&place, "push.test"), NONE);
-    assert_eq!(queued(&place, REMOTE), NONE);
-    log_in(&mut place);
-    place.harness.receive(&[&error(BOB, &full("ann"), "2")]);
+    fixture.harness.wait(60);
+    assert_eq!(queued(&fixture, "push.test"), NONE);
+    assert_eq!(queued(&fixture, REMOTE), NONE);
+    log_in(&mut fixture);
+    fixture.harness.receive(&[&error(BOB, &full("ann"), "2")]);
     let expected = ["1!service-unavailable", "2!service-unavailable"];
-    assert_eq!(place.harness.waiting(50), expected);
+    assert_eq!(fixture.harness.waiting(50), expected);
 }
 
 #[test]
 fn errors_of_strangers_have_the_limits_of_their_messages() {
     for (refuses, of_stranger) in [(false, 2), (true, 0)] {
-        let mut place = open_with(Limits {
+        let mut fixture = open_with(Limits {
             queue_stanzas: 80,
             ..Limits::default()
         });
         let change = Change::RefuseStrangers(DOMAIN.to_owned(), refuses);
-        place.harness.change_federation(vec![change]);
-        write(&mut place, BOB, "1");
-        log_out(&mut place);
+        fixture.harness.change_federation(vec![change]);
+        write(&mut fixture, BOB, "1");
+        log_out(&mut fixture);
         for from in [BOB, "eve@remote.test"] {
             let error = error(from, &full("ann"), "1");
-            place.harness.receive(&[error.as_str(); 5]);
+            fixture.harness.receive(&[error.as_str(); 5]);
         }
-        assert_eq!(stored(&place), 5 + of_stranger);
+        assert_eq!(stored(&fixture), 5 + of_stranger);
     }
 }
 
 #[test]
 fn the_errors_of_one_recipient_leave_half_of_the_offline_queue() {
-    let mut place = open_with(Limits {
+    let mut fixture = open_with(Limits {
         queue_stanzas: 8,
         ..Limits::default()
     });
-    (0..3).for_each(|_| write(&mut place, BOB, "1"));
-    log_out(&mut place);
+    (0..3).for_each(|_| write(&mut fixture, BOB, "1"));
+    log_out(&mut fixture);
     let earlier = error(BOB, &full("ann"), "0");
-    place.harness.receive(&[earlier.as_str(); 2]);
-    let dropped = place.harness.router.ledger().replies_dropped;
-    place.harness.give_up(DOMAIN, REMOTE);
-    assert_eq!(stored(&place), 4);
-    assert_eq!(place.harness.router.ledger().replies_dropped, dropped + 1);
-    place.send("bob", &chat(&full("bob"), ANN, "local"));
-    assert_eq!(stored(&place), 5);
+    fixture.harness.receive(&[earlier.as_str(); 2]);
+    let dropped = fixture.harness.router.ledger().replies_dropped;
+    fixture.harness.give_up(DOMAIN, REMOTE);
+    assert_eq!(stored(&fixture), 4);
+    assert_eq!(fixture.harness.router.ledger().replies_dropped, dropped + 1);
+    fixture.send("bob", &chat(&full("bob"), ANN, "local"));
+    assert_eq!(stored(&fixture), 5);
 }
 
 #[test]
 fn errors_from_local_senders_are_not_stored() {
-    let mut place = open();
-    log_out(&mut place);
-    place.send("bob", &error(&full("bob"), &full("ann"), "1"));
-    assert_eq!(stored(&place), 0);
+    let mut fixture = open();
+    log_out(&mut fixture);
+    fixture.send("bob", &error(&full("bob"), &full("ann"), "1"));
+    assert_eq!(stored(&fixture), 0);
 }

@@ -3,27 +3,27 @@
 use super::*;
 
 /// The remote server was reached, and these messages wait for it.
-fn known(ids: &[&str]) -> Place {
-    let mut place = open();
-    write(&mut place, BOB, "first");
-    place.harness.take_routed(DOMAIN, REMOTE);
-    ids.iter().for_each(|id| write(&mut place, BOB, id));
-    place
+fn known(ids: &[&str]) -> Fixture {
+    let mut fixture = open();
+    write(&mut fixture, BOB, "first");
+    fixture.harness.take_routed(DOMAIN, REMOTE);
+    ids.iter().for_each(|id| write(&mut fixture, BOB, id));
+    fixture
 }
 
-fn fail(place: &mut Place, cause: LinkFault, written: u64) {
-    place.harness.fail_route(1, route_id(), cause, written);
+fn fail(fixture: &mut Fixture, cause: LinkFailureKind, written: u64) {
+    fixture.harness.fail_route(1, route_id(), cause, written);
 }
 
 /// Fails again and again until the route gives up. Returns the seconds that this took.
-fn seconds_until_given_up(place: &mut Place, cause: LinkFault) -> u64 {
+fn seconds_until_given_up(fixture: &mut Fixture, cause: LinkFailureKind) -> u64 {
     let mut seconds = 0;
     loop {
-        fail(place, cause, 0);
-        if queued(place, REMOTE).is_empty() {
+        fail(fixture, cause, 0);
+        if queued(fixture, REMOTE).is_empty() {
             return seconds;
         }
-        place.harness.wait(30);
+        fixture.harness.wait(30);
         seconds += 30;
     }
 }
@@ -36,49 +36,53 @@ fn answer(from: &str, kind: &str, id: &str) -> String {
 
 #[test]
 fn the_first_claim_wins_and_the_route_of_a_dead_node_is_free_again() {
-    let mut place = known(&["1"]);
+    let mut fixture = known(&["1"]);
     let claim = RouteStep::Claim {
-        epoch: route(&place).0.epoch,
+        epoch: route(&fixture).0.epoch,
     };
-    let harness = &mut place.harness;
+    let harness = &mut fixture.harness;
     let stream = harness.step_route(3, route_id(), claim.clone());
     harness.step_route(4, route_id(), claim.clone());
-    assert!(route(&place).0.is_served_by(place.harness.at(3), stream));
+    assert!(
+        route(&fixture)
+            .0
+            .is_served_by(fixture.harness.at(3), stream)
+    );
 
-    place.harness.take_events();
+    fixture.harness.take_events();
     let down = Command::NodeDown { node: 3, run: 1 };
-    place.harness.propose(1, &down);
-    assert!(place.harness.events.contains(&ApplyEvent::RouteWaits));
+    fixture.harness.propose(1, &down);
+    assert!(fixture.harness.events.contains(&ApplyEvent::RouteWaits));
     let late = Command::Acknowledge {
         session: route_id(),
         stream,
         upto: u64::MAX,
     };
-    place.harness.propose(3, &late);
-    place.harness.step_route(4, route_id(), claim);
-    assert_eq!(route(&place).0.wants_link(), Some(0));
-    assert_eq!(queued(&place, REMOTE), ["1"]);
+    fixture.harness.propose(3, &late);
+    fixture.harness.step_route(4, route_id(), claim);
+    assert_eq!(route(&fixture).0.wants_link(), Some(0));
+    assert_eq!(queued(&fixture, REMOTE), ["1"]);
 }
 
 #[test]
 fn the_timers_of_the_leader_do_not_end_a_route() {
-    let mut place = known(&["1"]);
-    assert_eq!(place.harness.router.detached().count(), 0);
-    let (session, epoch) = (route_id(), route(&place).0.epoch);
-    place
+    let mut fixture = known(&["1"]);
+    assert_eq!(fixture.harness.router.detached().count(), 0);
+    let (session, epoch) = (route_id(), route(&fixture).0.epoch);
+    fixture
         .harness
         .propose(1, &Command::Expire { session, epoch });
-    place.harness.wait(7 * 86_400);
-    assert_eq!(queued(&place, REMOTE), ["1"]);
+    fixture.harness.wait(7 * 86_400);
+    assert_eq!(queued(&fixture, REMOTE), ["1"]);
 }
 
 #[test]
 fn the_node_that_has_failed_claims_last() {
-    let mut place = known(&["1"]);
-    place.harness.propose(3, &Command::NodeUp);
+    let mut fixture = known(&["1"]);
+    fixture.harness.propose(3, &Command::NodeUp);
     for node in [1, 2, 3, 3, 1] {
-        let harness = &mut place.harness;
-        harness.fail_route(node, route_id(), LinkFault::Connect, 0);
+        let harness = &mut fixture.harness;
+        harness.fail_route(node, route_id(), LinkFailureKind::Connect, 0);
         let mut ranks = [1, 2, 3].map(|it| harness.router.claim_rank(route_id(), it));
         assert_eq!(ranks[node as usize - 1], 2);
         ranks.sort_unstable();
@@ -88,209 +92,213 @@ fn the_node_that_has_failed_claims_last() {
 
 #[test]
 fn only_the_answer_of_the_domain_to_a_current_ping_confirms() {
-    let mut place = known(&["1", "2", "3"]);
-    place.harness.claim_route(3, route_id());
-    let epoch = route(&place).0.epoch;
-    place.harness.receive(&[
+    let mut fixture = known(&["1", "2", "3"]);
+    fixture.harness.claim_route(3, route_id());
+    let epoch = route(&fixture).0.epoch;
+    fixture.harness.receive(&[
         &answer(BOB, "result", &ping_id(epoch, 2)),
         &answer("other.test", "result", &ping_id(epoch, 2)),
         &answer(REMOTE, "result", &ping_id(epoch - 1, 2)),
         &answer(REMOTE, "result", &ping_id(epoch, 5)),
     ]);
-    assert_eq!(queued(&place, REMOTE), ["1", "2", "3"]);
-    let harness = &mut place.harness;
+    assert_eq!(queued(&fixture, REMOTE), ["1", "2", "3"]);
+    let harness = &mut fixture.harness;
     harness.receive(&[&answer(REMOTE, "result", &ping_id(epoch, 2))]);
-    assert_eq!(queued(&place, REMOTE), ["2", "3"]);
-    let harness = &mut place.harness;
+    assert_eq!(queued(&fixture, REMOTE), ["2", "3"]);
+    let harness = &mut fixture.harness;
     harness.receive(&[&answer(REMOTE, "error", &ping_id(epoch, 3))]);
-    assert_eq!(queued(&place, REMOTE), ["3"]);
-    assert_eq!(route(&place).1.sent, 3);
+    assert_eq!(queued(&fixture, REMOTE), ["3"]);
+    assert_eq!(route(&fixture).1.sent, 3);
 }
 
 #[test]
 fn an_answer_for_positions_that_have_moved_confirms_nothing() {
-    let mut place = known(&[]);
-    place.ask("ann", "get", REMOTE, PING);
-    write(&mut place, BOB, "1");
-    place.harness.wait(60);
-    let written_at = route(&place).0.epoch + 1;
-    fail(&mut place, LinkFault::Lost, 1);
+    let mut fixture = known(&[]);
+    fixture.ask("ann", "get", REMOTE, PING);
+    write(&mut fixture, BOB, "1");
+    fixture.harness.wait(60);
+    let written_at = route(&fixture).0.epoch + 1;
+    fail(&mut fixture, LinkFailureKind::Lost, 1);
     let late = answer(REMOTE, "result", &ping_id(written_at, 2));
-    place.harness.receive(&[&late]);
-    assert_eq!(queued(&place, REMOTE), ["1"]);
+    fixture.harness.receive(&[&late]);
+    assert_eq!(queued(&fixture, REMOTE), ["1"]);
 }
 
 #[test]
 fn a_trial_opens_the_route_and_sees_its_answer_also_with_push_only() {
-    let mut place = open();
-    let harness = &mut place.harness;
+    let mut fixture = open();
+    let harness = &mut fixture.harness;
     harness.change_federation(vec![Change::Mode(DOMAIN.to_owned(), Mode::Push)]);
     let (local, remote) = (DOMAIN.to_owned(), REMOTE.to_owned());
     harness.step_route(1, route_id(), RouteStep::Trial { local, remote });
     assert_eq!(harness.router.admits_remote(DOMAIN, REMOTE), Ok(()));
     harness.receive(&[&answer(REMOTE, "result", &trial_ping_id(7))]);
-    assert_eq!(route(&place).1.trials, [7]);
-    assert_eq!(route(&place).0.wants_link(), None);
+    assert_eq!(route(&fixture).1.trials, [7]);
+    assert_eq!(route(&fixture).0.wants_link(), None);
 }
 
 #[test]
 fn the_back_off_grows_and_a_new_stream_of_the_server_shortens_it() {
-    let mut place = known(&["1"]);
-    let backoff = |place: &Place| {
-        let failure = route(place).1.failure.as_ref().expect("a failure");
+    let mut fixture = known(&["1"]);
+    let backoff = |fixture: &Fixture| {
+        let failure = route(fixture).1.failure.as_ref().expect("a failure");
         (failure.retry_at - failure.at) / 1000
     };
     for expected in [0, 1, 2, 4, 8, 16, 30, 30] {
-        fail(&mut place, LinkFault::Connect, 0);
-        assert_eq!(backoff(&place), expected);
+        fail(&mut fixture, LinkFailureKind::Connect, 0);
+        assert_eq!(backoff(&fixture), expected);
     }
-    place.harness.receive(&[&chat(BOB, &full("ann"), "2")]);
-    assert_eq!(backoff(&place), 30);
-    place.harness.receive_on(1, (DOMAIN, REMOTE), &[]);
-    assert_eq!(backoff(&place), 1);
-    place.harness.take_routed(DOMAIN, REMOTE);
-    assert_eq!(route(&place).1.failure, None);
+    fixture.harness.receive(&[&chat(BOB, &full("ann"), "2")]);
+    assert_eq!(backoff(&fixture), 30);
+    fixture.harness.receive_on(1, (DOMAIN, REMOTE), &[]);
+    assert_eq!(backoff(&fixture), 1);
+    fixture.harness.take_routed(DOMAIN, REMOTE);
+    assert_eq!(route(&fixture).1.failure, None);
 }
 
 #[test]
 fn a_route_waits_by_the_cause_and_by_whether_its_server_is_known() {
     let (not_found, timeout) = ("1!remote-server-not-found", "1!remote-server-timeout");
     for (cause, seconds, error) in [
-        (LinkFault::Certificate, [0, 0], not_found),
-        (LinkFault::Forbidden, [0, 0], not_found),
-        (LinkFault::NotFound, [0, 60], not_found),
-        (LinkFault::Refused, [30, 600], not_found),
-        (LinkFault::Connect, [30, 3600], timeout),
-        (LinkFault::Dns, [30, 3600], timeout),
+        (LinkFailureKind::Certificate, [0, 0], not_found),
+        (LinkFailureKind::Forbidden, [0, 0], not_found),
+        (LinkFailureKind::NotFound, [0, 60], not_found),
+        (LinkFailureKind::Refused, [30, 600], not_found),
+        (LinkFailureKind::Connect, [30, 3600], timeout),
+        (LinkFailureKind::Dns, [30, 3600], timeout),
     ] {
         let mut unknown = open();
         write(&mut unknown, BOB, "1");
-        for (mut place, seconds) in [unknown, known(&["1"])].into_iter().zip(seconds) {
+        for (mut fixture, seconds) in [unknown, known(&["1"])].into_iter().zip(seconds) {
             assert_eq!(
-                seconds_until_given_up(&mut place, cause),
+                seconds_until_given_up(&mut fixture, cause),
                 seconds,
                 "{cause:?}"
             );
             let text = format!("Cannot deliver to {REMOTE}: {}", cause.text());
-            assert!(last_text(&place, "ann").contains(&text), "{cause:?}");
-            assert_eq!(returned(&mut place), [error]);
+            assert!(last_text(&fixture, "ann").contains(&text), "{cause:?}");
+            assert_eq!(returned(&mut fixture), [error]);
         }
     }
 }
 
 #[test]
 fn neither_an_outage_of_the_cluster_nor_one_odd_answer_ends_the_wait() {
-    let mut place = known(&["1"]);
-    fail(&mut place, LinkFault::Connect, 0);
-    place.harness.wait(7200);
-    for cause in [LinkFault::Connect, LinkFault::NotFound, LinkFault::Connect] {
-        fail(&mut place, cause, 0);
-        place.harness.wait(120);
+    let mut fixture = known(&["1"]);
+    fail(&mut fixture, LinkFailureKind::Connect, 0);
+    fixture.harness.wait(7200);
+    for cause in [
+        LinkFailureKind::Connect,
+        LinkFailureKind::NotFound,
+        LinkFailureKind::Connect,
+    ] {
+        fail(&mut fixture, cause, 0);
+        fixture.harness.wait(120);
     }
-    assert_eq!(queued(&place, REMOTE), ["1"]);
+    assert_eq!(queued(&fixture, REMOTE), ["1"]);
 }
 
 #[test]
 fn iqs_wait_for_a_minute_and_only_the_last_presence_of_a_client_waits() {
-    let mut place = known(&["m"]);
-    let request = place.ask("ann", "get", REMOTE, PING);
+    let mut fixture = known(&["m"]);
+    let request = fixture.ask("ann", "get", REMOTE, PING);
     for (to, id) in [(BOB, "p1"), ("room@remote.test/ann", "j1"), (BOB, "p2")] {
-        place.say("ann", "presence", &format!("to='{to}' id='{id}'>"));
+        fixture.say("ann", "presence", &format!("to='{to}' id='{id}'>"));
     }
-    place.say("bob", "presence", &format!("to='{BOB}' id='p3'>"));
-    place.say("ann", "presence", "to='room@remote.test/ann' id='j2'>");
-    fail(&mut place, LinkFault::Connect, 0);
+    fixture.say("bob", "presence", &format!("to='{BOB}' id='p3'>"));
+    fixture.say("ann", "presence", "to='room@remote.test/ann' id='j2'>");
+    fail(&mut fixture, LinkFailureKind::Connect, 0);
     assert_eq!(
-        queued(&place, REMOTE),
+        queued(&fixture, REMOTE),
         ["m", &request, "j1", "p2", "p3", "j2"]
     );
-    place.harness.wait(60);
-    fail(&mut place, LinkFault::Connect, 0);
-    assert_eq!(queued(&place, REMOTE), ["m", "j1", "p2", "p3", "j2"]);
-    assert_eq!(returned(&mut place), [request + "!remote-server-timeout"]);
+    fixture.harness.wait(60);
+    fail(&mut fixture, LinkFailureKind::Connect, 0);
+    assert_eq!(queued(&fixture, REMOTE), ["m", "j1", "p2", "p3", "j2"]);
+    assert_eq!(returned(&mut fixture), [request + "!remote-server-timeout"]);
 }
 
 #[test]
 fn a_stanza_that_is_too_large_is_bounced_and_the_link_goes_on() {
-    let mut place = known(&["1", "2", "3"]);
-    let stream = place.harness.claim_route(3, route_id());
+    let mut fixture = known(&["1", "2", "3"]);
+    let stream = fixture.harness.claim_route(3, route_id());
     let large = RouteStep::TooLarge {
         stream,
         position: 3,
     };
     for _ in 0..2 {
-        place.harness.step_route(3, route_id(), large.clone());
+        fixture.harness.step_route(3, route_id(), large.clone());
     }
-    assert_eq!(returned(&mut place), ["2!policy-violation"]);
-    assert_eq!(queued(&place, REMOTE), ["3"]);
-    let (session, _) = route(&place);
-    assert!(session.is_served_by(place.harness.at(3), stream));
+    assert_eq!(returned(&mut fixture), ["2!policy-violation"]);
+    assert_eq!(queued(&fixture, REMOTE), ["3"]);
+    let (session, _) = route(&fixture);
+    assert!(session.is_served_by(fixture.harness.at(3), stream));
     assert_eq!(session.queue.confirmed(), 3);
 }
 
 #[test]
 fn only_the_stanza_that_ends_a_link_twice_is_bounced() {
-    let mut place = known(&["1", "2", "3"]);
-    fail(&mut place, LinkFault::Rejected, 3);
-    assert_eq!(route(&place).1.careful_until, 4);
-    let stream = place.harness.claim_route(1, route_id());
+    let mut fixture = known(&["1", "2", "3"]);
+    fail(&mut fixture, LinkFailureKind::Rejected, 3);
+    assert_eq!(route(&fixture).1.careful_until, 4);
+    let stream = fixture.harness.claim_route(1, route_id());
     let first = Command::Acknowledge {
         session: route_id(),
         stream,
         upto: 2,
     };
-    place.harness.propose(1, &first);
+    fixture.harness.propose(1, &first);
     let failed = RouteStep::Failed {
         stream,
-        cause: LinkFault::Rejected,
+        cause: LinkFailureKind::Rejected,
         detail: format!("\n{}", "é".repeat(500)),
         written: 3,
     };
-    place.harness.step_route(1, route_id(), failed);
-    assert_eq!(returned(&mut place), ["2!policy-violation"]);
-    assert_eq!(queued(&place, REMOTE), ["3"]);
-    let failure = route(&place).1.failure.as_ref().expect("a failure");
+    fixture.harness.step_route(1, route_id(), failed);
+    assert_eq!(returned(&mut fixture), ["2!policy-violation"]);
+    assert_eq!(queued(&fixture, REMOTE), ["3"]);
+    let failure = route(&fixture).1.failure.as_ref().expect("a failure");
     assert_eq!(failure.detail, format!(" {}", "é".repeat(99)));
 }
 
 #[test]
 fn a_stanza_is_written_on_a_bounded_number_of_links() {
-    let mut place = known(&["3", "4"]);
+    let mut fixture = known(&["3", "4"]);
     for _ in 0..7 {
-        fail(&mut place, LinkFault::Lost, 1);
-        fail(&mut place, LinkFault::Connect, 0);
+        fail(&mut fixture, LinkFailureKind::Lost, 1);
+        fail(&mut fixture, LinkFailureKind::Connect, 0);
     }
-    assert_eq!(returned(&mut place), NONE);
-    fail(&mut place, LinkFault::Lost, 1);
-    assert_eq!(returned(&mut place), ["3!remote-server-timeout"]);
-    assert_eq!(queued(&place, REMOTE), ["4"]);
+    assert_eq!(returned(&mut fixture), NONE);
+    fail(&mut fixture, LinkFailureKind::Lost, 1);
+    assert_eq!(returned(&mut fixture), ["3!remote-server-timeout"]);
+    assert_eq!(queued(&fixture, REMOTE), ["4"]);
 }
 
 #[test]
 fn senders_get_an_error_if_three_links_in_a_row_confirm_nothing() {
-    let mut place = known(&["1", "2"]);
-    fail(&mut place, LinkFault::Unconfirmed, 2);
-    fail(&mut place, LinkFault::Connect, 0);
+    let mut fixture = known(&["1", "2"]);
+    fail(&mut fixture, LinkFailureKind::Unconfirmed, 2);
+    fail(&mut fixture, LinkFailureKind::Connect, 0);
     for _ in 0..3 {
-        place.harness.wait(30);
-        assert_eq!(queued(&place, REMOTE), ["1", "2"]);
-        fail(&mut place, LinkFault::Unconfirmed, 2);
+        fixture.harness.wait(30);
+        assert_eq!(queued(&fixture, REMOTE), ["1", "2"]);
+        fail(&mut fixture, LinkFailureKind::Unconfirmed, 2);
     }
-    assert!(last_text(&place, "ann").contains("may still have succeeded"));
+    assert!(last_text(&fixture, "ann").contains("may still have succeeded"));
     assert_eq!(
-        returned(&mut place),
+        returned(&mut fixture),
         ["1!remote-server-timeout", "2!remote-server-timeout"]
     );
-    let (_, route) = route(&place);
+    let (_, route) = route(&fixture);
     assert_eq!((route.sent, route.returned), (1, 2));
 }
 
 #[test]
 fn an_idle_route_stays_for_a_day_if_its_server_was_reached() {
-    let mut place = known(&[]);
-    write(&mut place, "eve@dead.test", "1");
-    place.harness.give_up(DOMAIN, "dead.test");
-    let harness = &mut place.harness;
+    let mut fixture = known(&[]);
+    write(&mut fixture, "eve@dead.test", "1");
+    fixture.harness.give_up(DOMAIN, "dead.test");
+    let harness = &mut fixture.harness;
     harness.receive(&[&chat("eve@heard.test", &full("ann"), "2")]);
     for (seconds, left) in [(240, 3), (180, 2), (3600, 1), (80_000, 1), (4000, 0)] {
         harness.wait(seconds);

@@ -4,7 +4,7 @@ use super::*;
 use xmpp_core::modules::archive;
 
 /// Routes have 1 MiB together.
-fn small() -> Place {
+fn small() -> Fixture {
     open_with(Limits {
         state_bytes: 4 << 20,
         ..Limits::default()
@@ -17,8 +17,8 @@ fn large(from: &str, to: &str) -> String {
     format!("<message from='{from}' to='{to}' id='l' type='chat'><body>{body}</body></message>")
 }
 
-fn has_error(place: &Place, remote: &str, text: &str) -> bool {
-    let mut replies = place.harness.routed(DOMAIN, remote).into_iter();
+fn has_error(fixture: &Fixture, remote: &str, text: &str) -> bool {
+    let mut replies = fixture.harness.routed(DOMAIN, remote).into_iter();
     replies.any(|it| it.contains(text))
 }
 
@@ -39,83 +39,91 @@ fn a_party_is_the_registered_part_of_a_domain() {
 
 #[test]
 fn a_server_that_takes_no_replies_leaves_space_for_others_with_all_its_subdomains() {
-    let mut place = small();
+    let mut fixture = small();
     let id = "i".repeat(2000);
     for number in 0..40 {
         let from = format!("{number}.spam.test");
         // Each reply has another sender, so that the share of one sender is not the limit.
         let ping =
             format!("<iq from='{from}' to='u{number}@{DOMAIN}' type='get' id='{id}'>{PING}</iq>");
-        place
+        fixture
             .harness
             .receive_on(1, (DOMAIN, &from), &[ping.as_str(); 20]);
     }
-    let router = &place.harness.router;
+    let router = &fixture.harness.router;
     let Budget { used, limit } = router.route_budget();
     assert!((limit / 4..=limit * 3 / 8).contains(&used), "{used}");
     assert_eq!(router.state_budget().used, 0, "users lose no space");
-    send_all(&mut place, "ann", (0..20).map(|_| large(&full("ann"), BOB)));
-    assert_eq!(queued(&place, REMOTE).len(), 20);
+    send_all(
+        &mut fixture,
+        "ann",
+        (0..20).map(|_| large(&full("ann"), BOB)),
+    );
+    assert_eq!(queued(&fixture, REMOTE).len(), 20);
 }
 
 #[test]
 fn a_user_who_writes_to_many_dead_servers_leaves_space_for_other_users() {
-    let mut place = small();
+    let mut fixture = small();
     let flood = (0..300).map(|it| large(&full("bob"), &format!("eve@dead{}.test", it % 50)));
-    send_all(&mut place, "bob", flood);
-    assert!(last_text(&place, "bob").contains("one user in the budget `routes`"));
-    send_all(&mut place, "ann", (0..10).map(|_| large(&full("ann"), BOB)));
-    assert_eq!(queued(&place, REMOTE).len(), 10);
+    send_all(&mut fixture, "bob", flood);
+    assert!(last_text(&fixture, "bob").contains("one user in the budget `routes`"));
+    send_all(
+        &mut fixture,
+        "ann",
+        (0..10).map(|_| large(&full("ann"), BOB)),
+    );
+    assert_eq!(queued(&fixture, REMOTE).len(), 10);
 }
 
 #[test]
 fn one_user_cannot_fill_the_queue_of_a_route() {
-    let mut place = open_with(Limits {
+    let mut fixture = open_with(Limits {
         queue_stanzas: 80,
         ..Limits::default()
     });
     send_all(
-        &mut place,
+        &mut fixture,
         "bob",
         (0..80).map(|_| chat(&full("bob"), BOB, "b")),
     );
-    assert!(last_text(&place, "bob").contains("share of one sender"));
-    write(&mut place, BOB, "a");
-    assert_eq!(returned(&mut place), NONE);
-    place.harness.take_routed(DOMAIN, REMOTE);
-    assert!(!testing::has_leases(&place.harness.router));
+    assert!(last_text(&fixture, "bob").contains("share of one sender"));
+    write(&mut fixture, BOB, "a");
+    assert_eq!(returned(&mut fixture), NONE);
+    fixture.harness.take_routed(DOMAIN, REMOTE);
+    assert!(!testing::has_leases(&fixture.harness.router));
 }
 
 #[test]
 fn a_user_opens_a_limited_number_of_routes_in_an_hour() {
-    let mut place = open();
+    let mut fixture = open();
     let to = |number| format!("eve@server{number}.test");
     send_all(
-        &mut place,
+        &mut fixture,
         "ann",
         (0..513).map(|it| chat(&full("ann"), &to(it), "1")),
     );
-    assert!(last_text(&place, "ann").contains("too many new servers"));
-    write(&mut place, &to(0), "known");
-    assert_eq!(returned(&mut place), ["1!resource-constraint"]);
-    place.send("bob", &chat(&full("bob"), &to(600), "1"));
-    place.harness.wait(3600);
-    write(&mut place, &to(601), "later");
-    assert_eq!(place.harness.router.route_count(), 514);
+    assert!(last_text(&fixture, "ann").contains("too many new servers"));
+    write(&mut fixture, &to(0), "known");
+    assert_eq!(returned(&mut fixture), ["1!resource-constraint"]);
+    fixture.send("bob", &chat(&full("bob"), &to(600), "1"));
+    fixture.harness.wait(3600);
+    write(&mut fixture, &to(601), "later");
+    assert_eq!(fixture.harness.router.route_count(), 514);
 }
 
 #[test]
 fn the_subdomains_of_one_domain_get_a_part_of_all_routes() {
-    let mut place = open();
+    let mut fixture = open();
     for user in ["ann", "bob"] {
         let to = |number| format!("eve@{user}{number}.spam.test");
         send_all(
-            &mut place,
+            &mut fixture,
             user,
             (0..500).map(|it| chat(&full(user), &to(it), "1")),
         );
     }
-    let router = &place.harness.router;
+    let router = &fixture.harness.router;
     assert_eq!(router.route_count(), MAX_ROUTES / 9);
     let admitted =
         ["new.spam.test", "ann0.spam.test", REMOTE].map(|it| router.admits_remote(DOMAIN, it));
@@ -124,10 +132,10 @@ fn the_subdomains_of_one_domain_get_a_part_of_all_routes() {
 
 #[test]
 fn with_all_routes_in_use_new_pairs_are_refused_and_admitted_ones_lose_nothing() {
-    let mut place = open();
-    let (at, now) = (place.harness.at(1), place.harness.stopped);
-    let mut context = testing::EntryContext::new(place.harness.index, now.expect("a time"));
-    let router = &mut place.harness.router;
+    let mut fixture = open();
+    let (at, now) = (fixture.harness.at(1), fixture.harness.stopped);
+    let mut context = testing::EntryContext::new(fixture.harness.index, now.expect("a time"));
+    let router = &mut fixture.harness.router;
     assert_eq!(router.admits_remote(DOMAIN, REMOTE), Ok(()));
     for number in 0..=MAX_ROUTES {
         let (local, remote) = (DOMAIN.to_owned(), format!("server{number}.test"));
@@ -144,22 +152,22 @@ fn with_all_routes_in_use_new_pairs_are_refused_and_admitted_ones_lose_nothing()
         chat(BOB, "nobody@example.test", "2"),
     ];
     let texts = texts.each_ref().map(String::as_str);
-    place.harness.receive_on(1, (DOMAIN, REMOTE), &texts);
-    assert_eq!(place.harness.waiting(session("ann")), ["1"]);
-    assert_eq!(queued(&place, REMOTE), ["2!service-unavailable"]);
-    assert_eq!(place.harness.router.route_count(), MAX_ROUTES + 1);
+    fixture.harness.receive_on(1, (DOMAIN, REMOTE), &texts);
+    assert_eq!(fixture.harness.waiting(session("ann")), ["1"]);
+    assert_eq!(queued(&fixture, REMOTE), ["2!service-unavailable"]);
+    assert_eq!(fixture.harness.router.route_count(), MAX_ROUTES + 1);
 
     // A minute later the others count as idle, and a new route replaces one of them.
-    place.harness.wait(60);
+    fixture.harness.wait(60);
     let other = chat("eve@other.test", &full("ann"), "3");
-    place.harness.receive(&[&other]);
-    assert_eq!(place.harness.waiting(session("ann")), ["1", "3"]);
-    assert_eq!(place.harness.router.route_count(), MAX_ROUTES + 1);
+    fixture.harness.receive(&[&other]);
+    assert_eq!(fixture.harness.waiting(session("ann")), ["1", "3"]);
+    assert_eq!(fixture.harness.router.route_count(), MAX_ROUTES + 1);
 }
 
 #[test]
 fn all_names_at_a_remote_domain_count_as_one_sender_in_the_queue_of_a_client() {
-    let mut place = open_with(Limits {
+    let mut fixture = open_with(Limits {
         queue_stanzas: 80,
         ..Limits::default()
     });
@@ -170,46 +178,46 @@ fn all_names_at_a_remote_domain_count_as_one_sender_in_the_queue_of_a_client() {
             spam(number),
             full("ann")
         );
-        place.harness.receive(&[&result]);
+        fixture.harness.receive(&[&result]);
     }
-    let waiting = place.harness.session(session("ann")).queue.len();
+    let waiting = fixture.harness.session(session("ann")).queue.len();
     assert!((40..=50).contains(&waiting), "{waiting}");
-    place.harness.receive(&[&chat(BOB, &full("ann"), "1")]);
-    assert_eq!(returned(&mut place).last().map(String::as_str), Some("1"));
+    fixture.harness.receive(&[&chat(BOB, &full("ann"), "1")]);
+    assert_eq!(returned(&mut fixture).last().map(String::as_str), Some("1"));
 }
 
 #[test]
 fn remote_domains_have_daily_quotas_unless_they_are_on_the_allow_list() {
-    let mut place = open();
-    place.harness.start_store();
+    let mut fixture = open();
+    fixture.harness.start_store();
     let settings = archive::Settings {
         is_on: true,
         days: None,
         daily_bytes: Some(10_000),
     };
     let set = archive::Command::Set(settings);
-    place.harness.propose(1, &set.into());
+    fixture.harness.propose(1, &set.into());
     let allow = Change::Allow(DOMAIN.to_owned(), REMOTE.to_owned(), true);
-    place.harness.change_federation(vec![allow]);
-    let delivered = |place: &mut Place, remote: &str, count| {
+    fixture.harness.change_federation(vec![allow]);
+    let delivered = |fixture: &mut Fixture, remote: &str, count| {
         let message = large(&format!("eve@{remote}"), &full("ann"));
-        place.harness.receive(&vec![message.as_str(); count]);
-        returned(place).len()
+        fixture.harness.receive(&vec![message.as_str(); count]);
+        returned(fixture).len()
     };
-    assert_eq!(delivered(&mut place, REMOTE, 50), 50);
-    assert!((8..=9).contains(&delivered(&mut place, "a.spam.test", 12)));
+    assert_eq!(delivered(&mut fixture, REMOTE, 50), 50);
+    assert!((8..=9).contains(&delivered(&mut fixture, "a.spam.test", 12)));
     assert!(has_error(
-        &place,
+        &fixture,
         "a.spam.test",
         "for your server is used up"
     ));
-    assert_eq!(delivered(&mut place, "b.spam.test", 1), 0);
+    assert_eq!(delivered(&mut fixture, "b.spam.test", 1), 0);
     for remote in ["one.test", "two.test", "three.test"] {
-        assert!(delivered(&mut place, remote, 9) >= 8, "{remote}");
+        assert!(delivered(&mut fixture, remote, 9) >= 8, "{remote}");
     }
-    assert!(delivered(&mut place, "four.test", 9) <= 4);
+    assert!(delivered(&mut fixture, "four.test", 9) <= 4);
     assert!(has_error(
-        &place,
+        &fixture,
         "four.test",
         "for other servers is used up"
     ));

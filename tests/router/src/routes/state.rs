@@ -3,16 +3,16 @@
 use super::*;
 
 /// One route has failed, and now has a link at node 3. Another one has only received.
-fn busy() -> Place {
-    let mut place = open();
-    write(&mut place, BOB, "1");
-    let harness = &mut place.harness;
-    harness.fail_route(1, route_id(), LinkFault::Connect, 0);
+fn busy() -> Fixture {
+    let mut fixture = open();
+    write(&mut fixture, BOB, "1");
+    let harness = &mut fixture.harness;
+    harness.fail_route(1, route_id(), LinkFailureKind::Connect, 0);
     let stream = harness.claim_route(3, route_id());
     harness.step_route(3, route_id(), RouteStep::Established { stream });
     let message = chat("eve@other.test", &full("ann"), "2");
     harness.receive_on(3, (DOMAIN, "other.test"), &[&message]);
-    place
+    fixture
 }
 
 fn receivers(router: &Router) -> usize {
@@ -38,46 +38,46 @@ fn a_restored_or_recovered_cluster_sends_what_waited() {
         |it| it.recover(1, true, [1, 2, 3], 1000, 7),
     ];
     for change in changes {
-        let mut place = busy();
-        let mut router = place.harness.router.clone();
+        let mut fixture = busy();
+        let mut router = fixture.harness.router.clone();
         change(&mut router);
         check(&router);
         assert_eq!(receivers(&router), 0);
-        place.harness.continue_with(router, 1000);
-        assert!(!route(&place).1.is_connected);
-        place.harness.receive_on(1, (DOMAIN, "third.test"), &[]);
-        assert_eq!(place.harness.take_routed(DOMAIN, REMOTE).len(), 1);
-        assert_eq!(queued(&place, REMOTE), NONE);
+        fixture.harness.continue_with(router, 1000);
+        assert!(!route(&fixture).1.is_connected);
+        fixture.harness.receive_on(1, (DOMAIN, "third.test"), &[]);
+        assert_eq!(fixture.harness.take_routed(DOMAIN, REMOTE).len(), 1);
+        assert_eq!(queued(&fixture, REMOTE), NONE);
     }
 }
 
 #[test]
 fn a_restored_cluster_dials_no_server_by_itself() {
-    let mut place = busy();
-    write(&mut place, "eve@other.test", "3");
-    let mut router = place.harness.router.clone();
+    let mut fixture = busy();
+    write(&mut fixture, "eve@other.test", "3");
+    let mut router = fixture.harness.router.clone();
     router.restore("new", 1000, 7);
-    place.harness.continue_with(router, 1000);
+    fixture.harness.continue_with(router, 1000);
     let wanted = |router: &Router| router.routes().filter_map(|it| it.1.wants_link()).count();
-    assert_eq!(wanted(&place.harness.router), 0);
+    assert_eq!(wanted(&fixture.harness.router), 0);
 
-    let stream = place.harness.propose(1, &rooms::client("ann", 50, "r"));
-    place.harness.take_events();
+    let stream = fixture.harness.propose(1, &rooms::client("ann", 50, "r"));
+    fixture.harness.take_events();
     let message = chat(&full("ann"), BOB, "4");
-    place.harness.send(1, 50, stream, &[&message]);
-    assert!(place.harness.events.contains(&ApplyEvent::RouteWaits));
-    assert_eq!(wanted(&place.harness.router), 1);
-    place.harness.receive_on(1, (DOMAIN, "third.test"), &[]);
-    assert_eq!(wanted(&place.harness.router), 2);
+    fixture.harness.send(1, 50, stream, &[&message]);
+    assert!(fixture.harness.events.contains(&ApplyEvent::RouteWaits));
+    assert_eq!(wanted(&fixture.harness.router), 1);
+    fixture.harness.receive_on(1, (DOMAIN, "third.test"), &[]);
+    assert_eq!(wanted(&fixture.harness.router), 2);
 }
 
 #[test]
 fn any_node_answers_the_lookups_of_a_route_whose_receiver_is_gone() {
-    let mut place = busy();
-    assert_eq!(receivers(&place.harness.router), 1);
-    place.harness.restart(3);
-    place.harness.propose(3, &Command::NodeUp);
-    assert_eq!(receivers(&place.harness.router), 0);
+    let mut fixture = busy();
+    assert_eq!(receivers(&fixture.harness.router), 1);
+    fixture.harness.restart(3);
+    fixture.harness.propose(3, &Command::NodeUp);
+    assert_eq!(receivers(&fixture.harness.router), 0);
 }
 
 #[test]

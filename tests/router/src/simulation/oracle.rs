@@ -81,7 +81,7 @@ pub(super) struct Oracle {
     accepted: BTreeMap<u64, Outcome>,
     /// The last stanza accepted from a sender to a recipient.
     accepted_last: BTreeMap<(String, String), u64>,
-    /// The stanza at each place in the log.
+    /// The stanza at each position in the log.
     places: BTreeMap<(u64, u32), String>,
     /// The stanzas that each name has read.
     read: BTreeSet<(String, u64)>,
@@ -295,12 +295,12 @@ impl Oracle {
         let bridge = self.single.bridge(old.name.as_str());
         let heirs = bridge.into_iter().flat_map(Bridge::sessions);
         let heirs: Vec<&Session> = heirs.filter_map(|id| self.single.session(id)).collect();
-        let place = |item: &Item| (item.index, item.offset);
+        let fixture = |item: &Item| (item.index, item.offset);
         let mut moved = 0;
         for item in old.queue.after(0) {
             let heir = heirs.iter().find_map(|heir| {
                 let mut items = heir.queue.after(0);
-                let at = items.position(|other| place(other) == place(item))?;
+                let at = items.position(|other| fixture(other) == fixture(item))?;
                 Some((heir, heir.queue.confirmed() + at as u64 + 1))
             });
             match heir {
@@ -373,8 +373,8 @@ impl Oracle {
         item: &Item,
     ) {
         let text = short(item);
-        let place = self.places.get(&(item.index, item.offset));
-        assert_eq!(place, Some(&text), "the stanza's place in the log");
+        let fixture = self.places.get(&(item.index, item.offset));
+        assert_eq!(fixture, Some(&text), "the stanza's place in the log");
         if let Some(session) = session {
             let new = self.session_read.insert((session, text.clone()));
             assert!(new, "{name} was sent {text} twice in {session:?}");

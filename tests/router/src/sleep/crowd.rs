@@ -31,12 +31,12 @@ fn room_of(client: usize) -> String {
 
 impl Crowd {
     fn new() -> Self {
-        let mut place = Place::new();
+        let mut fixture = Fixture::new();
         let enable = push::Command::Enable(true).into();
-        place.harness.propose(1, &enable);
+        fixture.harness.propose(1, &enable);
         let mut crowd = Self {
-            harness: place.harness,
-            app_server: place.bridge,
+            harness: fixture.harness,
+            app_server: fixture.bridge,
             streams: vec![0; PHONES + DESKTOPS],
             woken: BTreeSet::new(),
             peak: 0,

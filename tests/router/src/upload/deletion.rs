@@ -8,7 +8,7 @@ use xmpp_core::modules::erasure::{self, Target};
 fn two_requests_for_one_file_erase_its_rows_and_return_its_bytes_once() {
     let mut files = Files::new(settings());
     let (gone, kept) = (files.upload("ann", 2), files.upload("ann", 1));
-    files.place.harness.serve_store(&mut files.model);
+    files.fixture.harness.serve_store(&mut files.model);
     let page = files.model.query(&gone.head_query()).expect("there");
     let head = gone.head(&page.rows[0]).expect("a head");
     for (owner, left) in [("bob", 3 * PART), ("ann", PART), ("ann", PART)] {
@@ -17,10 +17,10 @@ fn two_requests_for_one_file_erase_its_rows_and_return_its_bytes_once() {
             object: Object::File(gone, head.clone()),
             expected: 0,
         };
-        files.place.harness.propose(1, &delete.into());
+        files.fixture.harness.propose(1, &delete.into());
         assert_eq!(files.state().bytes(false), left);
     }
-    files.place.harness.serve_store(&mut files.model);
+    files.fixture.harness.serve_store(&mut files.model);
     for query in [
         gone.head_query(),
         gone.parts_query(1, 0..1),
@@ -47,7 +47,7 @@ fn the_slots_of_a_user_end_with_the_access() {
         files.part(begun, 1, 0, PART).expect("the first");
         assert_eq!(files.rows(), 1);
 
-        files.place.harness.propose(1, &command);
+        files.fixture.harness.propose(1, &command);
         let gone = Err(ConfigureError::Unknown);
         assert_eq!(
             files.run(upload::Command::Begin(unused, 1)),
@@ -64,7 +64,10 @@ fn the_slots_of_a_user_end_with_the_access() {
 fn the_files_of_a_user_are_hidden_while_the_erasure_is_pending() {
     let mut files = Files::new(settings());
     let both = ["ann", "bob"].map(|it| files.upload(it, 1));
-    let (harness, ann) = (&mut files.place.harness, Target::User(accounts::jid("ann")));
+    let (harness, ann) = (
+        &mut files.fixture.harness,
+        Target::User(accounts::jid("ann")),
+    );
 
     for (command, hidden) in [
         (
@@ -96,7 +99,7 @@ fn a_retracted_file_leaves_the_bucket_but_its_signed_url_frees_no_quota() {
         ("r", format!("<retract xmlns='{}' id='m'/>", ns::RETRACT[1])),
     ] {
         let rest = format!("to='bob@{DOMAIN}' type='chat' id='{id}'>{content}");
-        files.place.say("ann", "message", &rest);
+        files.fixture.say("ann", "message", &rest);
     }
     assert_eq!(files.head(file), None);
     assert!(files.state().deletions().contains(&Deletion::Object(file)));

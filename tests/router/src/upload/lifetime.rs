@@ -83,7 +83,7 @@ fn files_expire_by_days_also_when_upload_is_off() {
     assert_eq!((files.rows(), files.state().bytes(false)), (2, PART));
     files.wait(DAY);
     assert_eq!(
-        (files.rows(), files.place.harness.router.deadline()),
+        (files.rows(), files.fixture.harness.router.deadline()),
         (0, None)
     );
 }
@@ -98,7 +98,7 @@ fn the_state_does_not_grow_with_files_and_a_user_has_only_so_many_slots() {
             .run(upload::Command::Begin(file, 1))
             .and_then(|()| files.part(file, 1, 0, 1))
             .expect("whole");
-        sizes.insert(testing::module_summary(&files.place.harness.router, "upload").size);
+        sizes.insert(testing::module_summary(&files.fixture.harness.router, "upload").size);
     }
     assert_eq!((sizes.len(), files.rows()), (1, 40));
     let granted = (0..200)
@@ -117,7 +117,7 @@ fn parts_wait_while_they_have_their_share_of_the_journal() {
         ..LimitChange::default()
     };
     files
-        .place
+        .fixture
         .harness
         .propose(1, &Command::SetLimits(Box::new(change)));
     let file = files.slot("ann", 2 * PART);
@@ -139,7 +139,7 @@ fn the_removal_of_a_user_erases_files_and_slots_of_nobody_else() {
         files.slot("ann", 1),
     );
     files
-        .place
+        .fixture
         .harness
         .propose(1, &Command::RemoveUser { name: "ann" });
     assert!(files.head(own).is_none() && files.head(other).is_some());
@@ -169,10 +169,10 @@ fn a_slot_in_the_bucket_is_answered_once_when_it_is_signed_or_refused_in_time() 
     );
     assert!(files.head(file).expect("known").in_bucket);
 
-    let asked = files.place.ask("bob", "get", SERVICE, &request("a", 1));
+    let asked = files.fixture.ask("bob", "get", SERVICE, &request("a", 1));
     files.wait(30);
     assert_eq!(
-        files.place.harness.waiting(session("bob")),
+        files.fixture.harness.waiting(session("bob")),
         [format!("{asked}!resource-constraint")]
     );
     assert_eq!(
@@ -207,7 +207,7 @@ fn objects_are_deleted_with_their_user_and_their_day_and_then_the_bucket_is_forg
             .map(|key| key.starts_with(&prefix) && key < end)
     };
     files
-        .place
+        .fixture
         .harness
         .propose(1, &Command::RemoveUser { name: "ann" });
     assert_eq!(deleted(&mut files), [true, false, false]);
@@ -234,12 +234,12 @@ fn files_beyond_a_pending_retention_are_hidden_and_kept_until_the_deadline() {
         files.wait(5 * DAY);
         let target = Target::Retention(Content::Files, 2);
         let schedule = erasure::Command::Schedule(target, 7 * DAY * 1000);
-        files.place.harness.propose(1, &schedule.into());
+        files.fixture.harness.propose(1, &schedule.into());
         files
             .run(upload::Command::Set(kept(days), Keys(5)))
             .expect("has a store");
         files.wait(6 * DAY);
-        let harness = &files.place.harness;
+        let harness = &files.fixture.harness;
         assert_eq!(
             upload::is_hidden(&harness.router, file, harness.index * 1000),
             !is_reverted

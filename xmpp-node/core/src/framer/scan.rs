@@ -34,7 +34,7 @@ pub(super) struct Token {
 
 /// Where in a stream the next token stands. This decides which tokens are allowed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum TokenContext {
     /// At the first byte of the stream: an XML declaration may stand here.
     Beginning,
     /// Before the header, or between the children of the stream.
@@ -76,7 +76,11 @@ impl Scanner {
     /// # Errors
     /// `RestrictedXml` or `NotWellFormed` at the first byte that is not allowed. [`at`](Self::at)
     /// is its position.
-    pub(super) fn next(&mut self, bytes: &[u8], place: Place) -> Result<Option<Token>, FrameError> {
+    pub(super) fn next(
+        &mut self,
+        bytes: &[u8],
+        context: TokenContext,
+    ) -> Result<Option<Token>, FrameError> {
         while self.at < bytes.len() {
             let rest = &bytes[self.at..];
             let byte = rest[0];
@@ -92,7 +96,7 @@ impl Scanner {
                 State::Markup => match byte {
                     b'/' => self.go(State::EndTag),
                     b'!' => self.go(State::Bang),
-                    b'?' if place == Place::Beginning => self.go(State::Question),
+                    b'?' if context == TokenContext::Beginning => self.go(State::Question),
                     b'?' => return Err(FrameError::RestrictedXml),
                     // The state changes without moving on, because this byte may already end the
                     // tag.
@@ -120,7 +124,7 @@ impl Scanner {
                         return Ok(Some(self.token(TokenKind::EndTag)));
                     }
                 }
-                State::Bang => self.bang(byte, place)?,
+                State::Bang => self.bang(byte, context)?,
                 State::CData => {
                     let found = self.skip_past_greater(rest);
                     let section = &bytes[self.start + CDATA.len()..self.at];
@@ -165,7 +169,7 @@ impl Scanner {
     }
 
     /// Handles one byte of `<![CDATA[`.
-    fn bang(&mut self, byte: u8, place: Place) -> Result<(), FrameError> {
+    fn bang(&mut self, byte: u8, context: TokenContext) -> Result<(), FrameError> {
         let index = self.at - self.start;
         if index == 2 && (byte == b'-' || byte.is_ascii_alphabetic()) {
             // A comment or a part of a DTD.
@@ -174,7 +178,7 @@ impl Scanner {
         if CDATA.get(index) != Some(&byte) {
             return Err(FrameError::NotWellFormed("`<!` that begins nothing"));
         }
-        if place != Place::Inside {
+        if context != TokenContext::Inside {
             return Err(FrameError::BadFormat);
         }
         self.go(if index + 1 == CDATA.len() {

@@ -83,7 +83,7 @@ pub enum ApplyEvent {
     },
 }
 
-/// The place of the current stanza in the log, and the events that the entry has caused.
+/// The position of the current stanza in the log, and the events that the entry has caused.
 pub(crate) struct Context {
     pub(super) index: u64,
     pub(super) offset: u32,
@@ -127,7 +127,7 @@ impl Context {
         });
     }
 
-    /// A queue item for a stanza, with the current place in the log.
+    /// A queue item for a stanza, with the current position in the log.
     pub(crate) fn item(&self, stanza: RoutedStanza, original: bool) -> Item {
         Item::new(stanza, (self.index, self.offset), self.stamp, original)
     }

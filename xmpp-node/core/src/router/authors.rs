@@ -67,7 +67,7 @@ impl SessionId {
 }
 
 impl Effects<'_> {
-    /// Accepts and routes a message to this domain. Returns its place in the archive of its
+    /// Accepts and routes a message to this domain. Returns its id in the archive of its
     /// recipient or, failing that, of its author.
     pub(crate) fn post(
         &mut self,
@@ -117,11 +117,11 @@ impl Effects<'_> {
 
     /// Notes that an archive has got the current message.
     pub(crate) fn note_archived(&mut self, id: MessageId) {
-        let places = &mut self.context.cause.archived;
-        places[usize::from(places[0].is_some())] = Some(id);
+        let ids = &mut self.context.cause.archived;
+        ids[usize::from(ids[0].is_some())] = Some(id);
     }
 
-    /// The places of the current message in the archives of its sender and its recipient.
+    /// The ids of the current message in the archives of its sender and its recipient.
     pub(crate) fn archived(&self) -> impl Iterator<Item = MessageId> {
         self.context.cause.archived.into_iter().flatten()
     }

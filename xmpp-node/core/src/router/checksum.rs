@@ -226,7 +226,7 @@ impl<K: ChecksumInput + Ord, V: ChecksumInput> ChecksummedMap<K, V> {
     }
 
     /// The map itself, without the checksum.
-    #[cfg(feature = "testing")]
+    #[cfg(any(test, feature = "testing"))]
     pub(crate) fn into_map(self) -> BTreeMap<K, V> {
         self.map
     }

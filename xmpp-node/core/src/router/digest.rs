@@ -33,7 +33,7 @@ impl Router {
     pub const DIGEST_VERSION: u32 = 1;
 
     /// SHA-256 over the whole state, as 64 hexadecimal digits. Queued stanzas are represented by
-    /// their places in the log, because Raft makes the log the same everywhere.
+    /// their positions in the log, because Raft makes the log the same everywhere.
     #[must_use]
     pub fn digest(&self) -> String {
         self.digest_of(None)

@@ -10,7 +10,7 @@
 //! | `destroyed_rooms`, `room_history` | `muc` | `offload` |
 //!
 //! Below [`Level::MERGED_SECTIONS`], each has its own section in snapshots. At all levels, each
-//! keeps its name in commands and its place in digests.
+//! keeps its name in commands and its position in digests.
 
 use std::io::{self, Write};
 

@@ -208,16 +208,16 @@ impl Router {
         self.sessions.get(&to).is_some_and(fits) && self.has_space_in_state(to, bytes, false)
     }
 
-    /// Whether a copy of what is said in a room would find space in the queue of a session. `place`
-    /// is the one in the log that it would have.
+    /// Whether a copy of what is said in a room would find space in the queue of a session.
+    /// `position` is its future position in the log.
     pub(super) fn has_space_for_broadcast(
         &self,
         to: SessionId,
         stanza: &RoutedStanza,
-        place: Position,
+        position: Position,
     ) -> bool {
         let cost = cost_of(stanza);
-        let new = if self.copies.contain(place) {
+        let new = if self.copies.contain(position) {
             cost - stanza.bytes.len() as u64
         } else {
             cost

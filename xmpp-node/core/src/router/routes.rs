@@ -30,7 +30,7 @@ mod trimming;
 use ring::digest::{Context as Hasher, SHA256};
 use serde::{Deserialize, Serialize};
 
-pub use self::failure::{LinkFailure, LinkFault};
+pub use self::failure::{LinkFailure, LinkFailureKind};
 pub use self::link::RouteStep;
 pub use self::receiving::{Inadmissible, ping_id, trial_ping_id};
 pub use self::table::MAX_ROUTES;
@@ -92,8 +92,8 @@ pub struct RouteTotals {
     pub returned: u64,
     /// The stanzas that were received and discarded because of the policy.
     pub refused: u64,
-    /// The failed links, in the order of [`LinkFault::ALL`].
-    pub failures: [u64; LinkFault::ALL.len()],
+    /// The failed links, in the order of [`LinkFailureKind::ALL`].
+    pub failures: [u64; LinkFailureKind::ALL.len()],
 }
 
 /// Changes when a domain, a bridge or a service is added or removed.

@@ -351,7 +351,8 @@ impl Router {
             && session.attached.is_none()
             && item.stanza.kind == Kind::Presence
             && is_due_for_condensing(session, to, &item)
-            // The presence of an occupant who leaves replaces no other, and hundreds may leave at once.
+            // The presence of an occupant who leaves replaces no other, and hundreds may leave at
+            // once.
             && item.stanza.coalescing() != Coalescing::NeedsPrevious;
         let is_detached = session.attached.is_none();
         let is_request = item.is_request();
@@ -379,7 +380,7 @@ impl Router {
 
 /// Whether it is time to look for outdated presences in the queue of a session.
 ///
-/// Everybody in a room gets the same presence at the same place in the log. So the time also
+/// Everybody in a room gets the same presence at the same position in the log. So the time also
 /// depends on the session, or one presence would make the router read the queues of all. The longer
 /// a queue is, the less often it is read.
 fn is_due_for_condensing(session: &Session, id: SessionId, item: &Item) -> bool {

@@ -28,7 +28,7 @@
 //! | `Established` | enabled | | write `<enabled/>` |
 //! | `Established` | `<r/>`, accepted stanzas | | write `<a/>` |
 //! | `Established` | `<active/>`, `<inactive/>` | | hold unimportant stanzas back or not (XEP-0352) |
-//! | any | the peer closes, a fault, the server closes | `Closed` | write error and closing tag, finish |
+//! | any | the peer closes, an error, the server closes | `Closed` | write error and closing tag, finish |
 //! | any in which the client may resume a session | the node stops | `Closed` | finish |
 //!
 //! [`super::starttls`] handles the stream before TLS. With direct TLS (XEP-0368) the stream begins

@@ -12,7 +12,7 @@
 //! | `Binding` | refused: `ItemNotFound` | `AwaitManagement` | write `<failed/>` |
 //! | `Established` | stanza | | submit |
 //! | `Established` | `<r/>`, accepted stanzas | | write `<a/>` |
-//! | any | the peer closes, a fault, the server closes | `Closed` | write error and closing tag, finish |
+//! | any | the peer closes, an error, the server closes | `Closed` | write error and closing tag, finish |
 //!
 //! Nothing is bound, submitted or delivered before `Established`. Stanzas that arrive earlier are
 //! refused with `not-authorized` (RFC 6120, 4.9.3.12). The caller writes deliveries and tracks them

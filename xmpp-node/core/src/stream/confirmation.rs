@@ -5,13 +5,13 @@
 //! before the ping.
 //!
 //! At most one question is open. The next one follows after 64 stanzas, or 50 ms after the previous
-//! question. A client without XEP-0198 is asked after a second only
+//! question. A client without XEP-0198 is asked only after a second
 //! ([`Confirmation::with_patience`]). It receives little, may be about to enable XEP-0198, and some
 //! clients end their streams when they get a ping that they do not know.
 //!
 //! Each answer wakes the node and becomes a command, so the questions to a client with XEP-0198 are
 //! [debounced](Confirmation::with_debounce). That must stay brief: many clients close their streams
-//! without an `<a/>`, and get again what they have not confirmed.
+//! without an `<a/>`, and then receive the unconfirmed stanzas again.
 //! The [presences](Confirmation::wrote_presences) of others end with the session, so they can wait
 //! longer.
 //!

@@ -188,7 +188,7 @@ pub(super) fn id_of_sent(
     Some(stanza_id(id, user))
 }
 
-/// The JID in whose name a stanza for a client gets the id of its place in the log; `None` if it
+/// The JID in whose name a stanza for a client gets the id of its position in the log; `None` if it
 /// has an id of the user's archive or of its room. Some clients read only the first id, and others
 /// only the last.
 #[must_use]

@@ -166,9 +166,9 @@ pub(super) fn send_presence_of(
 ) -> bool {
     let introduction = &occupant.introduction;
     let make = || Notice::of(nick, occupant, introduction.affiliation).seen(with_address, false);
-    let place = introduction.place_of(with_address);
-    let text = cx.queued_presence(place).unwrap_or_else(make);
-    broadcast(cx, newcomer, &text, place)
+    let position = introduction.position_of(with_address);
+    let text = cx.queued_presence(position).unwrap_or_else(make);
+    broadcast(cx, newcomer, &text, position)
 }
 
 /// Tells an occupant for the last time, for which there is more space.

@@ -186,7 +186,7 @@ pub(in crate::modules) fn set_subject(cx: &mut Effects<'_>, room: BareJid<'_>, s
     let entry = HistoryEntry {
         stanza: stanza.clone(),
         stamp: cx.now(),
-        place: cx.reserve(1),
+        position: cx.reserve(1),
     };
     change_room(cx, room, |room| room.subject = Some(entry));
     send_to_each(cx, room, &stanza, |_, _| true);

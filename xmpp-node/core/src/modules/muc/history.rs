@@ -26,8 +26,8 @@ pub(crate) struct HistoryEntry {
     pub(crate) stanza: RoutedStanza,
     /// When it was said, in milliseconds since 1970.
     pub(crate) stamp: u64,
-    /// Its place in the log, which determines its text.
-    pub(crate) place: (u64, u32),
+    /// Its position in the log, which determines its text.
+    pub(crate) position: (u64, u32),
 }
 
 impl HistoryEntry {
@@ -36,7 +36,7 @@ impl HistoryEntry {
     }
 
     pub(super) fn checksum(&self) -> u64 {
-        let (index, offset) = self.place;
+        let (index, offset) = self.position;
         checksum_numbers([index, u64::from(offset), self.stamp, self.cost()])
     }
 
@@ -74,7 +74,7 @@ impl History {
         self.said.iter()
     }
 
-    /// Adds a message. The oldest ones make place for it.
+    /// Adds a message. The oldest ones make room for it.
     pub(crate) fn push(&mut self, said: HistoryEntry) {
         self.push_within(said, HISTORY_BYTES);
     }

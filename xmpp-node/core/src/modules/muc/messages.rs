@@ -145,7 +145,7 @@ pub(super) fn say(
     let said = HistoryEntry {
         stanza: said_by(cx, request, nick, id),
         stamp: cx.now(),
-        place: cx.position(),
+        position: cx.position(),
     };
     let stanza = said.stanza.clone();
     if changes_subject {

@@ -228,7 +228,7 @@ pub(super) fn change_occupant(
     });
 }
 
-/// What newcomers will be told of an occupant, with places in the log of its own.
+/// What newcomers will be told of an occupant, with positions in the log of its own.
 pub(super) fn introduction(cx: &mut Effects<'_>, affiliation: Affiliation) -> Introduction {
     Introduction::new(cx.reserve(2), affiliation)
 }

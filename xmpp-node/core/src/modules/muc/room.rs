@@ -67,25 +67,28 @@ pub struct Occupant {
 /// What newcomers are told of an occupant.
 ///
 /// Its two texts follow from the occupant, and exist only while they wait in a queue. Newcomers
-/// share them by their places. Otherwise a thousand occupants who enter at once would need a
+/// share them by their positions. Otherwise a thousand occupants who enter at once would need a
 /// million texts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Introduction {
-    /// The place in the log of the text without the real address. The next place is that of the
-    /// text with it.
-    pub(crate) place: (u64, u32),
+    /// The position in the log of the text without the real address. The next position is that of
+    /// the text with it.
+    pub(crate) position: (u64, u32),
     /// The affiliation that everybody was told.
     pub(crate) affiliation: Affiliation,
 }
 
 impl Introduction {
-    pub(crate) fn new(place: (u64, u32), affiliation: Affiliation) -> Self {
-        Self { place, affiliation }
+    pub(crate) fn new(position: (u64, u32), affiliation: Affiliation) -> Self {
+        Self {
+            position,
+            affiliation,
+        }
     }
 
-    /// The place in the log of the text with or without the real address.
-    pub(super) fn place_of(&self, with_address: bool) -> (u64, u32) {
-        let (index, offset) = self.place;
+    /// The position in the log of the text with or without the real address.
+    pub(super) fn position_of(&self, with_address: bool) -> (u64, u32) {
+        let (index, offset) = self.position;
         (index, offset + u32::from(with_address))
     }
 }
@@ -137,7 +140,7 @@ impl ChecksumInput for Occupant {
         session.unwrap_or(SessionId(0)).feed(hasher);
         hasher.number((*role as u64) << 1 | u64::from(*shown));
         hasher.number(presence.checksum());
-        introduction.place.feed(hasher);
+        introduction.position.feed(hasher);
         introduction.affiliation.feed(hasher);
         others.iter().for_each(|client| client.feed(hasher));
     }

@@ -73,7 +73,7 @@ struct StoredOccupant {
     role: Role,
     shown: bool,
     presence: Text,
-    /// The place in the log and the affiliation that newcomers are told.
+    /// The position in the log and the affiliation that newcomers are told.
     introduction: ((u64, u32), Affiliation),
 }
 
@@ -81,7 +81,7 @@ struct StoredOccupant {
 struct StoredHistoryEntry {
     message: Text,
     stamp: u64,
-    place: (u64, u32),
+    position: (u64, u32),
 }
 
 /// The departures that were put off, from version 8 on.
@@ -190,7 +190,7 @@ impl StoredHistoryEntry {
         Self {
             message: Text::new(&said.stanza),
             stamp: said.stamp,
-            place: said.place,
+            position: said.position,
         }
     }
 
@@ -198,7 +198,7 @@ impl StoredHistoryEntry {
         HistoryEntry {
             stanza: self.message.restored(Kind::Message),
             stamp: self.stamp,
-            place: self.place,
+            position: self.position,
         }
     }
 }
@@ -213,7 +213,7 @@ impl StoredRoom {
                 shown: occupant.shown,
                 presence: Text::new(&occupant.presence),
                 introduction: (
-                    occupant.introduction.place,
+                    occupant.introduction.position,
                     occupant.introduction.affiliation,
                 ),
             };
@@ -266,8 +266,8 @@ impl StoredRooms {
                 shown: outline.shown,
                 presence: outline.presence.restored(Kind::Presence).into(),
                 introduction: {
-                    let (place, affiliation) = outline.introduction;
-                    Introduction::new(place, affiliation)
+                    let (position, affiliation) = outline.introduction;
+                    Introduction::new(position, affiliation)
                 },
                 others: shared.take(room, &nick, outline.session.is_some()),
             };

@@ -189,7 +189,7 @@ fn welcome(
         return true;
     };
     let mut history = history.unwrap_or_else(|| found.history.clone());
-    history.retain(|it| it.place < newcomer.joined);
+    history.retain(|it| it.position < newcomer.joined);
     let to = Recipient { address, session };
     let mut fits = send_history(cx, room, to, history.wanted(&newcomer.wanted.into()));
     for (position, tag_len, text) in newcomer.held {
@@ -287,7 +287,7 @@ fn merged(router: &Router, room: BareJid<'_>, answer: &Answer) -> Option<History
 fn row_of(said: &HistoryEntry, room: BareJid<'_>) -> Option<RowId> {
     let first = said.stanza.children().next()?;
     let is_of_room = first.is("stanza-id", ns::STANZA_ID) && first.value("by")? == room.as_str();
-    let (id, (index, offset)) = (first.value("id").filter(|_| is_of_room)?, said.place);
+    let (id, (index, offset)) = (first.value("id").filter(|_| is_of_room)?, said.position);
     match id.parse::<RowId>() {
         Ok(row) => (said.stamp..said.stamp + MAX_LEAD)
             .contains(&row.time)
@@ -317,6 +317,6 @@ fn entry_of(row: &Row) -> Option<HistoryEntry> {
     Some(HistoryEntry {
         stanza,
         stamp: row.id.time,
-        place: (0, 0),
+        position: (0, 0),
     })
 }

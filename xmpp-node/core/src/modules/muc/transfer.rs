@@ -80,7 +80,7 @@ pub(in crate::modules) fn import(
             &element("subject").text(&new.subject),
         ),
         stamp: cx.now(),
-        place: cx.reserve(1),
+        position: cx.reserve(1),
     });
     change_room(cx, room, |room| {
         room.subject = subject;
@@ -154,7 +154,7 @@ pub(in crate::modules) fn import_history(
             let said = HistoryEntry {
                 stanza,
                 stamp: *stamp,
-                place: cx.reserve(1),
+                position: cx.reserve(1),
             };
             change_room(cx, room, |room| room.history.push(said));
         }

@@ -184,7 +184,7 @@ impl Node {
     }
 }
 
-/// Of a payload only the length is included, because its place in the log determines it.
+/// Of a payload only the length is included, because its position in the log determines it.
 impl ChecksumInput for Box<Node> {
     fn feed(&self, hasher: &mut ChecksumHasher) {
         let rest = (&self.config, &self.subscribers, &self.affiliations);

@@ -234,7 +234,9 @@ pub(super) fn remove_by_ids(
     };
     let mut is_chosen = |item: &Item| match item.shared_text() {
         _ if !may_have(item, &finder) => false,
-        Some(text) => *verdicts.entry(text.place).or_insert_with(|| has_id(item)),
+        Some(text) => *verdicts
+            .entry(text.position)
+            .or_insert_with(|| has_id(item)),
         None => has_id(item),
     };
 

@@ -16,7 +16,7 @@ const OVERHEAD: u64 = 128;
 /// One change of a store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
-    /// Its place in the journal.
+    /// Its position in the journal.
     pub number: u64,
     /// The change.
     pub change: Change,
@@ -106,7 +106,7 @@ impl Record {
         }
     }
 
-    /// Of the text only the length is included, because its place in the log determines it.
+    /// Of the text only the length is included, because its position in the log determines it.
     pub(super) fn checksum(&self) -> u64 {
         checksum_numbers(match &self.change {
             Change::Put(collection, row) | Change::Replace(collection, row) => {

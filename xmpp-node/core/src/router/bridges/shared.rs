@@ -44,7 +44,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde::{Deserialize, Serialize};
 
 use self::conversation::{Conversation, Request};
-use crate::router::{Bridge, ChecksummedMap, Session, SessionId};
+use crate::router::{Bridge, ChecksummedMap, Position, Session, SessionId};
 use crate::shared_map::SharedMap;
 
 /// Sessions that a shared bridge may have at the same time, including those that wait to be
@@ -56,9 +56,6 @@ pub(crate) const MAX_REQUESTS: usize = 4096;
 pub(crate) const REQUEST_COST: u64 = 64;
 /// Conversations for which a session keeps memory even when no stanza waits.
 const KEPT_CAPACITY: usize = 256;
-
-/// The place of a stanza in the log: index of the entry, offset in the entry.
-type Place = (u64, u32);
 
 /// The data that only shared bridges have.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,7 +74,7 @@ pub(crate) struct Index {
     conversations: BTreeMap<Conversation, (SessionId, u32)>,
     /// The session that sent a request. Equal requests are sorted by age, as they are answered in
     /// that order.
-    requests: BTreeMap<(Request, Place), SessionId>,
+    requests: BTreeMap<(Request, Position), SessionId>,
 }
 
 /// The data that only sessions of shared bridges have.
@@ -89,7 +86,7 @@ pub(crate) struct SharedSession {
     #[serde(skip)]
     checksum: u64,
     /// Requests that the session sent and that are not answered yet.
-    requests: ChecksummedMap<Place, Request>,
+    requests: ChecksummedMap<Position, Request>,
 }
 
 impl SharedSession {
@@ -169,8 +166,8 @@ impl Index {
         for (_, conversation) in &session.conversations {
             self.remove(*conversation);
         }
-        for (place, request) in &session.requests {
-            self.requests.remove(&(*request, *place));
+        for (position, request) in &session.requests {
+            self.requests.remove(&(*request, *position));
         }
     }
 
@@ -204,8 +201,8 @@ pub(crate) fn build_indices(
         for (_, conversation) in &shared.conversations {
             index.add(*conversation, *id);
         }
-        for (place, request) in &shared.requests {
-            index.requests.insert((*request, *place), *id);
+        for (position, request) in &shared.requests {
+            index.requests.insert((*request, *position), *id);
         }
     }
 }

@@ -340,7 +340,7 @@ pub struct AnonymousClaims<'a> {
     pub identity: &'a str,
 }
 
-/// The places in the enum of [`Command::Module`], and of the last command.
+/// The positions in the enum of [`Command::Module`], and of the last command.
 const MODULE: u32 = 30;
 const LAST: u32 = 37;
 
@@ -424,10 +424,11 @@ pub(crate) fn next_command<'a>(
     Ok((command, raw))
 }
 
-/// Why there is no command at the start of `commands`. A command begins with its place in the enum.
+/// Why there is no command at the start of `commands`. A command begins with its position in the
+/// enum.
 fn unknown(commands: &[u8]) -> Unreadable {
     match postcard::take_from_bytes::<u32>(commands) {
-        Ok((place, _)) if place > LAST => Newer::new("command", place).into(),
+        Ok((position, _)) if position > LAST => Newer::new("command", position).into(),
         _ => Malformed("unreadable command").into(),
     }
 }

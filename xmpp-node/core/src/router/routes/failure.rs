@@ -31,7 +31,7 @@ const DETAIL_BYTES: usize = 200;
 
 /// Why a link has failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum LinkFault {
+pub enum LinkFailureKind {
     /// DNS has no address for the domain, or says that it has no XMPP server.
     NotFound,
     /// DNS gave no answer.
@@ -58,7 +58,7 @@ pub enum LinkFault {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LinkFailure {
     /// The cause.
-    pub cause: LinkFault,
+    pub cause: LinkFailureKind,
     /// What the node has seen, for administrators. It may quote the remote server.
     pub detail: String,
     /// The number of failures in the series.
@@ -77,7 +77,7 @@ pub struct LinkFailure {
     cause_since: u64,
 }
 
-impl LinkFault {
+impl LinkFailureKind {
     /// All causes, in the order of their declaration.
     pub const ALL: [Self; 10] = [
         Self::NotFound,
@@ -154,7 +154,13 @@ impl LinkFault {
 
 impl Route {
     /// Records a failure, and returns whether the route gives up.
-    pub(super) fn fail(&mut self, cause: LinkFault, detail: &str, node: u64, now: u64) -> bool {
+    pub(super) fn fail(
+        &mut self,
+        cause: LinkFailureKind,
+        detail: &str,
+        node: u64,
+        now: u64,
+    ) -> bool {
         let last = self.failure.take().filter(|it| now < it.at + PAUSE);
         let attempts = last.as_ref().map_or(1, |it| it.attempts.saturating_add(1));
         let since = last.as_ref().map_or(now, |it| it.since);

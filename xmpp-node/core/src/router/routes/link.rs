@@ -2,8 +2,9 @@
 //!
 //! Any ready node may claim a route that has stanzas and no link. The first claim for the current
 //! epoch wins. Positions in the queue change only while no node is attached, and then the epoch
-//! rises, which also voids the pings that are under way. The exception is [`RouteStep::Turns`], by
-//! which the attached node itself asks for a new order of what it has not written.
+//! rises, which also voids the pings that are under way. The exception is
+//! [`RouteStep::Interleave`], by which the attached node itself asks for a new order of what it has
+//! not written.
 //!
 //! A claim is a compare-and-set on the epoch, so the leader needs no code for it, and a failed node
 //! loses a route like any other session. Nodes only report what happened to a link. `apply` decides
@@ -20,7 +21,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::LinkFault;
+use super::LinkFailureKind;
 use crate::error::StanzaCondition;
 use crate::module::Event;
 use crate::router::{ApplyEvent, Context, NodeRun, Router, SessionId, checksum_numbers};
@@ -45,7 +46,7 @@ pub enum RouteStep {
         /// The claim.
         stream: u64,
         /// The cause.
-        cause: LinkFault,
+        cause: LinkFailureKind,
         /// See [`LinkFailure::detail`](super::LinkFailure::detail).
         detail: String,
         /// The last position in the queue that was written on this link, or 0.
@@ -69,7 +70,7 @@ pub enum RouteStep {
     },
     /// The link has fallen behind, so the senders of the unwritten stanzas take turns. The node
     /// writes nothing until this is applied.
-    Turns {
+    Interleave {
         /// The claim.
         stream: u64,
         /// The last position in the queue that was written.
@@ -114,7 +115,7 @@ impl Router {
             RouteStep::Established { stream }
             | RouteStep::Failed { stream, .. }
             | RouteStep::TooLarge { stream, .. }
-            | RouteStep::Turns { stream, .. }
+            | RouteStep::Interleave { stream, .. }
                 if !serves(stream) => {}
             RouteStep::Established { .. } => {
                 if let Some(route) = self.route_mut(id) {
@@ -129,8 +130,8 @@ impl Router {
                 written,
                 ..
             } => self.fail_route(id, at.node, (cause, detail), written, context),
-            RouteStep::Turns { written, .. } => {
-                self.sort_by_turns(id, written);
+            RouteStep::Interleave { written, .. } => {
+                self.interleave_senders(id, written);
                 context.events.push(ApplyEvent::Session(id));
             }
             RouteStep::TooLarge { position, .. } => {
@@ -218,7 +219,7 @@ impl Router {
         &mut self,
         id: SessionId,
         node: u64,
-        (cause, detail): (LinkFault, &str),
+        (cause, detail): (LinkFailureKind, &str),
         written: u64,
         context: &mut Context,
     ) {
@@ -248,7 +249,7 @@ impl Router {
             self.bound_repeats(id, cause, written, context);
             self.trim_route(id, error, context);
             // Any sender can cause a rejection, and it shows that the server is there.
-            if cause != LinkFault::Rejected {
+            if cause != LinkFailureKind::Rejected {
                 let local = local.as_str();
                 let remote = remote.as_str();
                 self.emit(Event::LinkFailed { local, remote }, context);
@@ -260,7 +261,7 @@ impl Router {
     fn bound_repeats(
         &mut self,
         id: SessionId,
-        cause: LinkFault,
+        cause: LinkFailureKind,
         written: u64,
         context: &mut Context,
     ) {
@@ -275,16 +276,18 @@ impl Router {
             return;
         };
         let writes = match route.writes {
-            (place, writes) if place == item.position() => writes + 1,
+            (position, writes) if position == item.position() => writes + 1,
             _ => 1,
         };
         route.writes = (item.position(), writes);
         let was_alone = written == first && first <= route.careful_until;
         let condition = match cause {
-            LinkFault::Rejected if was_alone => StanzaCondition::PolicyViolation,
-            LinkFault::Lost if was_alone && writes >= MAX_LOST => cause.condition(),
+            LinkFailureKind::Rejected if was_alone => StanzaCondition::PolicyViolation,
+            LinkFailureKind::Lost if was_alone && writes >= MAX_LOST => cause.condition(),
             _ => {
-                if cause == LinkFault::Rejected || cause == LinkFault::Lost && writes > 1 {
+                if cause == LinkFailureKind::Rejected
+                    || cause == LinkFailureKind::Lost && writes > 1
+                {
                     route.careful_until = route.careful_until.max(written);
                 }
                 return;

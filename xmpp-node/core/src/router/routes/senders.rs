@@ -4,10 +4,10 @@
 //! the domain, and have their registration as the sender. The protocol depends on no order between
 //! different senders (RFC 6120, 10.1).
 //!
-//! # Turns
+//! # Round robin
 //! Stanzas are appended to a queue, which is all that a fast link needs. If a link falls behind,
-//! its node proposes [`RouteStep::Turns`](super::RouteStep::Turns), and `apply` sorts the unwritten
-//! stanzas so that senders alternate.
+//! its node proposes [`RouteStep::Interleave`](super::RouteStep::Interleave), and `apply` sorts the
+//! unwritten stanzas so that senders alternate.
 //!
 //! # Shares
 //! What a sender has waiting counts twice against each limit of `sending`. So one sender fills at
@@ -84,7 +84,7 @@ impl Router {
     ///
     /// The items of a deferred reply stay together, because a link has the rows and the outcome of
     /// only one lookup at a time.
-    pub(super) fn sort_by_turns(&mut self, id: SessionId, written: u64) {
+    pub(super) fn interleave_senders(&mut self, id: SessionId, written: u64) {
         let careful_until = self.route_mut(id).map_or(0, |it| it.careful_until);
         let fixed = written.max(careful_until);
         self.change_route_queue(id, |queue| {

@@ -13,8 +13,8 @@ use crate::stanza::{Kind, RoutedStanza};
 /// The text of an item that other queues may have too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SharedText {
-    /// The place in the log, which is the same in all queues.
-    pub(crate) place: (u64, u32),
+    /// The position in the log, which is the same in all queues.
+    pub(crate) position: (u64, u32),
     pub(crate) bytes: u64,
     /// The bytes that each item with this text counts for in addition.
     pub(crate) overhead: u64,
@@ -41,13 +41,13 @@ impl Copies {
     }
 
     /// Whether the text waits in some queue already.
-    pub(crate) fn contain(&self, place: (u64, u32)) -> bool {
-        self.queues.contains_key(&place)
+    pub(crate) fn contain(&self, position: (u64, u32)) -> bool {
+        self.queues.contains_key(&position)
     }
 
-    /// The presence that waits with this place in some queue.
-    pub(crate) fn presence(&self, place: (u64, u32)) -> Option<&RoutedStanza> {
-        self.queues.get(&place)?.presence.as_ref()
+    /// The presence that waits with this position in some queue.
+    pub(crate) fn presence(&self, position: (u64, u32)) -> Option<&RoutedStanza> {
+        self.queues.get(&position)?.presence.as_ref()
     }
 
     /// Notes that an item entered a queue. Returns the bytes of it that are counted already.
@@ -55,7 +55,7 @@ impl Copies {
         let Some(text) = item.shared_text() else {
             return 0;
         };
-        let Waiting { count, .. } = self.queues.entry(text.place).or_insert_with(|| Waiting {
+        let Waiting { count, .. } = self.queues.entry(text.position).or_insert_with(|| Waiting {
             count: 0,
             presence: (item.stanza.kind == Kind::Presence).then(|| item.stanza.clone()),
         });
@@ -70,13 +70,13 @@ impl Copies {
         let mut stay = 0;
         for text in texts {
             self.bytes -= text.overhead;
-            match self.queues.get_mut(&text.place) {
+            match self.queues.get_mut(&text.position) {
                 Some(Waiting { count, .. }) if *count > 1 => {
                     *count -= 1;
                     stay += text.bytes;
                 }
                 _ => {
-                    self.queues.remove(&text.place);
+                    self.queues.remove(&text.position);
                     self.bytes -= text.bytes;
                 }
             }

@@ -41,13 +41,18 @@ pub struct Item {
 }
 
 impl Item {
-    /// An item for a stanza. The place is its index and offset in the log.
+    /// An item for a stanza. The position is its index and offset in the log.
     ///
     /// A stanza of the server's own that is sent to nobody is what everybody in a room gets: the
-    /// node that delivers it adds the address. So its text may be shared, and its place belongs
+    /// node that delivers it adds the address. So its text may be shared, and its position belongs
     /// to no other text.
-    pub(crate) fn new(stanza: RoutedStanza, place: (u64, u32), stamp: u64, original: bool) -> Self {
-        let (index, offset) = place;
+    pub(crate) fn new(
+        stanza: RoutedStanza,
+        position: (u64, u32),
+        stamp: u64,
+        original: bool,
+    ) -> Self {
+        let (index, offset) = position;
         Self {
             shared: !original && stanza.to().is_none(),
             relayed: false,
@@ -94,7 +99,7 @@ impl Item {
     /// The text, if other queues may share it.
     pub(crate) fn shared_text(&self) -> Option<SharedText> {
         self.shared.then(|| SharedText {
-            place: (self.index, self.offset),
+            position: (self.index, self.offset),
             bytes: self.stanza.bytes.len() as u64,
             overhead: self.cost() - self.stanza.bytes.len() as u64,
         })
@@ -144,7 +149,7 @@ pub(crate) struct ItemHead {
 }
 
 impl ItemHead {
-    /// If the item `is_repeated`, its text does not follow, as an earlier item of the same place
+    /// If the item `is_repeated`, its text does not follow, as an earlier item of the same position
     /// has it.
     pub(crate) fn new(item: &Item, is_repeated: bool) -> Self {
         Self {
@@ -179,7 +184,7 @@ impl ItemHead {
     }
 
     /// The index and the offset of the item.
-    pub(crate) fn place(&self) -> (u64, u32) {
+    pub(crate) fn position(&self) -> (u64, u32) {
         (self.index, self.offset)
     }
 
@@ -196,7 +201,7 @@ impl ItemHead {
         let fits = self.tag_len as usize <= stanza.bytes.len();
         fits.then(|| Item {
             relayed: self.kind & RELAYED != 0,
-            ..Item::new(stanza, self.place(), self.stamp, self.original)
+            ..Item::new(stanza, self.position(), self.stamp, self.original)
         })
     }
 }

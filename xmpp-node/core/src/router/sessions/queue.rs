@@ -176,7 +176,7 @@ impl Queue {
     }
 
     /// Stands for the whole queue in the digest. Of the text of a stanza only the length is
-    /// included, because its place in the log determines the text.
+    /// included, because its position in the log determines the text.
     pub(crate) fn checksum(&self) -> u64 {
         let Self {
             items,
@@ -204,12 +204,12 @@ impl Queue {
         Arc::make_mut(&mut self.items).push_back(item);
     }
 
-    /// Adds items that are sorted by their places in the log, and keeps the whole queue sorted.
+    /// Adds items that are sorted by their positions in the log, and keeps the whole queue sorted.
     pub(crate) fn merge(&mut self, items: Vec<Item>) {
-        let place = |item: &Item| (item.index, item.offset);
+        let position = |item: &Item| (item.index, item.offset);
         let mut waited = self.take().into_iter().peekable();
         for item in items {
-            while let Some(earlier) = waited.next_if(|other| place(other) < place(&item)) {
+            while let Some(earlier) = waited.next_if(|other| position(other) < position(&item)) {
                 self.push(earlier);
             }
             self.push(item);

@@ -179,8 +179,8 @@ impl<K: Ord + Copy> Leases<K> {
             count: 0,
             bytes: 0,
         });
-        flow.count = flow.count + 1;
-        flow.bytes = flow.bytes + bytes;
+        flow.count += 1;
+        flow.bytes += bytes;
         self.tally.change(&flow.party, (0, bytes));
         self.entries.to_mut().insert(key, (id, bytes));
     }
@@ -190,8 +190,8 @@ impl<K: Ord + Copy> Leases<K> {
             && let Some((id, bytes)) = self.entries.to_mut().remove(&key)
             && let Some(flow) = self.flows.to_mut().get_mut(&id)
         {
-            flow.count = flow.count - 1;
-            flow.bytes = flow.bytes - bytes;
+            flow.count -= 1;
+            flow.bytes -= bytes;
             self.tally.change(&flow.party, (bytes, 0));
             if flow.count == 0 {
                 self.flows.to_mut().remove(&id);

@@ -246,7 +246,7 @@ fn first_occurrences(router: &Router) -> impl FnMut(&Item) -> bool {
         router.level < Level::ROOMS
             || item
                 .shared_text()
-                .is_none_or(|text| seen.insert(text.place))
+                .is_none_or(|text| seen.insert(text.position))
     }
 }
 
@@ -258,7 +258,7 @@ fn read_items(
     let mut items = VecDeque::with_capacity(heads.len());
     for head in heads {
         let text = if head.is_repeated() {
-            texts.get(&head.place()).cloned()
+            texts.get(&head.position()).cloned()
         } else {
             Some(read_text(input, head.len())?)
         };
@@ -269,7 +269,7 @@ fn read_items(
         }
         texts.extend(
             item.shared_text()
-                .map(|it| (it.place, item.stanza.bytes.clone())),
+                .map(|it| (it.position, item.stanza.bytes.clone())),
         );
         items.push_back(item);
     }

@@ -31,9 +31,8 @@ pub fn router_changes() -> &'static [fn(&mut Router)] {
     }
     fn contact(router: &mut Router, change: impl FnOnce(&mut Contact)) {
         roster(router, |roster| {
-            let (jid, found) = roster.iter().next().expect("a contact");
+            let (jid, mut found) = roster.iter().next().expect("a contact");
             let jid = jid.to_owned();
-            let mut found = found;
             change(&mut found);
             roster.put(&jid, found);
         });
@@ -132,7 +131,6 @@ pub fn router_changes() -> &'static [fn(&mut Router)] {
             roster(router, |roster| {
                 let (jid, contact) = roster.iter().next().expect("a contact");
                 let jid = jid.to_owned();
-                let contact = contact;
                 roster.put(&jid, Contact::default());
                 roster.put("other@example.test", contact);
             });
@@ -180,7 +178,7 @@ pub fn room_changes() -> &'static [fn(&mut Room)] {
         |room| room.created += 1,
         |room| room.subject = None,
         |room| room.subject.as_mut().expect("set").stamp += 1,
-        |room| room.subject.as_mut().expect("set").place.1 += 1,
+        |room| room.subject.as_mut().expect("set").position.1 += 1,
         |room| {
             let last = room.history.iter().last().expect("some").clone();
             room.history.push(last);
@@ -197,7 +195,7 @@ pub fn room_changes() -> &'static [fn(&mut Room)] {
         },
         |room| occupant(room, |one| one.role = Role::Visitor),
         |room| occupant(room, |one| one.shown = false),
-        |room| occupant(room, |one| one.introduction.place.1 += 1),
+        |room| occupant(room, |one| one.introduction.position.1 += 1),
         |room| {
             occupant(room, |one| {
                 one.introduction.affiliation = Affiliation::Owner

@@ -49,12 +49,12 @@ impl ClientStream {
 
     /// Sends the error as a challenge (3.2.2).
     pub(super) fn refuse_bearer(&self, text: String, out: &mut Vec<Action>) -> State {
-        let place = match &self.directory {
+        let url = match &self.directory {
             Directory::Tokens { discovery } => discovery.replace('\\', "%5C").replace('"', "%22"),
             Directory::Off | Directory::Passwords => String::new(),
         };
         let error = format!(
-            r#"{{"status":"invalid_token","scope":"openid","openid-configuration":"{place}"}}"#
+            r#"{{"status":"invalid_token","scope":"openid","openid-configuration":"{url}"}}"#
         );
         out.push(self.challenge_with(&error));
         State::BearerRefused { text }

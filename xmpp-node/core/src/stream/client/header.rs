@@ -11,9 +11,9 @@ use crate::xml::stream_header;
 /// # Errors
 /// A [`StreamError`] that ends the stream.
 pub(crate) fn check(header: &StreamHeader, domain: &str) -> Result<Option<Jid>, StreamError> {
-    let fault = |condition| Err(StreamError::new(condition));
+    let fail = |condition| Err(StreamError::new(condition));
     if header.content_ns != ns::CLIENT {
-        return fault(StreamCondition::InvalidNamespace);
+        return fail(StreamCondition::InvalidNamespace);
     }
     if header.foreign_prefixes {
         return Err(StreamError::new(StreamCondition::BadNamespacePrefix)
@@ -22,7 +22,7 @@ pub(crate) fn check(header: &StreamHeader, domain: &str) -> Result<Option<Jid>, 
 
     let to = header.to.as_deref().and_then(|to| Jid::parse(to).ok());
     if to.is_none_or(|to| to.as_str() != domain) {
-        return fault(StreamCondition::HostUnknown);
+        return fail(StreamCondition::HostUnknown);
     }
 
     let major = header
@@ -31,13 +31,13 @@ pub(crate) fn check(header: &StreamHeader, domain: &str) -> Result<Option<Jid>, 
         .and_then(|version| version.split_once('.'));
     let major = major.and_then(|(major, _)| major.parse::<u32>().ok());
     if major.is_none_or(|major| major < 1) {
-        return fault(StreamCondition::UnsupportedVersion);
+        return fail(StreamCondition::UnsupportedVersion);
     }
 
     match header.from.as_deref().map(Jid::parse) {
         None => Ok(None),
         Some(Ok(from)) => Ok(Some(from)),
-        Some(Err(_)) => fault(StreamCondition::InvalidFrom),
+        Some(Err(_)) => fail(StreamCondition::InvalidFrom),
     }
 }
 

@@ -9,7 +9,7 @@
 //! | `Open` | `<db:verify/>`, `<enable/>` | | write the answer |
 //! | `Open` | stanza of an authenticated pair | | submit |
 //! | any | `<r/>`, accepted stanzas | | write `<a/>` |
-//! | any | the peer closes, a fault, abort | `Ended` | none until [`IncomingStream::finish`] |
+//! | any | the peer closes, an error, abort | `Ended` | none until [`IncomingStream::finish`] |
 //!
 //! The stream inside TLS is a new machine, so nothing that was sent in plain text has an effect
 //! there. Only the peer's certificate authenticates a domain, also with dialback: this server never

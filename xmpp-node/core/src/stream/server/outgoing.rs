@@ -17,13 +17,13 @@
 //! The stream has one direction, but ejabberd returns an error on it for a stanza that it cannot
 //! decode. Nothing else is taken from it.
 
-mod fault;
+mod error;
 mod in_flight;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 
-pub use self::fault::Fault;
+pub use self::error::OutgoingError;
 pub use self::in_flight::InFlight;
 use super::Dropped;
 use crate::error::{StreamCondition, StreamError};
@@ -167,23 +167,23 @@ impl OutgoingStream {
     ///
     /// # Errors
     /// The stream is over, and `out` has its end.
-    pub fn handle(&mut self, frame: &Frame, out: &mut String) -> Result<Step, Fault> {
+    pub fn handle(&mut self, frame: &Frame, out: &mut String) -> Result<Step, OutgoingError> {
         let result = match (frame, self.state) {
             (Frame::Open(header), State::Header) => self.header(header),
             (Frame::Open(_), _) => Err(invalid(StreamCondition::BadFormat, "second stream header")),
             (Frame::Close, State::Established(_)) => Ok(Step::Closed),
-            (Frame::Close, _) => Err(Fault::Closed),
+            (Frame::Close, _) => Err(OutgoingError::Closed),
             (Frame::Element(error), _) if error.is("error", ns::STREAMS) => {
                 Err(stream_error(error))
             }
             (Frame::Element(received), _) => self.element(received, out),
         };
         match &result {
-            Err(Fault::Invalid(error)) => self.close(Some(error), out),
+            Err(OutgoingError::Invalid(error)) => self.close(Some(error), out),
             Err(_) | Ok(Step::Closed) => self.close(None, out),
             Ok(_) => {}
         }
-        result.map_err(|fault| self.with_sasl_failure(fault))
+        result.map_err(|error| self.with_sasl_failure(error))
     }
 
     /// Appends the dialback request with this key (XEP-0220, 2.1.1).
@@ -220,7 +220,7 @@ impl OutgoingStream {
         }
     }
 
-    fn header(&mut self, header: &StreamHeader) -> Result<Step, Fault> {
+    fn header(&mut self, header: &StreamHeader) -> Result<Step, OutgoingError> {
         if header.content_ns != ns::SERVER {
             let text = "the port is not for servers";
             return Err(invalid(StreamCondition::InvalidNamespace, text));
@@ -230,11 +230,11 @@ impl OutgoingStream {
         Ok(Step::Opened)
     }
 
-    fn element(&mut self, received: &Element, out: &mut String) -> Result<Step, Fault> {
+    fn element(&mut self, received: &Element, out: &mut String) -> Result<Step, OutgoingError> {
         match (self.state, received.ns(), received.name()) {
             (State::Features, ns::STREAMS, "features") => self.features(received, out),
             (State::Proceed, ns::TLS, "proceed") => Ok(Step::StartTls),
-            (State::Proceed, ns::TLS, "failure") => Err(Fault::NoTls),
+            (State::Proceed, ns::TLS, "failure") => Err(OutgoingError::NoTls),
             (State::Sasl, ns::SASL, "success") => {
                 self.is_authenticated = true;
                 self.open(true, out);
@@ -267,15 +267,15 @@ impl OutgoingStream {
             (_, _, name) => {
                 let text = format!("unexpected element <{}/>", printable(name));
                 let error = StreamError::new(StreamCondition::UnsupportedStanzaType);
-                Err(Fault::Invalid(error.with_text(text)))
+                Err(OutgoingError::Invalid(error.with_text(text)))
             }
         }
     }
 
-    fn features(&mut self, features: &Element, out: &mut String) -> Result<Step, Fault> {
+    fn features(&mut self, features: &Element, out: &mut String) -> Result<Step, OutgoingError> {
         let offered = |name, namespace| children(features).find(|it| it.is(name, namespace));
         if !self.is_secure {
-            offered("starttls", ns::TLS).ok_or(Fault::NoTls)?;
+            offered("starttls", ns::TLS).ok_or(OutgoingError::NoTls)?;
             out.push_str(&element("starttls").ns(ns::TLS).empty());
             self.state = State::Proceed;
             return Ok(Step::Continue);
@@ -301,7 +301,7 @@ impl OutgoingStream {
     }
 
     /// Dialback is tried even without its stream feature, which older servers omit (XEP-0220, 2.3).
-    fn begin_dialback(&mut self) -> Result<Step, Fault> {
+    fn begin_dialback(&mut self) -> Result<Step, OutgoingError> {
         if self.id.is_empty() {
             let text = "the stream header has no id";
             return Err(invalid(StreamCondition::BadFormat, text));
@@ -310,14 +310,18 @@ impl OutgoingStream {
         Ok(Step::Dialback(self.id.clone()))
     }
 
-    fn dialback_result(&mut self, result: &Element, out: &mut String) -> Result<Step, Fault> {
+    fn dialback_result(
+        &mut self,
+        result: &Element,
+        out: &mut String,
+    ) -> Result<Step, OutgoingError> {
         let reason = match result.attribute("type").as_deref() {
             Some("valid") => return Ok(self.enable(out)),
             Some("invalid") => "invalid key".to_owned(),
             _ => describe(children(result).flat_map(|error| error.children())),
         };
         let text = format!("the server rejected dialback: {reason}");
-        Err(Fault::Rejected(text))
+        Err(OutgoingError::Rejected(text))
     }
 
     fn enable(&mut self, out: &mut String) -> Step {
@@ -341,18 +345,18 @@ impl OutgoingStream {
 
     /// The reason why the certificate was rejected is usually more useful than the failure of the
     /// fallback.
-    fn with_sasl_failure(&self, fault: Fault) -> Fault {
+    fn with_sasl_failure(&self, error: OutgoingError) -> OutgoingError {
         match &self.sasl_failure {
-            Some(reason) => Fault::Rejected(format!(
-                "the server rejected our certificate: {reason}; then {fault}"
+            Some(reason) => OutgoingError::Rejected(format!(
+                "the server rejected our certificate: {reason}; then {error}"
             )),
-            None => fault,
+            None => error,
         }
     }
 }
 
-fn invalid(condition: StreamCondition, text: &'static str) -> Fault {
-    Fault::Invalid(StreamError::new(condition).with_text(text))
+fn invalid(condition: StreamCondition, text: &'static str) -> OutgoingError {
+    OutgoingError::Invalid(StreamError::new(condition).with_text(text))
 }
 
 fn children(parent: &Element) -> Children<'_> {
@@ -361,10 +365,10 @@ fn children(parent: &Element) -> Children<'_> {
     Children::new(tag, checked(content))
 }
 
-fn stream_error(error: &Element) -> Fault {
+fn stream_error(error: &Element) -> OutgoingError {
     let mut known = StreamCondition::ALL.iter().copied();
     let condition = known.find(|it| children(error).any(|child| child.name == it.as_str()));
-    Fault::Peer {
+    OutgoingError::Peer {
         condition: condition.unwrap_or(StreamCondition::UndefinedCondition),
         description: describe(children(error)),
     }

@@ -1,14 +1,14 @@
 //! Chooses the session of a shared bridge that receives a stanza, by the table of [`super`].
 
 use super::conversation::{Conversation, Request};
-use super::{KEPT_CAPACITY, MAX_REQUESTS, Place, REQUEST_COST, index_of};
+use super::{KEPT_CAPACITY, MAX_REQUESTS, REQUEST_COST, index_of};
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
-use crate::router::{Context, Level, Router, SessionId};
+use crate::router::{Context, Level, Position, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
-/// A place before all others.
-const FIRST: Place = (0, 0);
+/// A position before all others.
+const FIRST: Position = (0, 0);
 
 impl Router {
     /// Routes a stanza to a shared bridge.
@@ -119,17 +119,17 @@ impl Router {
             return;
         };
         if shared.requests.len() >= MAX_REQUESTS
-            && let Some((place, oldest)) = shared.requests.pop_first()
+            && let Some((position, oldest)) = shared.requests.pop_first()
         {
-            index.requests.remove(&(oldest, place));
+            index.requests.remove(&(oldest, position));
             self.persistent_bytes -= REQUEST_COST;
         }
         if self.persistent_bytes + REQUEST_COST > most {
             return;
         }
-        let place = (context.index, context.offset);
-        shared.requests.insert(place, request);
-        index.requests.insert((request, place), id);
+        let position = (context.index, context.offset);
+        shared.requests.insert(position, request);
+        index.requests.insert((request, position), id);
         self.persistent_bytes += REQUEST_COST;
     }
 
@@ -139,7 +139,8 @@ impl Router {
         let bridge = self.bridges.get_mut(domain)?;
         let requests = &mut bridge.shared.as_mut()?.index.requests;
         let oldest = requests.range((request, FIRST)..).next();
-        let Some(place) = oldest.and_then(|((of, place), _)| (*of == request).then_some(*place))
+        let Some(position) =
+            oldest.and_then(|((of, position), _)| (*of == request).then_some(*position))
         else {
             // No session sent it since the bridge became shared. The only session that the bridge
             // had before is now its oldest.
@@ -147,9 +148,9 @@ impl Router {
             let session = self.sessions.get(&oldest)?;
             return session.attached.map(|_| oldest);
         };
-        let id = requests.remove(&(request, place))?;
+        let id = requests.remove(&(request, position))?;
         let shared = self.sessions.get_mut(&id)?.shared.as_mut()?;
-        shared.requests.remove(&place);
+        shared.requests.remove(&position);
         self.persistent_bytes -= REQUEST_COST;
         Some(id)
     }

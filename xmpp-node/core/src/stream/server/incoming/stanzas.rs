@@ -34,7 +34,7 @@ impl IncomingStream {
         out: &mut Vec<Action>,
     ) -> Result<(), StreamError> {
         stanza.read_foreign_sender();
-        if stanza.to_fault.is_some() {
+        if stanza.to_error.is_some() {
             // The error comes from the valid part of the address.
             stanza.to = received
                 .attribute("to")
@@ -82,31 +82,31 @@ impl IncomingStream {
         if let Some(start) = without_content(beginning)
             && let Ok(Some(stanza)) = Stanza::parse(&start, None, ns::SERVER, "")
         {
-            // The stream ends anyway, and its error names the first fault.
+            // The stream ends anyway, and its error names the first problem.
             let _ = self.stanza(stanza, &start, true, out);
         }
     }
 
     fn pair_of(&self, stanza: &Stanza) -> Result<usize, StreamError> {
-        let fault = |condition, text: String| Err(StreamError::new(condition).with_text(text));
+        let fail = |condition, text: String| Err(StreamError::new(condition).with_text(text));
         if self.pairs.is_empty() {
             let text = "authenticate before sending stanzas".to_owned();
-            return fault(StreamCondition::NotAuthorized, text);
+            return fail(StreamCondition::NotAuthorized, text);
         }
         let (Some(from), Some(to)) = (&stanza.from, &stanza.to) else {
             let text = "a stanza needs a valid domain in both 'from' and 'to'".to_owned();
-            return fault(StreamCondition::ImproperAddressing, text);
+            return fail(StreamCondition::ImproperAddressing, text);
         };
         let remote = from.domain();
         let local = to.domain();
         let mut pairs = self.pairs.iter();
         match pairs.position(|it| it.remote == remote && it.local == local) {
             Some(pair) => Ok(pair),
-            None if self.pairs.iter().any(|it| it.remote == remote) => fault(
+            None if self.pairs.iter().any(|it| it.remote == remote) => fail(
                 StreamCondition::HostUnknown,
                 format!("this stream is not authenticated for stanzas to {local}"),
             ),
-            None => fault(
+            None => fail(
                 StreamCondition::InvalidFrom,
                 format!("this stream is not authenticated for stanzas from {remote}"),
             ),
@@ -195,7 +195,7 @@ fn is_from_occupant(stanza: &Stanza, received: &Element) -> bool {
         Kind::Presence => is_marked(),
         // Of the conditions used here, only `jid-malformed` removes the recipient of a message.
         Kind::Message => {
-            stanza.from_fault.is_some()
+            stanza.from_error.is_some()
                 && (stanza.stanza_type().as_deref() == Some("groupchat") || is_marked())
         }
         Kind::Iq => false,

@@ -29,7 +29,7 @@ fn limit(bytes: &str) -> String {
 
 /// Handles all that a peer sends. Returns the last result, and what was written after the first
 /// header.
-fn run(is_secure: bool, script: &[&str]) -> (Result<Step, Fault>, String) {
+fn run(is_secure: bool, script: &[&str]) -> (Result<Step, OutgoingError>, String) {
     run_on(
         &mut OutgoingStream::new("a.test", "b.test"),
         is_secure,
@@ -41,7 +41,7 @@ fn run_on(
     machine: &mut OutgoingStream,
     is_secure: bool,
     script: &[&str],
-) -> (Result<Step, Fault>, String) {
+) -> (Result<Step, OutgoingError>, String) {
     let mut out = String::new();
     machine.open(is_secure, &mut out);
     assert_eq!(std::mem::take(&mut out), OWN_HEADER);
@@ -70,12 +70,15 @@ fn rfc_6120_5_nothing_but_starttls_is_sent_in_plain_text() {
     let expected = (Ok(Step::StartTls), STARTTLS.to_owned());
     assert_eq!(run(false, &[&offer, proceed]), expected);
     let refusal = proceed.replace("proceed", "failure");
-    assert_eq!(run(false, &[&offer, &refusal]).0, Err(Fault::NoTls));
-    let expected = (Err(Fault::NoTls), "</stream:stream>".to_owned());
+    assert_eq!(run(false, &[&offer, &refusal]).0, Err(OutgoingError::NoTls));
+    let expected = (Err(OutgoingError::NoTls), "</stream:stream>".to_owned());
     assert_eq!(run(false, &[&opened(EXTERNAL)]), expected);
     for shortcut in [SUCCESS, VALID, ENABLED] {
         let (result, _) = run(false, &[&offer, shortcut]);
-        assert!(matches!(result, Err(Fault::Invalid(_))), "{shortcut}");
+        assert!(
+            matches!(result, Err(OutgoingError::Invalid(_))),
+            "{shortcut}"
+        );
     }
 }
 
@@ -137,7 +140,7 @@ fn a_failed_negotiation_says_why_and_closes_the_stream() {
     ];
     for (script, expected) in cases {
         let (result, out) = run(true, script);
-        assert_eq!(result.expect_err("a fault").to_string(), expected);
+        assert_eq!(result.expect_err("an error").to_string(), expected);
         assert!(out.ends_with("</stream:stream>"), "{out}");
     }
 }
@@ -149,13 +152,13 @@ fn an_established_stream_handles_acknowledgements_and_its_end() {
     let ack = "<a xmlns='urn:xmpp:sm:3' h='3'/>";
     assert_eq!(then(ack).0, Ok(Step::Acknowledged(3)));
     let (result, _) = then(&ack.replace("'3'", "'-3'"));
-    assert!(matches!(result, Err(Fault::Invalid(_))));
+    assert!(matches!(result, Err(OutgoingError::Invalid(_))));
     let (_, out) = then("<message type='error'/><x xmlns='urn:x'/><r xmlns='urn:xmpp:sm:3'/>");
     assert!(out.ends_with("<a xmlns='urn:xmpp:sm:3' h='1'/>"), "{out}");
     assert_eq!(then("</stream:stream>").0, Ok(Step::Closed));
     for (condition, blames) in [("policy-violation", true), ("system-shutdown", false)] {
         let (result, _) = then(&format!("<stream:error><{condition}/></stream:error>"));
-        assert_eq!(result.expect_err("a fault").blames_stanza(), blames);
+        assert_eq!(result.expect_err("an error").blames_stanza(), blames);
     }
 }
 

@@ -4,7 +4,7 @@ use crate::error::{StreamCondition, StreamError};
 
 /// Why a stream has failed. Text from the peer is truncated, and has no control characters.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Fault {
+pub enum OutgoingError {
     /// The peer does not offer STARTTLS, or has refused it.
     #[error("the server does not support STARTTLS")]
     NoTls,
@@ -27,7 +27,7 @@ pub enum Fault {
     Invalid(StreamError),
 }
 
-impl Fault {
+impl OutgoingError {
     /// Whether the peer does not accept this pair of domains, as opposed to being unavailable.
     #[must_use]
     pub const fn is_refusal(&self) -> bool {
