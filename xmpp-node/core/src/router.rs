@@ -33,6 +33,7 @@
 //! | `merged` | the sections, digests and commands of six modules of release 0.4 that are now parts of others |
 //! | `checksum`, `digest` | how nodes compare their states |
 //! | `legacy` | the snapshots, digests, quotas and commands of releases 0.1 and 0.2, which name modules |
+//! | `testing` | access to private state for `tests/router`, only with the Cargo feature of that name |
 //!
 //! # Invariants
 //! 1. A command takes effect once. The commands of a node carry consecutive request numbers, and
@@ -70,8 +71,9 @@ mod sessions;
 mod shares;
 mod snapshot;
 mod steps;
-#[cfg(test)]
-pub(crate) mod tests;
+#[cfg(feature = "testing")]
+#[doc(hidden)]
+pub mod testing;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -103,7 +105,7 @@ pub use level::{Level, Newer};
 pub use quota::{Budget, LimitChange};
 use routes::Routes;
 pub use routes::{
-    Inadmissible, LinkFailure, LinkFault, MAX_ROUTES, Route, RouteStep, RouteTotals, ping_id,
+    Inadmissible, LinkFailure, LinkFailureKind, MAX_ROUTES, Route, RouteStep, RouteTotals, ping_id,
     trial_ping_id,
 };
 use sessions::copies::Copies;
@@ -319,7 +321,7 @@ impl Router {
     }
 
     /// The id by which a receiver recognises a repeated stanza (XEP-0359). `index` and `offset` are
-    /// its place in the log. A restored stanza keeps the id that its first cluster gave it.
+    /// its position in the log. A restored stanza keeps the id that its first cluster gave it.
     #[must_use]
     pub fn stanza_id(&self, index: u64, offset: u32) -> String {
         let former = self.former.iter().find(|(_, end)| index < *end);

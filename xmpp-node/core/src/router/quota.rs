@@ -82,9 +82,10 @@ impl Router {
     /// The size from which the default limits and budgets follow.
     #[must_use]
     pub fn size(&self) -> Size {
-        match self.level >= Level::SIZING {
-            true => Size::new(sizing::expected_users(self)),
-            false => Size::MINIMUM,
+        if self.level >= Level::SIZING {
+            Size::new(sizing::expected_users(self))
+        } else {
+            Size::MINIMUM
         }
     }
 
@@ -207,18 +208,19 @@ impl Router {
         self.sessions.get(&to).is_some_and(fits) && self.has_space_in_state(to, bytes, false)
     }
 
-    /// Whether a copy of what is said in a room would find space in the queue of a session. `place`
-    /// is the one in the log that it would have.
+    /// Whether a copy of what is said in a room would find space in the queue of a session.
+    /// `position` is its future position in the log.
     pub(super) fn has_space_for_broadcast(
         &self,
         to: SessionId,
         stanza: &RoutedStanza,
-        place: Position,
+        position: Position,
     ) -> bool {
         let cost = cost_of(stanza);
-        let new = match self.copies.contain(place) {
-            true => cost - stanza.bytes.len() as u64,
-            false => cost,
+        let new = if self.copies.contain(position) {
+            cost - stanza.bytes.len() as u64
+        } else {
+            cost
         };
         if self.level < Level::ROOM_QUOTAS {
             return legacy::quota::has_space_for_broadcast(self, to, cost, new);
@@ -281,9 +283,10 @@ impl Router {
         }
         let once = self.limits.state_bytes;
         let waits = self.personal_bytes() + cost;
-        let fits = match original {
-            true => waits <= once,
-            false => self.queued_bytes + cost <= once.saturating_mul(2),
+        let fits = if original {
+            waits <= once
+        } else {
+            self.queued_bytes + cost <= once.saturating_mul(2)
         };
         // All queues together hold no more than one user may have, so the user need not be looked
         // up.

@@ -5,13 +5,13 @@
 //! before the ping.
 //!
 //! At most one question is open. The next one follows after 64 stanzas, or 50 ms after the previous
-//! question. A client without XEP-0198 is asked after a second only
+//! question. A client without XEP-0198 is asked only after a second
 //! ([`Confirmation::with_patience`]). It receives little, may be about to enable XEP-0198, and some
 //! clients end their streams when they get a ping that they do not know.
 //!
 //! Each answer wakes the node and becomes a command, so the questions to a client with XEP-0198 are
 //! [debounced](Confirmation::with_debounce). That must stay brief: many clients close their streams
-//! without an `<a/>`, and get again what they have not confirmed.
+//! without an `<a/>`, and then receive the unconfirmed stanzas again.
 //! The [presences](Confirmation::wrote_presences) of others end with the session, so they can wait
 //! longer.
 //!
@@ -313,13 +313,17 @@ impl Confirmation {
         if self.mode != Mode::Plain || self.unconfirmed {
             return Verdict::Fine;
         }
+
         // Something that arrived shortly after the question proves little, as it may have been sent
         // before.
         let hangs = self.answers && now >= self.heard + silence / 2;
+        // Such a peer may not have read the ping, so its silence does not show that it ignores
+        // pings. The wait begins again.
         if stalled || hangs {
             *sent = now;
             return Verdict::Fine;
         }
+
         self.unconfirmed = true;
         Verdict::Unconfirmed
     }

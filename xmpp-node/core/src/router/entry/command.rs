@@ -340,7 +340,7 @@ pub struct AnonymousClaims<'a> {
     pub identity: &'a str,
 }
 
-/// The places in the enum of [`Command::Module`], and of the last command.
+/// The positions in the enum of [`Command::Module`], and of the last command.
 const MODULE: u32 = 30;
 const LAST: u32 = 37;
 
@@ -403,6 +403,7 @@ pub(crate) fn next_command<'a>(
 ) -> Result<(Command<'a>, &'a [u8]), Unreadable> {
     let read = postcard::take_from_bytes::<Command<'a>>(commands);
     let (command, rest) = read.map_err(|_| unknown(commands))?;
+
     let len = match command {
         Command::Stanzas { len, .. } | Command::Remote { len, .. } => len as usize,
         Command::Raise { to } => {
@@ -415,6 +416,7 @@ pub(crate) fn next_command<'a>(
         }
         _ => 0,
     };
+
     let (raw, rest) = rest
         .split_at_checked(len)
         .ok_or(Malformed("stanzas cut short"))?;
@@ -422,10 +424,11 @@ pub(crate) fn next_command<'a>(
     Ok((command, raw))
 }
 
-/// Why there is no command at the start of `commands`. A command begins with its place in the enum.
+/// Why there is no command at the start of `commands`. A command begins with its position in the
+/// enum.
 fn unknown(commands: &[u8]) -> Unreadable {
     match postcard::take_from_bytes::<u32>(commands) {
-        Ok((place, _)) if place > LAST => Newer::new("command", place).into(),
+        Ok((position, _)) if position > LAST => Newer::new("command", position).into(),
         _ => Malformed("unreadable command").into(),
     }
 }

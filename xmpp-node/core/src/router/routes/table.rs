@@ -189,7 +189,8 @@ impl Router {
         let most = OPENED[usize::from(self.route_count() > MAX_ROUTES / 2)];
         let history = &mut self.routes.history;
         if history.hour < hour {
-            (history.hour, history.opened) = (hour, Tally::default());
+            history.hour = hour;
+            history.opened = Tally::default();
         }
         if history.opened.named(payer.name()) >= most {
             return Err("You have contacted too many new servers. Try again in an hour");
@@ -354,7 +355,7 @@ impl Router {
     }
 
     /// The index as it follows from the sessions.
-    #[cfg(test)]
+    #[cfg(feature = "testing")]
     pub(in crate::router) fn count_routes(&self) -> Routes {
         let mut routes = Routes {
             history: self.routes.history.clone(),

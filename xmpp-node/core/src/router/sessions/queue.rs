@@ -159,23 +159,24 @@ impl Queue {
         self.items.range(skip.min(self.items.len())..)
     }
 
-    #[cfg(test)]
+    #[cfg(feature = "testing")]
     pub(crate) fn capacity(&self) -> usize {
         self.items.capacity()
     }
 
     /// The same queue, rebuilt from its items.
-    #[cfg(test)]
+    #[cfg(feature = "testing")]
     pub(crate) fn again(&self) -> Self {
         Self::restore(self.confirmed, (*self.items).clone())
     }
 
-    pub(crate) fn items(&self) -> impl Iterator<Item = &Item> {
+    /// All items, oldest first.
+    pub fn items(&self) -> impl Iterator<Item = &Item> {
         self.items.iter()
     }
 
     /// Stands for the whole queue in the digest. Of the text of a stanza only the length is
-    /// included, because its place in the log determines the text.
+    /// included, because its position in the log determines the text.
     pub(crate) fn checksum(&self) -> u64 {
         let Self {
             items,
@@ -203,12 +204,12 @@ impl Queue {
         Arc::make_mut(&mut self.items).push_back(item);
     }
 
-    /// Adds items that are sorted by their places in the log, and keeps the whole queue sorted.
+    /// Adds items that are sorted by their positions in the log, and keeps the whole queue sorted.
     pub(crate) fn merge(&mut self, items: Vec<Item>) {
-        let place = |item: &Item| (item.index, item.offset);
+        let position = |item: &Item| (item.index, item.offset);
         let mut waited = self.take().into_iter().peekable();
         for item in items {
-            while let Some(earlier) = waited.next_if(|other| place(other) < place(&item)) {
+            while let Some(earlier) = waited.next_if(|other| position(other) < position(&item)) {
                 self.push(earlier);
             }
             self.push(item);
@@ -253,13 +254,15 @@ impl Queue {
         let skip = usize::try_from(position.saturating_sub(self.confirmed)).unwrap_or(usize::MAX);
         let mut newer = BTreeSet::new();
         let mut replaced = Vec::new();
-        // It takes long to read a whole stanza, and in a large room most senders have only one
-        // here.
+
+        // Parsing a stanza is slow, so senders with only one are skipped. In a large room, that is
+        // most of them.
         let mut senders: BTreeMap<_, usize> = BTreeMap::new();
         for from in self.after(position).filter_map(|item| item.stanza.from()) {
             *senders.entry(from).or_default() += 1;
         }
         senders.retain(|_, stanzas| *stanzas > 1);
+
         for (at, item) in self.items.iter().enumerate().skip(skip).rev() {
             let Some(from) = item.stanza.from().filter(|from| senders.contains_key(from)) else {
                 continue;
@@ -282,8 +285,10 @@ impl Queue {
         if replaced.is_empty() {
             return Vec::new();
         }
+
         let mut removed = Vec::with_capacity(replaced.len());
         for (at, item) in self.take().into_iter().enumerate() {
+            // `replaced` is in descending order.
             match replaced.pop_if(|next| *next == at) {
                 Some(_) => removed.push(item),
                 None => self.push(item),
@@ -384,6 +389,7 @@ fn link(before: Option<&Item>, item: &Item) -> u64 {
         tag_len,
         bytes,
     } = stanza;
+
     // Each value is shifted so that none overlap: lengths have 28 bits at most.
     let flags = u64::from(*relayed) << 31
         | (*kind as u64) << 2

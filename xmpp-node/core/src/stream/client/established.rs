@@ -83,10 +83,11 @@ impl Established {
         let Some(mut stanza) = parsed else {
             return self.nonza(element, out);
         };
+
         self.stamp(&mut stanza)?;
         let to = match &stanza.to {
             Some(to) => to.domain().to_owned(),
-            None if stanza.to_fault.is_some() => String::new(),
+            None if stanza.to_error.is_some() => String::new(),
             None => {
                 // A presence without `to` is for the server, any other stanza for the client's own
                 // user (RFC 6120, 10.3).
@@ -96,12 +97,15 @@ impl Established {
                 domain.to_owned()
             }
         };
+
+        // With XEP-0198, every stanza is counted, so none may be intercepted here.
         if self.enabling == Enabling::No
             && let Some(number) = answered_ping(&stanza, domain)
         {
             out.push(Action::PingAnswered(number));
             return Ok(());
         }
+
         self.counting.submit();
         let reject = stanza.reject();
         out.push(Action::Submit { stanza, to, reject });
@@ -112,7 +116,7 @@ impl Established {
     /// it may not speak for anybody else (RFC 6120, 8.1.2.1).
     fn stamp(&self, stanza: &mut Stanza) -> Result<(), StreamError> {
         let own = |from: &Jid| *from == self.name || from.as_str() == self.name.bare_str();
-        if stanza.from_fault.is_some() || !stanza.from.as_ref().is_none_or(own) {
+        if stanza.from_error.is_some() || !stanza.from.as_ref().is_none_or(own) {
             return Err(StreamError::new(StreamCondition::InvalidFrom));
         }
         stanza.from = Some(self.name.clone());
@@ -124,6 +128,7 @@ impl Established {
             out.push(Action::SetActive(element.name() == "active"));
             return Ok(());
         }
+
         if element.ns() != ns::SM {
             return Err(StreamError::new(StreamCondition::UnsupportedStanzaType));
         }
@@ -150,7 +155,8 @@ impl Established {
         success: Option<Box<Success>>,
         out: &mut Vec<Action>,
     ) {
-        (self.enabling, self.success) = (Enabling::Asked { resume }, success);
+        self.enabling = Enabling::Asked { resume };
+        self.success = success;
         out.push(Action::Enable {
             resumable: resume,
             max,

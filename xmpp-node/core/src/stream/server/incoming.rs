@@ -9,7 +9,7 @@
 //! | `Open` | `<db:verify/>`, `<enable/>` | | write the answer |
 //! | `Open` | stanza of an authenticated pair | | submit |
 //! | any | `<r/>`, accepted stanzas | | write `<a/>` |
-//! | any | the peer closes, a fault, abort | `Ended` | none until [`IncomingStream::finish`] |
+//! | any | the peer closes, an error, abort | `Ended` | none until [`IncomingStream::finish`] |
 //!
 //! The stream inside TLS is a new machine, so nothing that was sent in plain text has an effect
 //! there. Only the peer's certificate authenticates a domain, also with dialback: this server never
@@ -288,7 +288,8 @@ impl IncomingStream {
                 return Err(StreamError::new(StreamCondition::InvalidFrom).with_text(text));
             }
         } else if local.as_deref().is_some_and(|it| authority.serves(it)) {
-            (self.local, self.remote) = (local, remote);
+            self.local = local;
+            self.remote = remote;
         } else {
             let pair = Pair {
                 local: local.unwrap_or_default(),
@@ -343,7 +344,8 @@ impl IncomingStream {
             }
             self.write(element("proceed").ns(ns::TLS).empty(), out);
             out.push(Action::StartTls(self.local.clone().unwrap_or_default()));
-            (self.state, self.is_finished) = (State::Ended(None), true);
+            self.state = State::Ended(None);
+            self.is_finished = true;
             return Ok(());
         }
         if let Some(stanza) = Stanza::parse(received, self.lang.as_deref(), ns::SERVER, "")? {

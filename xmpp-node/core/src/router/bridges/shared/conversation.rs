@@ -103,7 +103,27 @@ fn hash(purpose: u64, parts: &[&str]) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::router::tests::stanza;
+    use crate::framer::{Frame, Framer, Limits};
+    use crate::ns;
+    use crate::stanza::Stanza;
+
+    fn stanza(text: &str) -> Stanza {
+        let mut framer = Framer::new(Limits::default());
+        let header = "<stream:stream xmlns='jabber:component:accept' xmlns:stream='http://etherx.jabber.org/streams'>";
+        framer
+            .buffer()
+            .extend_from_slice(format!("{header}{text}").as_bytes());
+        let mut last = None;
+        while let Some(frame) = framer.next_frame().expect("well-formed") {
+            last = Some(frame);
+        }
+        let Some(Frame::Element(element)) = last else {
+            panic!("no element: {text}");
+        };
+        Stanza::parse(&element, None, ns::COMPONENT_ACCEPT, "example.test")
+            .expect("a stanza")
+            .expect("a stanza")
+    }
 
     fn routed(text: &str) -> RoutedStanza {
         let stanza = stanza(text);
@@ -168,7 +188,8 @@ mod tests {
                 format!("<iq type='{kind}' from='{from}' to='{to}' id='{id}'><q xmlns='q'/></iq>");
             routed(&text)
         };
-        let (us, them) = ("l@s.example.test/x", "a@example.test/r");
+        let us = "l@s.example.test/x";
+        let them = "a@example.test/r";
         let sent = Request::sent(&of("get", us, them, "1"));
         assert!(sent.is_some());
         for kind in ["result", "error"] {
@@ -200,10 +221,8 @@ mod tests {
         let (mut moved, mut counts) = (0, [0_u32; 4]);
         for number in 0..CONVERSATIONS {
             let conversation = message(&format!("u{number}@example.test"), "s.example.test");
-            let (three, four) = (
-                winner(conversation, &sessions[..3]),
-                winner(conversation, &sessions),
-            );
+            let three = winner(conversation, &sessions[..3]);
+            let four = winner(conversation, &sessions);
             if three != four {
                 assert_eq!(four, sessions[3]);
                 moved += 1;

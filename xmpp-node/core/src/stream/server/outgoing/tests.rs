@@ -29,7 +29,7 @@ fn limit(bytes: &str) -> String {
 
 /// Handles all that a peer sends. Returns the last result, and what was written after the first
 /// header.
-fn run(is_secure: bool, script: &[&str]) -> (Result<Step, Fault>, String) {
+fn run(is_secure: bool, script: &[&str]) -> (Result<Step, OutgoingError>, String) {
     run_on(
         &mut OutgoingStream::new("a.test", "b.test"),
         is_secure,
@@ -41,7 +41,7 @@ fn run_on(
     machine: &mut OutgoingStream,
     is_secure: bool,
     script: &[&str],
-) -> (Result<Step, Fault>, String) {
+) -> (Result<Step, OutgoingError>, String) {
     let mut out = String::new();
     machine.open(is_secure, &mut out);
     assert_eq!(std::mem::take(&mut out), OWN_HEADER);
@@ -70,23 +70,29 @@ fn rfc_6120_5_nothing_but_starttls_is_sent_in_plain_text() {
     let expected = (Ok(Step::StartTls), STARTTLS.to_owned());
     assert_eq!(run(false, &[&offer, proceed]), expected);
     let refusal = proceed.replace("proceed", "failure");
-    assert_eq!(run(false, &[&offer, &refusal]).0, Err(Fault::NoTls));
-    let expected = (Err(Fault::NoTls), "</stream:stream>".to_owned());
+    assert_eq!(run(false, &[&offer, &refusal]).0, Err(OutgoingError::NoTls));
+    let expected = (Err(OutgoingError::NoTls), "</stream:stream>".to_owned());
     assert_eq!(run(false, &[&opened(EXTERNAL)]), expected);
     for shortcut in [SUCCESS, VALID, ENABLED] {
         let (result, _) = run(false, &[&offer, shortcut]);
-        assert!(matches!(result, Err(Fault::Invalid(_))), "{shortcut}");
+        assert!(
+            matches!(result, Err(OutgoingError::Invalid(_))),
+            "{shortcut}"
+        );
     }
 }
 
 #[test]
 fn each_kind_of_peer_leads_to_an_established_stream() {
     let external = opened(&(EXTERNAL.to_owned() + &limit("10000")));
-    let (empty, managed) = (opened(""), opened(&(limit("524288") + SM)));
-    let (tiny, malformed) = (opened(&limit("1")), opened(&limit("many")));
+    let empty = opened("");
+    let managed = opened(&(limit("524288") + SM));
+    let tiny = opened(&limit("1"));
+    let malformed = opened(&limit("many"));
     let failed = "<failed xmlns='urn:xmpp:sm:3'/>";
     let unprefixed = "<result xmlns='jabber:server:dialback' type='valid'/>";
-    let (sasl, plain) = ([AUTH, OWN_HEADER].concat(), Mode::Plain);
+    let sasl = [AUTH, OWN_HEADER].concat();
+    let plain = Mode::Plain;
     type Texts<'a> = &'a [&'a str];
     #[rustfmt::skip]
     let cases: [(Texts<'_>, Texts<'_>, Mode, Option<usize>); 9] = [
@@ -113,7 +119,8 @@ fn each_kind_of_peer_leads_to_an_established_stream() {
 
 #[test]
 fn a_failed_negotiation_says_why_and_closes_the_stream() {
-    let (external, empty) = (opened(EXTERNAL), opened(""));
+    let external = opened(EXTERNAL);
+    let empty = opened("");
     let invalid = VALID.replace("valid", "invalid");
     let error = "<db:result type='error'><error type='cancel'><forbidden xmlns='urn:ietf:params:xml:ns:xmpp-stanzas'/></error></db:result>";
     let unknown = "<stream:error><host-unknown xmlns='urn:ietf:params:xml:ns:xmpp-streams'/><text>not here</text></stream:error>";
@@ -133,7 +140,7 @@ fn a_failed_negotiation_says_why_and_closes_the_stream() {
     ];
     for (script, expected) in cases {
         let (result, out) = run(true, script);
-        assert_eq!(result.expect_err("a fault").to_string(), expected);
+        assert_eq!(result.expect_err("an error").to_string(), expected);
         assert!(out.ends_with("</stream:stream>"), "{out}");
     }
 }
@@ -145,19 +152,20 @@ fn an_established_stream_handles_acknowledgements_and_its_end() {
     let ack = "<a xmlns='urn:xmpp:sm:3' h='3'/>";
     assert_eq!(then(ack).0, Ok(Step::Acknowledged(3)));
     let (result, _) = then(&ack.replace("'3'", "'-3'"));
-    assert!(matches!(result, Err(Fault::Invalid(_))));
+    assert!(matches!(result, Err(OutgoingError::Invalid(_))));
     let (_, out) = then("<message type='error'/><x xmlns='urn:x'/><r xmlns='urn:xmpp:sm:3'/>");
     assert!(out.ends_with("<a xmlns='urn:xmpp:sm:3' h='1'/>"), "{out}");
     assert_eq!(then("</stream:stream>").0, Ok(Step::Closed));
     for (condition, blames) in [("policy-violation", true), ("system-shutdown", false)] {
         let (result, _) = then(&format!("<stream:error><{condition}/></stream:error>"));
-        assert_eq!(result.expect_err("a fault").blames_stanza(), blames);
+        assert_eq!(result.expect_err("an error").blames_stanza(), blames);
     }
 }
 
 #[test]
 fn only_errors_of_the_pair_are_taken_and_lose_what_they_quote() {
-    let (start, errors) = ([&opened(""), VALID].concat(), ns::STANZA_ERRORS);
+    let start = [&opened(""), VALID].concat();
+    let errors = ns::STANZA_ERRORS;
     let returned = |text: &str| {
         let mut machine = OutgoingStream::new("a.test", "b.test");
         assert_eq!(
@@ -191,7 +199,8 @@ fn only_errors_of_the_pair_are_taken_and_lose_what_they_quote() {
 #[test]
 fn with_a_labels_every_mention_of_the_remote_domain_has_them() {
     let stream = |remote| OutgoingStream::new("a.test", remote);
-    let (mut machine, mut out) = (stream("xn--bcher-kva.test"), String::new());
+    let mut machine = stream("xn--bcher-kva.test");
+    let mut out = String::new();
     machine.open(true, &mut out);
     machine.dialback("key", &mut out);
     machine.ping("1", &mut out);

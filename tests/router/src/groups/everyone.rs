@@ -1,0 +1,125 @@
+//! The group of all users.
+
+use super::*;
+use crate::accounts::admit;
+use xmpp_core::modules::accounts::{Command as Account, DisabledBy};
+use xmpp_core::modules::shared_roster::{MEMBERS, members_of};
+
+fn everyone(name: &str, is_on: bool) -> groups::Command {
+    groups::Command::Put(Change {
+        everyone: Some(is_on),
+        ..group(name)
+    })
+}
+
+fn members(fixture: &Fixture) -> Vec<&str> {
+    members_of(&fixture.harness.router, DOMAIN, "sales")
+        .filter_map(|it| it.split('@').next())
+        .collect()
+}
+
+fn roster(fixture: &mut Fixture) -> String {
+    fixture.answer(
+        "ann",
+        "get",
+        "ann@example.test",
+        "<query xmlns='jabber:iq:roster'/>",
+    )
+}
+
+#[test]
+fn it_has_all_who_can_log_in_whatever_their_other_groups() {
+    let mut fixture = office();
+    run(&mut fixture, everyone("sales", true));
+    assert_eq!(
+        attempt(&mut fixture, everyone("other", true)),
+        Err(ConfigureError::Exists)
+    );
+    roster(&mut fixture);
+
+    run(&mut fixture, admit("eve", None, "s"));
+    assert!(queue(&fixture, "ann").contains("eve@example.test"));
+    run(
+        &mut fixture,
+        Command::PutUser {
+            name: "bot",
+            expected: 0,
+            sealed: b"",
+            most: 9,
+        },
+    );
+    run(&mut fixture, set("bob", &["sports"]));
+    run(
+        &mut fixture,
+        Account::Disable(jid("cat"), DisabledBy::Administrator),
+    );
+    renames::rename(&mut fixture, "dan", "don");
+    assert_eq!(members(&fixture), ["ann", "bob", "don", "eve"]);
+    assert_eq!(fixture.room().affiliations.len(), 4);
+    check(&mut fixture, "bob", Affiliation::Member, GIVEN);
+
+    run(&mut fixture, Account::Enable(jid("cat")));
+    renames::remove(&mut fixture, "don");
+    assert_eq!(members(&fixture), ["ann", "bob", "cat", "eve"]);
+    assert_eq!(
+        roster(&mut fixture).matches("<group>sales</group>").count(),
+        3
+    );
+}
+
+#[test]
+fn turning_it_off_leaves_the_members_who_were_added_by_name() {
+    let mut fixture = office();
+    run(&mut fixture, set("bob", &["sales"]));
+    run(&mut fixture, everyone("sales", true));
+    roster(&mut fixture);
+
+    run(&mut fixture, everyone("sales", false));
+    assert_eq!(
+        queue(&fixture, "ann")
+            .matches("subscription='remove'")
+            .count(),
+        3
+    );
+    assert_eq!(members(&fixture), ["bob"]);
+    check(&mut fixture, "bob", Affiliation::Member, GIVEN);
+    check(&mut fixture, "cat", Affiliation::None, "");
+}
+
+#[test]
+fn a_large_group_changes_in_steps_and_fills_its_vacancies() {
+    let mut fixture = office();
+    fixture.harness.twins = None;
+    let users =
+        (rooms::USERS.len()..MEMBERS).map(|at| admit(&format!("u{at}"), None, "s").encode());
+    let users: Vec<Bytes> = users.collect();
+    let header = fixture.harness.header(9, 1, users.len() as u32);
+    fixture.harness.chunk(header, &users);
+
+    run(&mut fixture, everyone("sales", true));
+    assert!(members(&fixture).len() < MEMBERS / 4);
+    settle(&mut fixture);
+    assert_eq!(
+        [members(&fixture).len(), fixture.room().affiliations.len()],
+        [MEMBERS; 2]
+    );
+
+    for name in ["x", "y", "z"] {
+        run(&mut fixture, admit(name, None, "s"));
+    }
+    for name in ["u5", "u6"] {
+        renames::remove(&mut fixture, name);
+    }
+    settle(&mut fixture);
+    assert_eq!(members(&fixture)[MEMBERS - 2..], ["x", "y"]);
+
+    run(
+        &mut fixture,
+        groups::Command::Put(Change {
+            remove_rooms: vec![hall()],
+            ..group("sales")
+        }),
+    );
+    assert!(settle(&mut fixture) > 1);
+    assert_eq!(fixture.room().affiliations.len(), 1);
+}
