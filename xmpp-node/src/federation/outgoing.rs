@@ -40,7 +40,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info};
 use xmpp_core::modules::federation;
 use xmpp_core::modules::store::Deferred;
-use xmpp_core::router::{LinkFault, Router, Session, SessionId};
+use xmpp_core::router::{LinkFailureKind, Router, Session, SessionId};
 use xmpp_core::stanza::RoutedStanza;
 
 use self::attachment::Attachment;
@@ -189,7 +189,7 @@ impl Links {
 
         let dialled = tokio::select! {
             dialled = connecting => dialled,
-            () = displaced => Err(Failure::new(LinkFault::Connect, DISPLACED)),
+            () = displaced => Err(Failure::new(LinkFailureKind::Connect, DISPLACED)),
             () = attachment.ended() => return,
         };
 
@@ -262,7 +262,7 @@ impl Links {
 
     async fn discover(&self, remote: &str) -> Result<Discovered, Failure> {
         // A copy would resend queued stanzas and push notifications in the name of its original.
-        managed::check_not_isolated().map_err(|why| Failure::new(LinkFault::Connect, why))?;
+        managed::check_not_isolated().map_err(|why| Failure::new(LinkFailureKind::Connect, why))?;
 
         let destination = Destination::new(federation::settings(&self.applied.router()), remote);
         destination.discover(&*self.network).await
@@ -276,7 +276,7 @@ impl Links {
         opened: &Notify,
     ) -> Result<Dialled, Failure> {
         let credentials = self.host.credentials(pair.local).await;
-        let no_key = || Failure::new(LinkFault::Connect, "this node has no sealing key yet");
+        let no_key = || Failure::new(LinkFailureKind::Connect, "this node has no sealing key yet");
         let dialer = Dialer {
             network: &*self.network,
             discovered,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use xmpp_core::router::{Command, LinkFault, RouteStep, Router, Session, SessionId, StanzaPacker};
+use xmpp_core::router::{Command, LinkFailureKind, RouteStep, Router, Session, SessionId, StanzaPacker};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::server::Dropped;
 use xmpp_replication::applied_state::Signal;
@@ -96,12 +96,12 @@ impl<'a> Attachment<'a> {
     /// the request.
     pub(super) fn interleave_senders(&self, written: u64) -> u64 {
         let stream = self.stream;
-        self.propose(RouteStep::Turns { stream, written })
+        self.propose(RouteStep::Interleave { stream, written })
     }
 
     /// Gives the route up after a failure. `written` is the last position that may have reached the
     /// peer.
-    pub(super) fn fail(mut self, cause: LinkFault, detail: String, written: u64) {
+    pub(super) fn fail(mut self, cause: LinkFailureKind, detail: String, written: u64) {
         self.is_released = true;
         self.propose(RouteStep::Failed {
             stream: self.stream,

@@ -13,7 +13,7 @@ use futures::stream::FuturesUnordered;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tracing::debug;
-use xmpp_core::router::LinkFault;
+use xmpp_core::router::LinkFailureKind;
 use xmpp_core::stream::server::ascii_name;
 use xmpp_core::stream::server::outgoing::Negotiated;
 use xmpp_node_api::admin::TrialStep;
@@ -55,7 +55,7 @@ impl Dialer<'_> {
         // A server that knows its domain only by A-labels refuses the Unicode form.
         let ascii = ascii_name(self.pair.remote).filter(|it| it != self.pair.remote);
         let refusals: Failures = failures
-            .extract_if(|_, it| ascii.is_some() && it.cause == LinkFault::Refused)
+            .extract_if(|_, it| ascii.is_some() && it.cause == LinkFailureKind::Refused)
             .collect();
         if let Some(ascii) = ascii.filter(|_| !refusals.is_empty())
             && let Some(dialled) = self.try_all(&ascii, &mut failures).await
@@ -146,7 +146,7 @@ impl Dialer<'_> {
             .iter()
             .max_by_key(|(index, it)| (it.is_permanent(), it.step as u8, usize::MAX - **index));
         let Some((_, failure)) = furthest else {
-            return Failure::new(LinkFault::Connect, TIMED_OUT);
+            return Failure::new(LinkFailureKind::Connect, TIMED_OUT);
         };
         let is_hopeless = |candidate: &Candidate| {
             let mut permanent = failures.iter().filter(|(_, it)| it.is_permanent());
@@ -154,9 +154,9 @@ impl Dialer<'_> {
         };
         let cause = match &self.discovered.dns_error {
             _ if !failure.is_permanent() => failure.cause,
-            Some(_) => LinkFault::Dns,
+            Some(_) => LinkFailureKind::Dns,
             None if candidates.iter().all(is_hopeless) => failure.cause,
-            None => LinkFault::Connect,
+            None => LinkFailureKind::Connect,
         };
         Failure {
             cause,

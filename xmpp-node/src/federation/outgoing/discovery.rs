@@ -20,7 +20,7 @@ use futures::future::join_all;
 use ipnet::IpNet;
 use tokio::time::timeout;
 use xmpp_core::modules::federation::{Address, Settings};
-use xmpp_core::router::LinkFault;
+use xmpp_core::router::LinkFailureKind;
 use xmpp_core::srv::{self, Target};
 use xmpp_core::stream::server::ascii_name;
 
@@ -95,22 +95,22 @@ impl Destination {
 
         let domain = &self.domain;
         Err(match (dns_error, refused, targets.first()) {
-            (Some(error), ..) => Failure::new(LinkFault::Dns, error),
+            (Some(error), ..) => Failure::new(LinkFailureKind::Dns, error),
             (None, Some(address), _) => Failure::new(
-                LinkFault::Forbidden,
+                LinkFailureKind::Forbidden,
                 format!(
                     "{domain} resolves to {address}, which is not public and not in an allowed network"
                 ),
             ),
             (None, None, Some(target)) => Failure::new(
-                LinkFault::NotFound,
+                LinkFailureKind::NotFound,
                 format!(
                     "{} has no A or AAAA record",
                     target.host.trim_end_matches('.')
                 ),
             ),
             (None, None, None) => Failure::new(
-                LinkFault::NotFound,
+                LinkFailureKind::NotFound,
                 format!("according to DNS, {domain} does not accept connections from servers"),
             ),
         })

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::io;
 
 use rustls::AlertDescription as Alert;
-use xmpp_core::router::LinkFault;
+use xmpp_core::router::LinkFailureKind;
 use xmpp_node_api::admin::TrialStep;
 
 /// The failure of an attempt.
@@ -13,20 +13,20 @@ pub(super) struct Failure {
     /// The step that failed.
     pub(super) step: TrialStep,
     /// Decides how long the queue of the route waits.
-    pub(super) cause: LinkFault,
+    pub(super) cause: LinkFailureKind,
     /// For administrators.
     pub(super) detail: String,
 }
 
 impl Failure {
-    pub(super) fn new(cause: LinkFault, detail: impl Display) -> Self {
+    pub(super) fn new(cause: LinkFailureKind, detail: impl Display) -> Self {
         let step = match cause {
-            LinkFault::NotFound | LinkFault::Dns => TrialStep::Dns,
-            LinkFault::Forbidden => TrialStep::Address,
-            LinkFault::Connect => TrialStep::Connect,
-            LinkFault::Tls => TrialStep::Tls,
-            LinkFault::Certificate => TrialStep::Certificate,
-            LinkFault::Refused | LinkFault::Lost | LinkFault::Rejected | LinkFault::Unconfirmed => {
+            LinkFailureKind::NotFound | LinkFailureKind::Dns => TrialStep::Dns,
+            LinkFailureKind::Forbidden => TrialStep::Address,
+            LinkFailureKind::Connect => TrialStep::Connect,
+            LinkFailureKind::Tls => TrialStep::Tls,
+            LinkFailureKind::Certificate => TrialStep::Certificate,
+            LinkFailureKind::Refused | LinkFailureKind::Lost | LinkFailureKind::Rejected | LinkFailureKind::Unconfirmed => {
                 TrialStep::Authentication
             }
         };
@@ -41,7 +41,7 @@ impl Failure {
     pub(super) fn interrupted(step: TrialStep, detail: impl Display) -> Self {
         Self {
             step,
-            ..Self::new(LinkFault::Connect, detail)
+            ..Self::new(LinkFailureKind::Connect, detail)
         }
     }
 
@@ -65,17 +65,17 @@ impl Failure {
         let detail = format!("the server rejected our certificate with the TLS alert {alert:?}");
         refusals
             .contains(alert)
-            .then(|| Self::new(LinkFault::Refused, detail))
+            .then(|| Self::new(LinkFailureKind::Refused, detail))
     }
 
     /// Whether another attempt is unlikely to succeed, so that the queue is bounced early.
     pub(super) const fn is_permanent(&self) -> bool {
         matches!(
             self.cause,
-            LinkFault::NotFound
-                | LinkFault::Forbidden
-                | LinkFault::Certificate
-                | LinkFault::Refused
+            LinkFailureKind::NotFound
+                | LinkFailureKind::Forbidden
+                | LinkFailureKind::Certificate
+                | LinkFailureKind::Refused
         )
     }
 }
@@ -93,7 +93,7 @@ mod tests {
             );
             Failure::of_alert(&error).map(|it| it.cause)
         };
-        assert_eq!(cause(Alert::UnknownCA), Some(LinkFault::Refused));
+        assert_eq!(cause(Alert::UnknownCA), Some(LinkFailureKind::Refused));
         assert_eq!(cause(Alert::InternalError), None);
     }
 }

@@ -23,11 +23,11 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::Framer;
-use xmpp_core::router::{LinkFault, Session, ping_id};
+use xmpp_core::router::{LinkFailureKind, Session, ping_id};
 use xmpp_core::stream::confirmation::Mode;
 use xmpp_core::stream::handled_too_high;
 use xmpp_core::stream::server::Dropped;
-use xmpp_core::stream::server::outgoing::{Fault, InFlight, Negotiated, OutgoingStream, Step};
+use xmpp_core::stream::server::outgoing::{OutgoingError, InFlight, Negotiated, OutgoingStream, Step};
 
 use self::fair_queuing::FairQueuing;
 use super::attachment::Attachment;
@@ -41,7 +41,7 @@ pub(super) enum End {
     Detached,
     /// The link was closed on purpose, or nothing was waiting for it.
     Closed,
-    Failed(LinkFault, String),
+    Failed(LinkFailureKind, String),
 }
 
 /// Why this side has sent its closing tag.
@@ -191,7 +191,7 @@ impl Link<'_> {
             let session = attachment.session(&router).ok_or(End::Detached)?;
             if session.queue.confirmed() > self.in_flight.written() {
                 let detail = "the server answered a ping that was not sent";
-                return Err(End::Failed(LinkFault::Lost, detail.to_owned()));
+                return Err(End::Failed(LinkFailureKind::Lost, detail.to_owned()));
             }
             self.in_flight.confirm(session.queue.confirmed(), now);
             if self.closing.is_none() && !self.is_evicted && attachment.links.contact.is_open() {
@@ -218,14 +218,14 @@ impl Link<'_> {
                     Err(sent) => {
                         let error = handled_too_high(h, sent);
                         self.machine.close(Some(&error), &mut text);
-                        Fault::Invalid(error)
+                        OutgoingError::Invalid(error)
                     }
                 },
                 Some(Ok(Step::Closed)) if self.is_confirmed_by_closing() => {
                     confirmed = Some(self.in_flight.written());
                     break Err(End::Closed);
                 }
-                Some(Ok(Step::Closed)) => Fault::Closed,
+                Some(Ok(Step::Closed)) => OutgoingError::Closed,
                 Some(Ok(_)) => {
                     self.take_error();
                     continue;
@@ -233,7 +233,7 @@ impl Link<'_> {
                 Some(Err(fault)) => fault,
             };
             break Err(if fault.blames_stanza() && !self.in_flight.is_empty() {
-                End::Failed(LinkFault::Rejected, fault.to_string())
+                End::Failed(LinkFailureKind::Rejected, fault.to_string())
             } else {
                 self.lost(&fault.to_string())
             });
@@ -350,7 +350,7 @@ impl Link<'_> {
         match read.map(|bytes| (bytes, self.allowance.checked_sub(bytes))) {
             Ok((0, _)) => return Err(self.lost(CONNECTION_CLOSED)),
             Ok((_, Some(rest))) => self.allowance = rest,
-            Ok((_, None)) => return Err(End::Failed(LinkFault::Lost, TOO_MUCH_DATA.to_owned())),
+            Ok((_, None)) => return Err(End::Failed(LinkFailureKind::Lost, TOO_MUCH_DATA.to_owned())),
             // Many servers omit TLS's `close_notify`.
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
                 return Err(self.lost(CONNECTION_CLOSED));
@@ -371,10 +371,10 @@ impl Link<'_> {
             Some((Closing::Idle | Closing::Stopping, _)) => End::Closed,
             Some((Closing::Unanswered, _)) if self.is_sent() => {
                 let detail = format!("the server does not answer pings; {detail}");
-                End::Failed(LinkFault::Unconfirmed, detail)
+                End::Failed(LinkFailureKind::Unconfirmed, detail)
             }
             Some((Closing::Unanswered, _)) | None => {
-                End::Failed(LinkFault::Lost, detail.to_owned())
+                End::Failed(LinkFailureKind::Lost, detail.to_owned())
             }
         }
     }

@@ -16,8 +16,8 @@ use tokio_rustls::TlsConnector;
 use xmpp_base::runtime::workers::{Rank, Requester};
 use xmpp_base::security::tls::provider;
 use xmpp_core::framer::{Framer, Limits};
-use xmpp_core::router::LinkFault;
-use xmpp_core::stream::server::outgoing::{Fault, Negotiated, OutgoingStream, Step};
+use xmpp_core::router::LinkFailureKind;
+use xmpp_core::stream::server::outgoing::{OutgoingError, Negotiated, OutgoingStream, Step};
 use xmpp_core::stream::server::{ALPN, DialbackSecret, ascii_name, domain};
 use xmpp_node_api::admin::TrialStep;
 
@@ -59,7 +59,7 @@ impl Stream {
         let deadline = Instant::now() + STEP_TIMEOUT;
         let connecting = async {
             let socket = network.connect(candidate.address).await;
-            socket.map_err(|error| Failure::new(LinkFault::Connect, error))
+            socket.map_err(|error| Failure::new(LinkFailureKind::Connect, error))
         };
         let mut stream = Self {
             socket: within(deadline, TrialStep::Connect, connecting).await?,
@@ -74,7 +74,7 @@ impl Stream {
                 // The peer's next bytes belong to TLS, and plain text must not be taken for
                 // protected data (RFC 6120, 5.4.3.3).
                 if !stream.framer.buffer().iter().all(u8::is_ascii_whitespace) {
-                    return Err(Failure::new(LinkFault::Tls, "data follows <proceed/>"));
+                    return Err(Failure::new(LinkFailureKind::Tls, "data follows <proceed/>"));
                 }
             }
             stream.socket = secure(stream.socket, candidate, pair.remote, credentials).await?;
@@ -169,22 +169,22 @@ pub(super) fn next_step(
     framer: &mut Framer,
     machine: &mut OutgoingStream,
     out: &mut String,
-) -> Option<Result<Step, Fault>> {
+) -> Option<Result<Step, OutgoingError>> {
     Some(match framer.next_frame().transpose()? {
         Ok(frame) => machine.handle(&frame, out),
         Err(error) => {
             let error = error.into();
             machine.close(Some(&error), out);
-            Err(Fault::Invalid(error))
+            Err(OutgoingError::Invalid(error))
         }
     })
 }
 
-fn failure_of(fault: &Fault, step: TrialStep) -> Failure {
+fn failure_of(fault: &OutgoingError, step: TrialStep) -> Failure {
     let cause = match fault {
-        Fault::NoTls => LinkFault::Tls,
-        _ if fault.is_refusal() => LinkFault::Refused,
-        _ => LinkFault::Connect,
+        OutgoingError::NoTls => LinkFailureKind::Tls,
+        _ if fault.is_refusal() => LinkFailureKind::Refused,
+        _ => LinkFailureKind::Connect,
     };
     Failure {
         step,
@@ -217,7 +217,7 @@ async fn secure(
 ) -> Result<Box<dyn Socket>, Failure> {
     let name = ascii_name(remote).and_then(|it| ServerName::try_from(it.into_owned()).ok());
     let name = name.or_else(|| literal(remote).map(ServerName::from));
-    let name = name.ok_or_else(|| Failure::new(LinkFault::Tls, "the domain is not a DNS name"))?;
+    let name = name.ok_or_else(|| Failure::new(LinkFailureKind::Tls, "the domain is not a DNS name"))?;
     let certificate = SingleCertAndKey::from(Arc::clone(&credentials.certificate));
     let mut config = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
@@ -238,13 +238,13 @@ async fn secure(
         let connected = TlsConnector::from(Arc::new(config)).connect(name, socket);
         let socket = connected.await.map_err(|error| {
             Failure::of_alert(&error)
-                .unwrap_or_else(|| Failure::new(LinkFault::Tls, format!("TLS failed: {error}")))
+                .unwrap_or_else(|| Failure::new(LinkFailureKind::Tls, format!("TLS failed: {error}")))
         })?;
         let chain = socket.get_ref().1.peer_certificates().unwrap_or_default();
         roots
             .verify(chain, Side::Server)
             .and_then(|it| it.proves(&remote))
-            .map_err(|it| Failure::new(LinkFault::Certificate, format!("the certificate {it}")))?;
+            .map_err(|it| Failure::new(LinkFailureKind::Certificate, format!("the certificate {it}")))?;
         Ok(Box::new(socket) as Box<dyn Socket>)
     };
     Requester::new(Rank::Server, None).drive(handshake).await

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use xmpp_core::modules::federation::{self, Change};
-use xmpp_core::router::{Command, LinkFault, OnConflict, SessionId, StanzaPacker};
+use xmpp_core::router::{Command, LinkFailureKind, OnConflict, SessionId, StanzaPacker};
 
 use self::cluster::{Cluster, LOCAL, REMOTE, packed, tls_for};
 use self::network::Listener;
@@ -263,7 +263,7 @@ async fn links_that_take_turns_repeat_nothing_and_do_not_fail() {
         assert!(cluster.network.world().dialled.len() > 1, "it gave way");
         cluster.until(|| cluster.bounces().len() == 1).await;
         let totals = federation::totals(&cluster.links().applied.router());
-        assert_eq!(totals.failures[LinkFault::Lost as usize], 0);
+        assert_eq!(totals.failures[LinkFailureKind::Lost as usize], 0);
     }
 }
 

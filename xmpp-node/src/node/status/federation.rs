@@ -7,7 +7,7 @@ use parking_lot::{Mutex, MutexGuard};
 use rustls::pki_types::CertificateDer;
 use xmpp_core::modules::federation::{self, Mode};
 use xmpp_core::modules::{contact_addresses, shares, spam_reports};
-use xmpp_core::router::{LinkFault, Route, Router, Session};
+use xmpp_core::router::{LinkFailureKind, Route, Router, Session};
 use xmpp_node_api::admin::FederationMode;
 use xmpp_node_api::status::{
     FederatedName, FederationLink, FederationPort, FederationStatus, LinkState, NodeId,
@@ -63,7 +63,7 @@ impl Node {
         let incoming_streams = self.federation.incoming_streams() as u64;
         let router = self.streams.applied.router();
         let totals = federation::totals(&router);
-        let causes = LinkFault::ALL.iter().map(|it| it.as_str().to_owned());
+        let causes = LinkFailureKind::ALL.iter().map(|it| it.as_str().to_owned());
         let mut status = FederationStatus {
             names,
             ports,

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use xmpp_core::modules::federation::{Address, Change};
-use xmpp_core::router::LinkFault;
+use xmpp_core::router::LinkFailureKind;
 use xmpp_core::srv::Target;
 use xmpp_node_api::admin::TrialStep;
 
@@ -43,7 +43,7 @@ fn dialled(cluster: &Cluster) -> Vec<String> {
     world.dialled.iter().map(ToString::to_string).collect()
 }
 
-async fn cause(cluster: &Cluster, remote: &str) -> Option<LinkFault> {
+async fn cause(cluster: &Cluster, remote: &str) -> Option<LinkFailureKind> {
     let links = cluster.links();
     let pair = Pair {
         local: LOCAL,
@@ -124,7 +124,7 @@ async fn a_private_address_is_dialled_only_if_it_is_allowed_or_fixed() {
         None,
     );
     for remote in [REMOTE, "127.0.0.1", "[::1]"] {
-        assert_eq!(cause(&cluster, remote).await, Some(LinkFault::Forbidden));
+        assert_eq!(cause(&cluster, remote).await, Some(LinkFailureKind::Forbidden));
     }
     assert_eq!(failed_step(&cluster).await, Some(TrialStep::Address));
     assert_eq!(dialled(&cluster), [""; 0]);
@@ -141,7 +141,7 @@ async fn a_private_address_is_dialled_only_if_it_is_allowed_or_fixed() {
         .change(Change::Address(REMOTE.to_owned(), Some(fixed)))
         .await;
     cluster.network.world().lookups.clear();
-    assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFault::Connect));
+    assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFailureKind::Connect));
     assert_eq!(dialled(&cluster), ["10.1.0.1:1", "10.3.0.1:3"]);
     assert!(cluster.network.world().lookups.is_empty());
 }
@@ -151,14 +151,14 @@ async fn a_missing_name_is_told_from_a_failure_of_dns() {
     let cluster = Cluster::new().await;
     assert_eq!(
         cause(&cluster, "bücher.test").await,
-        Some(LinkFault::NotFound)
+        Some(LinkFailureKind::NotFound)
     );
     let names = ["_xmpps-server._tcp.", "_xmpp-server._tcp.", ""];
     let names = names.map(|it| format!("{it}xn--bcher-kva.test."));
     assert_eq!(cluster.network.world().lookups, names);
     for failing in ["_xmpps", "_xmpp-", REMOTE] {
         cluster.network.world().failing_names = Some(failing);
-        assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFault::Dns));
+        assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFailureKind::Dns));
     }
 }
 
@@ -167,7 +167,7 @@ async fn the_target_dot_prevents_the_fallback_to_the_domain() {
     for service in ["xmpp-server", "xmpps-server"] {
         let cluster = federated(SM).await;
         publish(&cluster, service, "", "192.0.2.1:5269", None);
-        assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFault::NotFound));
+        assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFailureKind::NotFound));
         assert_eq!(failed_step(&cluster).await, Some(TrialStep::Dns));
         assert_eq!(dialled(&cluster), [""; 0]);
     }
@@ -184,9 +184,9 @@ async fn a_certificate_for_the_target_is_refused_but_another_host_may_return() {
         "192.0.2.1:1",
         Some(listener),
     );
-    assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFault::Certificate));
+    assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFailureKind::Certificate));
     publish(&cluster, "xmpp-server", "down.test", "192.0.2.2:2", None);
-    assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFault::Connect));
+    assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFailureKind::Connect));
     assert_eq!(failed_step(&cluster).await, Some(TrialStep::Certificate));
 }
 
