@@ -52,7 +52,6 @@ const EXEMPT: &[&str] = &[
     "xmpp-node/cli/src/guess.rs",
     "xmpp-node/cli/src/help.rs",
     "xmpp-node/cli/src/support_bundle.rs",
-    "xmpp-node/doctor/src/fix.rs",
 ];
 
 #[test]

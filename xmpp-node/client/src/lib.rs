@@ -8,6 +8,7 @@
 //! | [`identity`], [`issue`] | the roles in internal certificates, and issuing such certificates |
 //! | [`tls`], [`admin`] | connections by these certificates, and the client of the admin API |
 //! | [`secret`], [`dns`] | new secrets for bridges, and a DNS resolver without a cache |
+//! | [`fix`] | advice, worded for hosts or for Kubernetes |
 //! | [`arguments`], [`progress`], [`nearest`], [`text`] | what command lines print |
 //!
 //! Nothing here listens on a port, and nothing knows of Kubernetes.
@@ -15,6 +16,7 @@
 pub mod admin;
 pub mod arguments;
 pub mod dns;
+pub mod fix;
 pub mod identity;
 pub mod issue;
 pub mod nearest;

@@ -12,7 +12,6 @@ pub mod code;
 pub mod facts;
 pub mod federation;
 pub mod finding;
-pub mod fix;
 mod lifetime;
 pub mod observe;
 pub mod records;
@@ -25,4 +24,4 @@ mod wire;
 
 pub use code::Code;
 pub use finding::{Finding, Severity};
-pub use fix::{Fix, Platform};
+pub use xmpp_node_client::fix::{self, Fix, Platform};

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use xmpp_doctor::{Fix, Platform};
+use xmpp_node_client::fix::{Fix, Platform};
 
 /// The resource that manages this node, such as `XmppCluster chat/xmpp`; empty without an operator.
 pub fn resource() -> String {
@@ -22,10 +22,10 @@ pub fn isolate() {
 
 /// Fails with an explanation if this process must not use external services.
 pub fn check_not_isolated() -> Result<(), String> {
-    match IS_ISOLATED.load(Ordering::Acquire) {
-        true => Err(ISOLATED.to_owned()),
-        false => Ok(()),
+    if IS_ISOLATED.load(Ordering::Acquire) {
+        return Err(ISOLATED.to_owned());
     }
+    Ok(())
 }
 
 static IS_ISOLATED: AtomicBool = AtomicBool::new(false);

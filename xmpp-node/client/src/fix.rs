@@ -12,8 +12,10 @@
 /// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fix {
-    pub(crate) on_hosts: String,
-    pub(crate) on_kubernetes: String,
+    /// The text for hosts.
+    pub on_hosts: String,
+    /// The text for Kubernetes.
+    pub on_kubernetes: String,
 }
 
 impl Fix {
@@ -61,7 +63,7 @@ impl Fix {
     }
 
     /// Adds the lines of another fix that this one lacks, up to a total of `most`.
-    pub(crate) fn merge(&mut self, other: &Self, most: usize) {
+    pub fn merge(&mut self, other: &Self, most: usize) {
         for (known, other) in [
             (&mut self.on_hosts, &other.on_hosts),
             (&mut self.on_kubernetes, &other.on_kubernetes),
