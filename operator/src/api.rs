@@ -24,6 +24,7 @@ mod bridges;
 mod drift;
 mod error;
 mod events;
+mod object;
 mod pods;
 mod rights;
 
@@ -32,30 +33,13 @@ pub use self::drift::{Path, covers, difference, hash};
 pub use self::error::ApiError;
 use self::error::failed;
 pub use self::events::{NewEvent, SeenEvent, seen_event};
+pub use self::object::{Object, to_json};
 pub use self::rights::{BRIDGE_RIGHTS, KINDS, OWN_RIGHTS, RIGHTS, Right};
 pub use crate::model::quantity;
 
 /// Annotation of an object: its hash when it was applied last. It changes when a field is removed,
 /// which a comparison of the remaining fields would miss.
 const APPLIED: &str = "xmppcluster.dev/applied";
-
-/// An object as the API server has it.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Object(pub Value);
-
-impl Object {
-    /// Its name.
-    #[must_use]
-    pub fn name(&self) -> &str {
-        self.0["metadata"]["name"].as_str().unwrap_or_default()
-    }
-
-    /// Its unique id.
-    #[must_use]
-    pub fn uid(&self) -> &str {
-        self.0["metadata"]["uid"].as_str().unwrap_or_default()
-    }
-}
 
 /// The client of the API server.
 #[derive(Clone)]
@@ -94,15 +78,8 @@ impl Access {
         let api = self.api(kind, namespace, "list");
         let found = api.list(&ListParams::default().labels(labels)).await;
         let list = found.map_err(failed("list", kind, labels))?;
-        let (version, kind) = api_version(kind);
-        // Items of a list carry neither kind nor version.
-        let items = list.items.into_iter().filter_map(|item| {
-            let mut value = serde_json::to_value(item).ok()?;
-            value["apiVersion"] = version.clone().into();
-            value["kind"] = kind.into();
-            Some(Object(value))
-        });
-        Ok(items.collect())
+        let items = list.items.into_iter();
+        Ok(items.map(|it| Object::received(kind, it)).collect())
     }
 
     /// Reads one object, if it and its kind exist.
@@ -117,7 +94,7 @@ impl Access {
     ) -> Result<Option<Object>, ApiError> {
         let found = self.api(kind, namespace, "get").get(name).await;
         match found.map_err(failed("get", kind, name)) {
-            Ok(found) => Ok(serde_json::to_value(found).ok().map(Object)),
+            Ok(found) => Ok(Some(Object::received(kind, found))),
             Err(error) if error.is_missing() => Ok(None),
             Err(error) => Err(error),
         }
@@ -127,9 +104,8 @@ impl Access {
     ///
     /// # Errors
     /// [`ApiError`]; if the object exists already, it is a race.
-    pub async fn create(&self, object: &Value) -> Result<(), ApiError> {
+    pub async fn create(&self, object: &Object) -> Result<(), ApiError> {
         let (kind, namespace, name) = identify(object);
-        let parsed: DynamicObject = parse(object, kind, name)?;
         let params = PostParams {
             // The field manager differs from that of `apply`, which therefore never removes one of
             // these fields.
@@ -138,7 +114,7 @@ impl Access {
         };
         let api = self.api(kind, namespace, "create");
         self.metrics.written();
-        api.create(&params, &parsed)
+        api.create(&params, object.dynamic())
             .await
             .map_err(failed("create", kind, name))?;
         Ok(())
@@ -150,13 +126,11 @@ impl Access {
     ///
     /// # Errors
     /// [`ApiError`].
-    pub async fn apply(&self, wanted: &Value, found: Option<&Object>) -> Result<bool, ApiError> {
+    pub async fn apply(&self, wanted: &Object, found: Option<&Object>) -> Result<bool, ApiError> {
         if found.is_some_and(|found| is_applied(wanted, found)) {
             return Ok(false);
         }
         let (kind, namespace, name) = identify(wanted);
-        let mut wanted = wanted.clone();
-        let hash = hash(&wanted);
         if found.is_none() && self.find(kind, namespace, name).await?.is_some() {
             // The object is not one of the cluster's, or was created only now. The next
             // reconciliation finds out.
@@ -165,14 +139,18 @@ impl Access {
                 name: name.to_owned(),
             });
         }
-        wanted["metadata"]["annotations"][APPLIED] = hash.into();
+
+        let mut annotated = wanted.clone();
+        annotated.annotate(APPLIED, &hash(&wanted.to_json()));
+        let patch = annotated.to_json();
+
         let api = self.api(kind, namespace, "patch");
         let params = PatchParams::apply(MANAGER).force();
         self.metrics.written();
-        let patched = api.patch(name, &params, &Patch::Apply(&wanted)).await;
+        let patched = api.patch(name, &params, &Patch::Apply(&patch)).await;
         let patched = patched.map_err(failed("patch", kind, name))?;
         let version = patched.metadata.resource_version.as_deref();
-        let same = |found: &Object| found.0["metadata"]["resourceVersion"].as_str() == version;
+        let same = |found: &Object| found.meta().resource_version.as_deref() == version;
         let changed = !found.is_some_and(same);
         tracing::info!(namespace, kind, name, changed, "object written");
         Ok(changed)
@@ -240,7 +218,7 @@ impl Access {
     /// # Errors
     /// [`ApiError`].
     pub async fn delete_claim(&self, namespace: &str, claim: &Object) -> Result<(), ApiError> {
-        let version = claim.0["metadata"]["resourceVersion"].as_str();
+        let version = claim.meta().resource_version.as_deref();
         let params = exactly(claim.uid(), version.map(str::to_owned));
         self.delete_with(("PersistentVolumeClaim", namespace, claim.name()), &params)
             .await
@@ -325,8 +303,9 @@ impl Access {
 
 /// Whether the object is as it was applied with exactly this content.
 #[must_use]
-pub fn is_applied(wanted: &Value, found: &Object) -> bool {
-    drift::is_applied(wanted, &found.0, APPLIED, &hash(wanted))
+pub fn is_applied(wanted: &Object, found: &Object) -> bool {
+    let wanted = wanted.to_json();
+    drift::is_applied(&wanted, found, APPLIED, &hash(&wanted))
 }
 
 fn exactly(uid: &str, resource_version: Option<String>) -> DeleteParams {
@@ -341,29 +320,8 @@ fn exactly(uid: &str, resource_version: Option<String>) -> DeleteParams {
     }
 }
 
-fn api_version(kind: &str) -> (String, &'static str) {
-    let known = KINDS.iter().find(|(name, ..)| *name == kind);
-    known.map_or_else(Default::default, |(kind, group, version, _)| {
-        let text = if group.is_empty() {
-            (*version).to_owned()
-        } else {
-            format!("{group}/{version}")
-        };
-        (text, *kind)
-    })
-}
-
-fn identify(object: &Value) -> (&str, &str, &str) {
-    (
-        object["kind"].as_str().unwrap_or_default(),
-        object["metadata"]["namespace"].as_str().unwrap_or_default(),
-        object["metadata"]["name"].as_str().unwrap_or_default(),
-    )
-}
-
-fn parse(object: &Value, kind: &str, name: &str) -> Result<DynamicObject, ApiError> {
-    let parsed = serde_json::from_value(object.clone());
-    parsed.map_err(|error| failed("create", kind, name)(kube::Error::SerdeError(error)))
+fn identify(object: &Object) -> (&str, &str, &str) {
+    (object.kind(), object.namespace(), object.name())
 }
 
 /// Objects by kind and name.

@@ -35,7 +35,7 @@ use crate::keyring::Secrets;
 use crate::model::cluster::Cluster;
 
 pub use self::conditions::{conclude, may_change};
-use self::history::{is, time};
+use self::history::is;
 use self::schedule::Schedule;
 
 /// Why an object was not written: a reason in one word, and a message.
@@ -74,7 +74,7 @@ impl BackupJobs {
     }
 
     fn cron_job_of(&self, job: &Object) -> Option<&Object> {
-        self.cron_job(job.0["metadata"]["labels"]["app.kubernetes.io/component"].as_str()?)
+        self.cron_job(job.label("app.kubernetes.io/component")?)
     }
 
     /// *Reads.* Only events say why a pod or a Job was refused.
@@ -94,8 +94,10 @@ impl BackupJobs {
         }
 
         for cron_job in &self.cron_jobs {
-            let last = time(&cron_job.0["status"]["lastScheduleTime"])
-                .or_else(|| time(&cron_job.0["metadata"]["creationTimestamp"]));
+            let last = cron_job
+                .cron_job_status()
+                .and_then(|it| Some(it.last_schedule_time.as_ref()?.0))
+                .or_else(|| cron_job.created());
             let due = last.and_then(|it| Schedule::of(cron_job)?.next(it));
             if let Some(due) = due.filter(|it| *it < Timestamp::now()) {
                 let events = access.events(namespace, "CronJob", cron_job.name()).await?;

@@ -13,6 +13,7 @@ mod integrations;
 pub mod metadata;
 mod network;
 mod overrides;
+pub(crate) mod parts;
 mod pods;
 mod proxy;
 mod services;
@@ -21,8 +22,7 @@ pub mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
-
+use crate::api::Object;
 use crate::crd::ClientsSpec;
 use crate::crd::MemoryDefaults;
 use crate::keyring::Cas;
@@ -32,10 +32,13 @@ use crate::model::release::Release;
 pub use self::config::{BRIDGES_CA, CLIENTS_CA};
 pub use self::integrations::{Integration, integrations};
 pub(crate) use self::network::port_of;
+pub(crate) use self::pods::pull_policy;
 pub use self::pods::{ClaimTemplate, container_security, pod_security};
 pub use self::proxy::jitsi_proxy;
 pub use self::services::zone_lines;
-pub(crate) use self::template::{merge_metadata, merge_other, own_service_account_alias};
+pub(crate) use self::template::{
+    merge_metadata, merge_overlay, own_service_account_alias, raw_template,
+};
 
 /// The input of [`objects`] beside the cluster itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -74,7 +77,7 @@ impl Inputs {
 ///
 /// # Errors
 /// An addition to pods, Services, Secrets, claims or the configuration is refused.
-pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>> {
+pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Object>> {
     metadata::of_secrets(cluster)?;
     metadata::of_claims(cluster)?;
 
@@ -86,12 +89,8 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>>
     let mut objects = Vec::new();
     objects.extend(complete.then_some(config));
     objects.extend(inputs.trust.as_ref().map(|trust| {
-        json!({
-            "apiVersion": "v1",
-            "kind": "ConfigMap",
-            "metadata": cluster.owned_meta(&cluster.names.trust()),
-            "data": { "ca.crt": trust },
-        })
+        let metadata = cluster.owned_meta(&cluster.names.trust());
+        parts::config_map(metadata, parts::string_map(&[("ca.crt", trust)]))
     }));
     let mut services = vec![services::governing(cluster), services::clients(cluster)];
     services.extend(services::web_socket(cluster));
@@ -104,11 +103,8 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>>
     let given = cluster.spec.service_template.as_ref();
     let given = given.and_then(|template| template.metadata.as_ref());
     for service in &mut services {
-        let at = "spec.serviceTemplate";
-        merge_metadata(&mut service["metadata"], given, at)?;
-    }
-    for service in &mut services {
-        if let Some(Value::Object(annotations)) = service.pointer_mut("/metadata/annotations") {
+        merge_metadata(service.meta_mut(), given, "spec.serviceTemplate")?;
+        if let Some(annotations) = &mut service.meta_mut().annotations {
             annotations.retain(|key, _| !cluster.withholds_annotation(key));
         }
     }

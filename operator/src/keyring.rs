@@ -25,16 +25,17 @@
 
 use std::collections::BTreeMap;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use jiff::Timestamp;
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use kube::api::ObjectMeta;
 use ring::rand::{SecureRandom as _, SystemRandom};
-use serde_json::{Value, json};
 use xmpp_node_client::identity::{PeerIdentity, Role};
 use xmpp_node_client::issue::{Authority, Facts, Pair};
 use xmpp_node_client::secret::new_secret;
 use xmpp_node_client::tls::Caller;
 
+use crate::api::Object;
 use crate::model::cluster::Cluster;
 use crate::model::names::{BRIDGE, MOST_MEMBERS};
 
@@ -86,7 +87,7 @@ pub fn missing(
     cluster: &Cluster,
     secrets: &Secrets,
     now: Timestamp,
-) -> Result<Vec<Value>, KeyError> {
+) -> Result<Vec<Object>, KeyError> {
     let mut made = Vec::new();
     let names = &cluster.names;
     let mut trust = trust(cluster, secrets);
@@ -192,7 +193,7 @@ impl Keyring {
         cluster: &Cluster,
         secrets: &Secrets,
         now: Timestamp,
-    ) -> Result<Vec<Value>, KeyError> {
+    ) -> Result<Vec<Object>, KeyError> {
         let mut written = Vec::new();
         let names = &cluster.names;
         let node_data = self.node_certificates(cluster, secrets, now)?;
@@ -324,20 +325,27 @@ pub(crate) fn binding(cluster: &Cluster, bridge: &str, trust: Option<&str>) -> D
     data
 }
 
-fn bridge_secret(cluster: &Cluster, bridge: &str, data: &Data) -> Value {
+fn bridge_secret(cluster: &Cluster, bridge: &str, data: &Data) -> Object {
     // Bridges outside Kubernetes have a copy, which must still be right if the resource is created
     // anew.
     let mut meta = cluster.retained_meta(&cluster.names.bridge(bridge));
-    meta["labels"][BRIDGE] = bridge.into();
+    let labels = meta.labels.get_or_insert_default();
+    labels.insert(BRIDGE.to_owned(), bridge.to_owned());
     secret(meta, "servicebinding.io/xmpp-component", data)
 }
 
-fn secret(meta: Value, kind: &str, data: &Data) -> Value {
-    let data: BTreeMap<&String, String> = data
-        .iter()
-        .map(|(key, value)| (key, STANDARD.encode(value)))
-        .collect();
-    json!({ "apiVersion": "v1", "kind": "Secret", "metadata": meta, "type": kind, "data": data })
+fn secret(metadata: ObjectMeta, type_: &str, data: &Data) -> Object {
+    let mut bytes = BTreeMap::new();
+    for (key, value) in data {
+        bytes.insert(key.clone(), ByteString(value.clone()));
+    }
+
+    Object::new(&Secret {
+        metadata,
+        type_: Some(type_.to_owned()),
+        data: Some(bytes),
+        ..Default::default()
+    })
 }
 
 fn pair_data(pair: &Pair, certificate: &str, key: &str) -> Data {

@@ -37,6 +37,13 @@ pub enum Record {
 }
 
 impl Record {
+    /// Key of the cluster's id.
+    pub const ID_KEY: &str = "clusterId";
+    /// Key that is `true` once a member has been initialised.
+    pub const STARTED_KEY: &str = "started";
+    /// Key of the cluster's XMPP domain.
+    pub const DOMAIN_KEY: &str = "domain";
+
     /// The cluster's id, if it is known.
     #[must_use]
     pub fn id(&self) -> Option<&str> {

@@ -9,13 +9,11 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod as KubePod};
 
 use crate::api::{Access, ApiError, Object, Objects, SeenEvent};
-use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate, metadata};
+use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate, metadata, volumes};
 use crate::keyring::jitsi_chart::{Chart, Contents, Sources};
 use crate::keyring::{self, Cas, Data, Secrets};
 use crate::model::Record;
@@ -92,7 +90,7 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, Api
     observed.secrets.chart = chart(access, cluster, &observed.secrets).await?;
     let lists = [maps, secrets, services, sets, budgets, policies];
     for object in lists.into_iter().flatten() {
-        let kind = object.0["kind"].as_str().unwrap_or_default().to_owned();
+        let kind = object.kind().to_owned();
         observed
             .objects
             .insert((kind, object.name().to_owned()), object);
@@ -115,8 +113,7 @@ async fn chart(access: &Access, cluster: &Cluster, known: &Secrets) -> Result<Ch
         return Ok(Chart::default());
     };
     let set = access.find("StatefulSet", namespace, &name).await?;
-    let set = set.as_ref().map(|it| &it.0);
-    let Some(sources) = Sources::new(asked, set, &cluster.names.jitsi()) else {
+    let Some(sources) = Sources::new(asked, set.as_ref(), &cluster.names.jitsi()) else {
         return Ok(Chart::default());
     };
     let mut contents = Contents::new();
@@ -148,13 +145,13 @@ impl Observed {
     /// Objects whose trouble only events can explain: claims without a volume, and a StatefulSet
     /// with missing pods.
     fn unexplained(&self, cluster: &Cluster) -> Vec<(&'static str, String)> {
-        let bound = |claim: &&Object| claim.0["status"]["phase"] == "Bound";
+        let bound = |claim: &&Object| volumes::phase(claim) == Some("Bound");
         let claims = self.claims.iter().filter(|claim| !bound(claim));
         let claims = claims.map(|claim| ("PersistentVolumeClaim", claim.name().to_owned()));
         let wanted = self
             .stateful_set(cluster)
-            .and_then(|set| set.0["spec"]["replicas"].as_u64());
-        let lacking = wanted.is_some_and(|wanted| (self.pods.len() as u64) < wanted);
+            .and_then(|set| usize::try_from(set.replicas()?).ok());
+        let lacking = wanted.is_some_and(|wanted| self.pods.len() < wanted);
         let set = lacking.then(|| ("StatefulSet", cluster.names.cluster().to_owned()));
         claims.chain(set).collect()
     }
@@ -193,14 +190,18 @@ impl Observed {
         self.object("StatefulSet", cluster.names.cluster())
     }
 
+    /// The value of a key in the cluster's record.
+    #[must_use]
+    pub fn recorded(&self, cluster: &Cluster, key: &str) -> Option<&str> {
+        self.object("ConfigMap", &cluster.names.record())?.text(key)
+    }
+
     /// The operator's record of the cluster. `None` if the cluster is new, so that its record has
     /// to be created.
     #[must_use]
     pub fn record(&self, cluster: &Cluster) -> Option<Record> {
-        let map = self.object("ConfigMap", &cluster.names.record());
-        let data = map.map(|map| &map.0["data"]);
-        let id = data.and_then(|data| data["clusterId"].as_str());
-        match (id, data.and_then(|data| data["started"].as_str())) {
+        let id = self.recorded(cluster, Record::ID_KEY);
+        match (id, self.recorded(cluster, Record::STARTED_KEY)) {
             (Some(id), Some("true")) => Some(Record::Started(id.to_owned())),
             (Some(id), _) => Some(Record::New(id.to_owned())),
             (None, _) if self.stateful_set(cluster).is_some() || !self.claims.is_empty() => {
@@ -214,10 +215,10 @@ impl Observed {
     /// message that says what to do.
     #[must_use]
     pub fn misfit(&self, cluster: &Cluster) -> Option<String> {
-        let record = &self.object("ConfigMap", &cluster.names.record())?.0["data"];
-        let id = record["clusterId"].as_str()?;
-        let domain = record["domain"].as_str()?;
-        let started = record["started"] == "true";
+        let id = self.recorded(cluster, Record::ID_KEY)?;
+        let domain = self.recorded(cluster, Record::DOMAIN_KEY)?;
+        let started = self.recorded(cluster, Record::STARTED_KEY) == Some("true");
+
         let names = &cluster.names;
         let wanted = &cluster.spec.domain;
         (started && domain != wanted).then(|| {
@@ -236,14 +237,13 @@ impl Observed {
     /// The template of the members' claims in the StatefulSet, if that exists.
     #[must_use]
     pub fn claim_template(&self, cluster: &Cluster) -> Option<ClaimTemplate> {
-        let set = self.stateful_set(cluster)?;
-        let claim = &set.0["spec"]["volumeClaimTemplates"][0];
-        let template = &claim["spec"];
-        let size = template["resources"]["requests"]["storage"].as_str()?;
+        let set = self.stateful_set(cluster)?.stateful_set_spec()?;
+        let claim = set.volume_claim_templates.as_ref()?.first()?;
+        let spec = claim.spec.as_ref()?;
         Some(ClaimTemplate {
-            size: size.to_owned(),
-            class: template["storageClassName"].as_str().map(str::to_owned),
-            metadata: metadata::added(&claim["metadata"]),
+            size: volumes::requested_size(spec)?.to_owned(),
+            class: spec.storage_class_name.clone(),
+            metadata: metadata::added(&claim.metadata),
         })
     }
 
@@ -251,7 +251,7 @@ impl Observed {
     #[must_use]
     pub fn cas(&self, cluster: &Cluster) -> Cas {
         let map = self.object("ConfigMap", &cluster.names.config());
-        let kept = |key: &str| map.and_then(|map| map.0["data"][key].as_str());
+        let kept = |key: &str| map.and_then(|map| map.text(key));
         let kept = [kept(BRIDGES_CA), kept(CLIENTS_CA)];
         keyring::cas(cluster, &self.secrets, kept)
     }
@@ -270,21 +270,20 @@ impl Observed {
 
 /// Whether a Secret has the annotation [`REVOKE`]. A misspelt value must not leave a leak open.
 pub(crate) fn is_revoked(secret: &Object) -> bool {
-    let value = secret.0["metadata"]["annotations"][REVOKE].as_str();
+    let value = secret.annotation(REVOKE);
     value.is_some_and(|it| !it.eq_ignore_ascii_case("false"))
 }
 
 /// The keys of a Secret, decoded.
 pub(crate) fn content(secret: &Object) -> Data {
-    let data = secret.0["data"].as_object().into_iter().flatten();
-    let decode = |value: &serde_json::Value| STANDARD.decode(value.as_str()?).ok();
-    data.filter_map(|(key, value)| Some((key.clone(), decode(value)?)))
+    let data = secret.secret_data().into_iter().flatten();
+    data.map(|(key, value)| (key.clone(), value.0.clone()))
         .collect()
 }
 
 fn texts(map: &Object) -> Data {
-    let data = map.0["data"].as_object().into_iter().flatten();
-    data.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.as_bytes().to_vec())))
+    let data = map.config_map_data().into_iter().flatten();
+    data.map(|(key, value)| (key.clone(), value.as_bytes().to_vec()))
         .collect()
 }
 

@@ -294,7 +294,7 @@ impl Reconciler {
         }
         done.note(self.withdraw_host_names(ctx).await)?;
         let mut built = self.build(ctx, &plan, secrets);
-        volumes::complete_stateful_set(ctx, &mut built.objects);
+        volumes::note_claim_template(ctx, &mut built.objects);
         self.reconcile_retention(ctx, done).await?;
         self.apply_templates(ctx, done).await?;
         done.applied = match built.complete {

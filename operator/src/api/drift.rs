@@ -1,9 +1,11 @@
 //! Detects drift: whether an object differs from what the operator applied. An unchanged object
 //! must cause no write, and drift must be undone.
 
+use kube::api::ObjectMeta;
 use ring::digest::{SHA256, digest};
 use serde_json::Value;
 
+use super::Object;
 use crate::model::quantity;
 
 /// Fields of a pod that the API server leaves out if they are `false`. In any other field, `false`
@@ -31,8 +33,8 @@ pub fn hash(wanted: &Value) -> String {
 }
 
 /// Whether `found` was applied with exactly this content, and none of its fields has changed since.
-pub(super) fn is_applied(wanted: &Value, found: &Value, annotation: &str, hash: &str) -> bool {
-    found["metadata"]["annotations"][annotation] == hash && covers(wanted, found)
+pub(super) fn is_applied(wanted: &Value, found: &Object, annotation: &str, hash: &str) -> bool {
+    found.annotation(annotation) == Some(hash) && covers(wanted, &found.to_json())
 }
 
 /// Whether `found` contains everything in `wanted`. Fields that defaults or other managers have
@@ -146,13 +148,12 @@ impl Path {
     /// The field manager, other than `but`, that set this field last, according to the object's
     /// `managedFields`.
     #[must_use]
-    pub fn manager<'a>(&self, object: &'a Value, but: &str) -> Option<&'a str> {
-        let entries = object["metadata"]["managedFields"].as_array()?.iter();
-        let others = entries.filter(|entry| entry["manager"] != but);
-        let owners = others.filter(|entry| self.is_in(&entry["fieldsV1"]));
-        // Times have one format, in which the order of the text is that of the times.
-        let last = owners.max_by_key(|entry| entry["time"].as_str().unwrap_or_default());
-        last?["manager"].as_str()
+    pub fn manager<'a>(&self, metadata: &'a ObjectMeta, but: &str) -> Option<&'a str> {
+        let entries = metadata.managed_fields.iter().flatten();
+        let others = entries.filter(|entry| entry.manager.as_deref() != Some(but));
+        let owners = others.filter(|entry| entry.fields_v1.iter().any(|it| self.is_in(&it.0)));
+        let last = owners.max_by_key(|entry| entry.time.as_ref().map(|it| it.0));
+        last?.manager.as_deref()
     }
 
     fn is_in(&self, mut fields: &Value) -> bool {
@@ -289,12 +290,18 @@ mod tests {
             ] },
             "spec": { "grace": 60, "env": [{ "name": "A", "value": "2" }], "args": ["b"] },
         });
+        let mut metadata = found["metadata"].clone();
+        for entry in metadata["managedFields"].as_array_mut().expect("a list") {
+            let second = entry["time"].as_str().expect("a digit");
+            entry["time"] = format!("2026-03-01T12:00:0{second}Z").into();
+        }
+        let metadata: ObjectMeta = serde_json::from_value(metadata).expect("metadata");
         let by = |field: &str| {
             let one = json!({ "spec": { field: wanted["spec"][field] } });
             let path = difference(&one, &found).expect("it differs");
             (
                 path.to_string(),
-                path.manager(&found, "me").map(str::to_owned),
+                path.manager(&metadata, "me").map(str::to_owned),
             )
         };
         let expected = |path: &str, manager: &str| (path.to_owned(), Some(manager.to_owned()));
@@ -302,7 +309,7 @@ mod tests {
         assert_eq!(by("env"), expected("spec.env[A].value", "editor"));
         assert_eq!(by("args"), expected("spec.args[0]", "policy"));
         let path = difference(&json!({ "kind": "A" }), &found).expect("it differs");
-        assert_eq!(path.manager(&found, "me"), None);
+        assert_eq!(path.manager(&metadata, "me"), None);
     }
 
     #[test]
@@ -313,6 +320,7 @@ mod tests {
         );
         let mut found = old.clone();
         found["metadata"]["annotations"]["h"] = hash(&old).into();
+        let found = Object::from_json(found);
         assert!(is_applied(&old, &found, "h", &hash(&old)));
         assert!(!is_applied(&new, &found, "h", &hash(&new)));
     }

@@ -5,7 +5,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::history::{End, end, is, said, time, words};
+use super::history::{End, end, is, said, words};
 use super::objects::{BACKUP, VERIFY};
 use super::schedule::Schedule;
 use super::stuck::{obstacle, stable};
@@ -124,9 +124,13 @@ impl<'a> Runs<'a> {
         ended.sort_by(|(_, a), (_, b)| a.at.cmp(&b.at));
 
         let cron_job = found.cron_job(task.component);
-        let scheduled = cron_job.and_then(|it| it.0["status"]["lastSuccessfulTime"].as_str());
-        let seen = ended.iter().rfind(|it| it.1.succeeded).map(|it| &*it.1.at);
-        let success = scheduled.max(seen).map(str::to_owned).max(before);
+        let scheduled = cron_job.and_then(|it| it.cron_job_status()?.last_successful_time.as_ref());
+        let scheduled = scheduled.map(|it| it.0.to_string());
+        let seen = ended
+            .iter()
+            .rfind(|it| it.1.succeeded)
+            .map(|it| it.1.at.clone());
+        let success = scheduled.max(seen).max(before);
 
         // A failure no longer counts after a success, even if the Job of that was deleted.
         let last = ended
@@ -146,7 +150,7 @@ impl<'a> Runs<'a> {
         let cron_job = self.cron_job?;
         let since = match &self.success {
             Some(success) => success.parse().ok()?,
-            None => time(&cron_job.0["metadata"]["creationTimestamp"])?,
+            None => cron_job.created()?,
         };
         Schedule::of(cron_job)?.deadline(since)
     }
@@ -234,7 +238,7 @@ impl<'a> Runs<'a> {
                 "Job {0} has not finished: see `kubectl describe job {0}`",
                 job.name()
             ),
-            None if cron_job.0["spec"]["suspend"] == true => {
+            None if cron_job.cron_job_spec().and_then(|it| it.suspend) == Some(true) => {
                 format!("CronJob {name} is suspended: remove its field spec.suspend")
             }
             None => format!("no Job is running: see `kubectl describe cronjob {name}`"),

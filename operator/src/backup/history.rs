@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use k8s_openapi::api::batch::v1::JobCondition;
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, Pod};
-use serde_json::Value;
 
 use super::pod::CONTAINER;
 use crate::api::Object;
@@ -29,25 +29,25 @@ pub(super) struct End {
 
 /// Whether a Job is for this.
 pub(super) fn is(job: &Object, component: &str) -> bool {
-    job.0["metadata"]["labels"]["app.kubernetes.io/component"] == component
+    job.label("app.kubernetes.io/component") == Some(component)
 }
 
-/// The time in a field of an object.
-pub(super) fn time(field: &Value) -> Option<Timestamp> {
-    field.as_str()?.parse().ok()
+/// When a Job was started.
+pub(super) fn start_time(job: &Object) -> Option<Timestamp> {
+    Some(job.job_status()?.start_time.as_ref()?.0)
 }
 
 /// A condition of a Job, if it is true.
-pub(super) fn condition<'a>(job: &'a Object, kind: &str) -> Option<&'a Value> {
-    let conditions = job.0["status"]["conditions"].as_array()?;
+pub(super) fn condition<'a>(job: &'a Object, kind: &str) -> Option<&'a JobCondition> {
+    let conditions = job.job_status()?.conditions.as_ref()?;
     conditions
         .iter()
-        .find(|it| it["type"] == kind && it["status"] == "True")
+        .find(|it| it.type_ == kind && it.status == "True")
 }
 
 /// How the work of a Job ended, if it did.
 pub(super) fn end(job: &Object) -> Option<End> {
-    if let Some(at) = job.0["metadata"]["annotations"][SUCCEEDED].as_str() {
+    if let Some(at) = job.annotation(SUCCEEDED) {
         return Some(End {
             at: at.to_owned(),
             succeeded: true,
@@ -59,9 +59,9 @@ pub(super) fn end(job: &Object) -> Option<End> {
         (Some(complete), _) => (complete, true),
         (None, failed) => (failed?, false),
     };
-    let at = condition["lastTransitionTime"].as_str();
+    let at = condition.last_transition_time.as_ref();
     Some(End {
-        at: at.unwrap_or_default().to_owned(),
+        at: at.map(|it| it.0.to_string()).unwrap_or_default(),
         succeeded,
     })
 }
@@ -69,13 +69,13 @@ pub(super) fn end(job: &Object) -> Option<End> {
 /// Why a Job failed, or does not get on: the last words of its newest pod, or the trouble of that
 /// pod, or what Kubernetes says.
 pub(super) fn words(job: &Object, pods: &[Pod], now: Timestamp) -> String {
-    if let Some(cause) = job.0["metadata"]["annotations"][NOT_STARTED].as_str() {
+    if let Some(cause) = job.annotation(NOT_STARTED) {
         return cause.to_owned();
     }
     let kubernetes = || {
-        let conditions = job.0["status"]["conditions"].as_array()?;
-        let failed = conditions.iter().find(|one| one["type"] == "Failed")?;
-        Some(failed["message"].as_str()?.to_owned())
+        let conditions = job.job_status()?.conditions.as_ref()?;
+        let failed = conditions.iter().find(|one| one.type_ == "Failed")?;
+        failed.message.clone()
     };
     said(job, pods)
         .or_else(|| trouble(job, pods, now))
@@ -92,7 +92,7 @@ pub(super) fn trouble(job: &Object, pods: &[Pod], now: Timestamp) -> Option<Stri
 /// The termination message of the newest pod of a Job, in one line: the error of its command, or
 /// its report about the backup.
 pub(super) fn said(job: &Object, pods: &[Pod]) -> Option<String> {
-    if let Some(result) = job.0["metadata"]["annotations"][RESULT].as_str() {
+    if let Some(result) = job.annotation(RESULT) {
         return Some(result.to_owned());
     }
     let ended = exit(newest(job, pods)?)?;

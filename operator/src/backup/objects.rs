@@ -8,13 +8,15 @@
 //! options.
 
 use anyhow::bail;
-use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, JobSpec, JobTemplateSpec};
-use serde_json::{Value, from_value, json};
+use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec};
+use kube::api::ObjectMeta;
+use serde_json::from_value;
 use xmpp_backup::age::Recipient;
 
 use super::pod::Pod;
 use super::template::add_metadata;
-use crate::api::hash;
+use crate::api::{Object, hash};
+use crate::build::parts::{self, string_map};
 use crate::crd::{BackupSpec, Named, PostgresqlSpec, RestoreSpec};
 use crate::model::cluster::Cluster;
 use crate::model::names::NOT_PRUNED;
@@ -43,7 +45,7 @@ const DATABASE_CA_DIR: &str = "/etc/xmpp/database-ca";
 ///
 /// # Errors
 /// A recipient or `spec.jobTemplate` is refused. The message names the field.
-pub fn schedule(cluster: &Cluster, backup: &BackupSpec) -> anyhow::Result<Value> {
+pub fn schedule(cluster: &Cluster, backup: &BackupSpec) -> anyhow::Result<Object> {
     for (index, recipient) in backup.recipients.iter().enumerate() {
         if let Err(fault) = recipient.parse::<Recipient>() {
             bail!("spec.backup.recipients[{index}] {fault}");
@@ -90,7 +92,7 @@ pub fn verification(
     backup: &BackupSpec,
     schedule: &str,
     id: &str,
-) -> anyhow::Result<Value> {
+) -> anyhow::Result<Object> {
     let mut pod = Pod::new(cluster);
     pod.words(["backup", "verify"]);
     pod.variable("XMPP_BACKUP_VERIFY_NEWEST", "true");
@@ -114,10 +116,14 @@ fn cron_job(
     component: &str,
     schedule: &str,
     pod: Pod<'_>,
-) -> anyhow::Result<Value> {
+) -> anyhow::Result<Object> {
     let labels = cluster.names.backup_labels(component);
     let template = pod.template(component)?;
-    let mut of_job = json!({ "labels": labels, "annotations": { REVISION: hash(&template) } });
+    let mut of_job = ObjectMeta {
+        labels: Some(labels),
+        annotations: Some(string_map(&[(REVISION, &hash(&template))])),
+        ..Default::default()
+    };
     add_metadata(&cluster.spec, &mut of_job)?;
 
     let zone = cluster
@@ -134,7 +140,7 @@ fn cron_job(
         // Nobody would answer, and nothing changes.
         suspend: cluster.spec.hibernated.then_some(true),
         job_template: JobTemplateSpec {
-            metadata: from_value(of_job)?,
+            metadata: Some(of_job),
             spec: Some(JobSpec {
                 backoff_limit: Some(RETRIES),
                 template: from_value(template)?,
@@ -145,16 +151,16 @@ fn cron_job(
     };
 
     let cron_job = CronJob {
-        metadata: from_value(metadata(cluster, name, component)?)?,
+        metadata: metadata(cluster, name, component)?,
         spec: Some(spec),
         status: None,
     };
-    Ok(json!(cron_job))
+    Ok(Object::new(&cron_job))
 }
 
-fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<Value> {
+fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<ObjectMeta> {
     let mut metadata = cluster.owned_meta(name);
-    metadata["labels"] = json!(cluster.names.backup_labels(component));
+    metadata.labels = Some(cluster.names.backup_labels(component));
     add_metadata(&cluster.spec, &mut metadata)?;
     Ok(metadata)
 }
@@ -164,7 +170,7 @@ fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<Va
 ///
 /// # Errors
 /// `spec.jobTemplate` is refused.
-pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Result<Value> {
+pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Result<Object> {
     let names = &cluster.names;
     let mut pod = Pod::asking(cluster, &names.host(&names.pod(0)));
     pod.words(["restore"]);
@@ -188,44 +194,35 @@ pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Re
     }
     let template = pod.template(RESTORE)?;
     let name = format!("{}-{}", names.restore(), &hash(&template)[..8]);
-    let meta = metadata(cluster, &name, RESTORE)?;
-    Ok(json!({
-        "apiVersion": "batch/v1",
-        "kind": "Job",
-        "metadata": meta,
-        "spec": {
-            "backoffLimit": RETRIES,
-            "ttlSecondsAfterFinished": FORGET_SECONDS,
-            "template": template,
-        },
-    }))
+    let mut job = Object::new(&Job {
+        metadata: metadata(cluster, &name, RESTORE)?,
+        spec: Some(JobSpec {
+            backoff_limit: Some(RETRIES),
+            ttl_seconds_after_finished: Some(FORGET_SECONDS),
+            ..Default::default()
+        }),
+        status: None,
+    });
+    job.set_raw_pod_template(template);
+    Ok(job)
 }
 
 /// *Pure.* The claim of a new volume for backups, if the spec asks for one. It has no owner, so it
 /// outlives the cluster.
 #[must_use]
-pub fn claim(cluster: &Cluster) -> Option<Value> {
+pub fn claim(cluster: &Cluster) -> Option<Object> {
     let volume = cluster.spec.backup.as_ref()?.volume.as_ref()?;
     let size = volume.size.as_deref()?;
-    let (key, value) = NOT_PRUNED;
-    let mut claim = json!({
-        "apiVersion": "v1",
-        "kind": "PersistentVolumeClaim",
-        "metadata": {
-            "name": cluster.names.backups_claim(),
-            "namespace": cluster.names.namespace,
-            "labels": cluster.names.backup_labels(BACKUP),
-            "annotations": { key: value },
-        },
-        "spec": {
-            "accessModes": ["ReadWriteOnce"],
-            "resources": { "requests": { "storage": size } },
-        },
-    });
-    if let Some(class) = &volume.storage_class_name {
-        claim["spec"]["storageClassName"] = class.as_str().into();
-    }
-    Some(claim)
+    let class = volume.storage_class_name.clone();
+
+    let metadata = ObjectMeta {
+        name: Some(cluster.names.backups_claim()),
+        namespace: Some(cluster.names.namespace.clone()),
+        labels: Some(cluster.names.backup_labels(BACKUP)),
+        annotations: Some(string_map(&[NOT_PRUNED])),
+        ..Default::default()
+    };
+    Some(Object::new(&parts::claim(metadata, size, class)))
 }
 
 /// Name of the claim for backups, and that it is written to.

@@ -1,10 +1,18 @@
 //! Builds the pod of a Job. Pure.
 
-use serde_json::{Value, json};
+use k8s_openapi::api::core::v1::{
+    Container, EmptyDirVolumeSource, EnvVar, EnvVarSource, KeyToPath,
+    PersistentVolumeClaimVolumeSource, PodSpec, SecretKeySelector, Volume, VolumeMount,
+};
+use kube::api::ObjectMeta;
+use serde_json::Value;
 
 use super::template;
-use crate::build::{container_security, pod_security};
-use crate::crd::{Named, PullPolicy, S3Spec};
+use crate::build::parts::{
+    config_map_volume, env, env_from_field, mount, read_only_mount, secret_volume, strings,
+};
+use crate::build::{container_security, pod_security, pull_policy};
+use crate::crd::{Named, S3Spec};
 use crate::model::cluster::Cluster;
 use crate::model::names::ADMIN_PORT;
 
@@ -21,9 +29,9 @@ const BACKUPS_DIR: &str = "/backups";
 pub(super) struct Pod<'a> {
     cluster: &'a Cluster,
     arguments: Vec<String>,
-    env: Vec<Value>,
-    volumes: Vec<Value>,
-    mounts: Vec<Value>,
+    env: Vec<EnvVar>,
+    volumes: Vec<Volume>,
+    mounts: Vec<VolumeMount>,
 }
 
 impl<'a> Pod<'a> {
@@ -34,13 +42,17 @@ impl<'a> Pod<'a> {
             env: vec![
                 // A backup passes through it on its way to a bucket, and the state of a chain at a
                 // restore.
-                json!({ "name": "TMPDIR", "value": "/tmp" }),
+                env("TMPDIR", "/tmp"),
                 // The conditions show which backup the command wrote or read, and its warnings.
-                json!({ "name": "XMPP_BACKUP_REPORT", "value": "/dev/termination-log" }),
-                json!({ "name": "XMPP_BACKUP_PROGRESS", "value": "true" }),
+                env("XMPP_BACKUP_REPORT", "/dev/termination-log"),
+                env("XMPP_BACKUP_PROGRESS", "true"),
             ],
-            volumes: vec![json!({ "name": "tmp", "emptyDir": {} })],
-            mounts: vec![json!({ "name": "tmp", "mountPath": "/tmp" })],
+            volumes: vec![Volume {
+                name: "tmp".to_owned(),
+                empty_dir: Some(EmptyDirVolumeSource::default()),
+                ..Default::default()
+            }],
+            mounts: vec![mount("tmp", "/tmp")],
         }
     }
 
@@ -51,16 +63,11 @@ impl<'a> Pod<'a> {
         // A copy of the Job in another namespace must not reach this cluster.
         let namespace = format!(".{}.svc.", cluster.names.namespace);
         let member = host.replacen(&namespace, ".$(POD_NAMESPACE).svc.", 1);
-        pod.env.push(json!({
-            "name": "POD_NAMESPACE",
-            "valueFrom": { "fieldRef": { "apiVersion": "v1", "fieldPath": "metadata.namespace" } },
-        }));
+        let variable = env_from_field("POD_NAMESPACE", "metadata.namespace", Some("v1"));
+        pod.env.push(variable);
 
-        let certificate = json!({ "secret": {
-            "secretName": cluster.names.backup_certificate(),
-            "defaultMode": 0o440,
-        } });
-        pod.mount("certificate", certificate, CERTIFICATE_DIR);
+        let secret = cluster.names.backup_certificate();
+        pod.mount(secret_volume("certificate", &secret, None), CERTIFICATE_DIR);
         pod.words(["--admin", &format!("{member}:{ADMIN_PORT}")]);
         for (option, file) in [
             ("--certificate", "tls.crt"),
@@ -77,37 +84,34 @@ impl<'a> Pod<'a> {
     }
 
     pub(super) fn variable(&mut self, name: &str, value: &str) {
-        self.env.push(json!({ "name": name, "value": value }));
+        self.env.push(env(name, value));
     }
 
     /// Mounts a volume that is only read.
-    fn mount(&mut self, name: &str, mut volume: Value, path: &str) {
-        volume["name"] = name.into();
+    fn mount(&mut self, volume: Volume, path: &str) {
+        self.mounts.push(read_only_mount(&volume.name, path));
         self.volumes.push(volume);
-        self.mounts
-            .push(json!({ "name": name, "mountPath": path, "readOnly": true }));
     }
 
-    /// Mounts one key of a Secret or ConfigMap as the file `path`.
+    /// Mounts one key of a Secret or ConfigMap as a file in `dir`, and returns its path.
     pub(super) fn file(&mut self, volume: &str, named: Named<'_>, dir: &str) -> String {
-        let items = json!([{ "key": named.key, "path": "file" }]);
-        let source = match named.kind {
-            "Secret" => json!({ "secret": {
-                "secretName": named.name, "items": items, "defaultMode": 0o440,
-            } }),
-            _ => json!({ "configMap": { "name": named.name, "items": items } }),
+        let items = Some(vec![KeyToPath {
+            key: named.key.to_owned(),
+            path: "file".to_owned(),
+            mode: None,
+        }]);
+        let volume = match named.kind {
+            "Secret" => secret_volume(volume, named.name, items),
+            _ => config_map_volume(volume, named.name, items),
         };
-        self.mount(volume, source, dir);
+        self.mount(volume, dir);
         format!("{dir}/file")
     }
 
     /// Puts the CA that bridges and clients trust into the backup.
     pub(super) fn authority(&mut self) {
-        let secret = json!({ "secret": {
-            "secretName": self.cluster.names.public_ca(),
-            "defaultMode": 0o440,
-        } });
-        self.mount("public-ca", secret, AUTHORITY_DIR);
+        let secret = self.cluster.names.public_ca();
+        self.mount(secret_volume("public-ca", &secret, None), AUTHORITY_DIR);
         for (name, file) in [
             ("XMPP_BACKUP_CA_CERTIFICATE", "ca.crt"),
             ("XMPP_BACKUP_CA_KEY", "ca.key"),
@@ -133,13 +137,18 @@ impl<'a> Pod<'a> {
         let folder = match (s3, claim) {
             (Some(s3), _) => self.store(s3),
             (None, Some((claim, read_only))) => {
-                self.volumes.push(json!({
-                    "name": "backups",
-                    "persistentVolumeClaim": { "claimName": claim, "readOnly": read_only },
-                }));
-                self.mounts.push(json!({
-                    "name": "backups", "mountPath": BACKUPS_DIR, "readOnly": read_only,
-                }));
+                self.volumes.push(Volume {
+                    name: "backups".to_owned(),
+                    persistent_volume_claim: Some(PersistentVolumeClaimVolumeSource {
+                        claim_name: claim,
+                        read_only: Some(read_only),
+                    }),
+                    ..Default::default()
+                });
+                self.mounts.push(VolumeMount {
+                    read_only: Some(read_only),
+                    ..mount("backups", BACKUPS_DIR)
+                });
                 BACKUPS_DIR.to_owned()
             }
             // The API server refuses a spec with neither.
@@ -153,10 +162,17 @@ impl<'a> Pod<'a> {
 
     /// The options and variables for a bucket. Returns the place in it.
     fn store(&mut self, s3: &S3Spec) -> String {
-        let secret = |key: &str, optional: bool| {
-            json!({ "name": key, "valueFrom": { "secretKeyRef": {
-                "name": s3.credentials_ref.name, "key": key, "optional": optional,
-            } } })
+        let secret = |key: &str, optional: bool| EnvVar {
+            name: key.to_owned(),
+            value: None,
+            value_from: Some(EnvVarSource {
+                secret_key_ref: Some(SecretKeySelector {
+                    name: s3.credentials_ref.name.clone(),
+                    key: key.to_owned(),
+                    optional: Some(optional),
+                }),
+                ..Default::default()
+            }),
         };
         if !s3.credentials_ref.is_absent() {
             let needed = S3Spec::CREDENTIALS.map(|key| secret(key, false));
@@ -169,7 +185,7 @@ impl<'a> Pod<'a> {
         }
         for (name, value) in &s3.env {
             // The API server refuses a name that occurs twice.
-            self.env.retain(|known| known["name"] != **name);
+            self.env.retain(|known| known.name != *name);
             self.variable(name, value);
         }
         if let Some(endpoint) = &s3.endpoint {
@@ -187,30 +203,34 @@ impl<'a> Pod<'a> {
     /// Fails if `spec.jobTemplate` is refused.
     pub(super) fn template(self, component: &str) -> anyhow::Result<Value> {
         let cluster = self.cluster;
-        let pull = cluster.spec.image_pull_policy;
-        let template = json!({
-            "metadata": { "labels": cluster.names.backup_labels(component) },
-            "spec": {
-                "restartPolicy": "Never",
-                "automountServiceAccountToken": false,
-                "enableServiceLinks": false,
-                "securityContext": pod_security(cluster),
-                "containers": [{
-                    "name": CONTAINER,
-                    "image": cluster.image(),
-                    "imagePullPolicy": pull.unwrap_or(PullPolicy::IfNotPresent),
-                    "command": ["/bin/xmpp"],
-                    "args": self.arguments,
-                    "env": self.env,
-                    // What the command says when it fails is shown in the status.
-                    "terminationMessagePolicy": "FallbackToLogsOnError",
-                    "resources": template::resources(&cluster.spec),
-                    "securityContext": container_security(),
-                    "volumeMounts": self.mounts,
-                }],
-                "volumes": self.volumes,
-            },
-        });
-        template::customized(&cluster.spec, template)
+        let container = Container {
+            name: CONTAINER.to_owned(),
+            image: Some(cluster.image().to_owned()),
+            image_pull_policy: Some(pull_policy(cluster).to_owned()),
+            command: Some(strings(&["/bin/xmpp"])),
+            args: Some(self.arguments),
+            env: Some(self.env),
+            // The status shows the last output of a command that has failed.
+            termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
+            resources: Some(template::resources(&cluster.spec)),
+            security_context: Some(container_security()),
+            volume_mounts: Some(self.mounts),
+            ..Default::default()
+        };
+
+        let metadata = ObjectMeta {
+            labels: Some(cluster.names.backup_labels(component)),
+            ..Default::default()
+        };
+        let spec = PodSpec {
+            restart_policy: Some("Never".to_owned()),
+            automount_service_account_token: Some(false),
+            enable_service_links: Some(false),
+            security_context: Some(pod_security(cluster)),
+            containers: vec![container],
+            volumes: Some(self.volumes),
+            ..Default::default()
+        };
+        template::customized(&cluster.spec, metadata, &spec)
     }
 }

@@ -11,6 +11,7 @@ use super::history::{end, is, said, words};
 use super::objects::{self, RESTORE};
 use super::stuck::obstacle;
 use super::{BackupJobs, missing};
+use crate::api::Object;
 use crate::crd::PostgresqlSpec;
 use crate::keyring::Secrets;
 use crate::model::Verdict;
@@ -51,7 +52,7 @@ pub fn progress(
         Err(error) => return Some(Restoring::Failed(format!("{error:#}"))),
     };
     let mut jobs = found.jobs.iter();
-    let Some(job) = jobs.find(|job| wanted["metadata"]["name"] == job.name()) else {
+    let Some(job) = jobs.find(|job| wanted.name() == job.name()) else {
         return Some(Restoring::Due);
     };
     let name = job.name();
@@ -65,7 +66,10 @@ pub fn progress(
 
     Some(match end(job) {
         None => {
-            let failed = job.0["status"]["failed"].as_u64().unwrap_or_default();
+            let failed = job
+                .job_status()
+                .and_then(|it| it.failed)
+                .unwrap_or_default();
             let last = match failed {
                 0 => String::new(),
                 _ => format!(
@@ -91,11 +95,7 @@ pub fn progress(
 
 /// *Pure.* Jobs that restore something else than what the spec names now, or that are no longer
 /// needed.
-pub fn outdated<'a>(
-    cluster: &Cluster,
-    found: &'a BackupJobs,
-    record: &Record,
-) -> Vec<&'a crate::api::Object> {
+pub fn outdated<'a>(cluster: &Cluster, found: &'a BackupJobs, record: &Record) -> Vec<&'a Object> {
     let restore = cluster.spec.restore_from.as_ref();
     let wanted = restore.zip(record.id());
     let wanted = wanted.map(|(restore, id)| objects::restore(cluster, restore, id));
@@ -103,9 +103,9 @@ pub fn outdated<'a>(
     let Ok(wanted) = wanted.transpose() else {
         return Vec::new();
     };
-    let wanted = wanted.as_ref().map(|job| &job["metadata"]["name"]);
+    let wanted = wanted.as_ref().map(Object::name);
     let jobs = found.jobs.iter().filter(|job| is(job, RESTORE));
-    jobs.filter(|job| wanted.is_none_or(|wanted| *wanted != *job.name()))
+    jobs.filter(|job| wanted.is_none_or(|wanted| wanted != job.name()))
         .collect()
 }
 
@@ -113,7 +113,7 @@ pub fn outdated<'a>(
 /// from then on, this is taken from the message that the condition `Restored` had `before`.
 #[must_use]
 pub fn report(found: &BackupJobs, before: Option<&str>) -> Option<String> {
-    let succeeded = |job: &&crate::api::Object| end(job).is_some_and(|end| end.succeeded);
+    let succeeded = |job: &&Object| end(job).is_some_and(|end| end.succeeded);
     let mut jobs = found.jobs.iter().filter(|job| is(job, RESTORE));
     let fresh = jobs.find(succeeded).and_then(|job| said(job, &found.pods));
     fresh.or_else(|| {

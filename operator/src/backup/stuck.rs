@@ -9,12 +9,13 @@ use serde_json::{Value, json};
 
 use super::BackupJobs;
 use super::history::{
-    LONGEST, NOT_STARTED, RESULT, SUCCEEDED, condition, end, exit, newest, said, time, trouble,
-    words,
+    LONGEST, NOT_STARTED, RESULT, SUCCEEDED, condition, end, exit, newest, said, start_time,
+    trouble, words,
 };
 use super::objects::REVISION;
 use super::schedule::Schedule;
 use crate::api::Object;
+use crate::build::parts::{StringMap, string_map};
 use crate::model::cluster::Cluster;
 
 /// How long a Job may be without a running pod.
@@ -52,14 +53,14 @@ pub fn remedy(
     let is_finished = ["Complete", "Failed"]
         .iter()
         .any(|it| condition(job, it).is_some());
-    if is_finished || job.0["spec"]["suspend"] == true {
+    if is_finished || job.job_spec().and_then(|it| it.suspend) == Some(true) {
         return None;
     }
     if let Some(failing) = condition(job, "FailureTarget") {
-        let since = time(&failing["lastTransitionTime"])?;
+        let since = failing.last_transition_time.as_ref()?.0;
         return (now.duration_since(since) >= USUAL_DELAY).then_some(Remedy::Delete);
     }
-    if job.0["spec"]["activeDeadlineSeconds"] == 1 {
+    if job.job_spec().and_then(|it| it.active_deadline_seconds) == Some(1) {
         return None;
     }
 
@@ -74,7 +75,7 @@ pub fn remedy(
 
 /// Since when an unfinished Job has been without a running pod.
 pub(super) fn waiting_since(job: &Object, pods: &[Pod]) -> Option<Timestamp> {
-    let started = time(&job.0["status"]["startTime"]).filter(|_| end(job).is_none())?;
+    let started = start_time(job).filter(|_| end(job).is_none())?;
     let Some(pod) = newest(job, pods) else {
         return Some(started);
     };
@@ -127,12 +128,12 @@ pub(super) fn stable(note: &str) -> String {
 }
 
 /// The annotations for a Job whose pod does not start.
-fn unstarted(job: &Object, found: &BackupJobs, now: Timestamp) -> Option<Value> {
+fn unstarted(job: &Object, found: &BackupJobs, now: Timestamp) -> Option<StringMap> {
     let waited = now.duration_since(waiting_since(job, &found.pods)?);
     let cause = obstacle(job, found, now).map(|it| it.cause);
-    let had_pod = ["active", "failed"]
-        .iter()
-        .any(|it| job.0["status"][it].is_number());
+    let had_pod = job
+        .job_status()
+        .is_some_and(|it| it.active.is_some() || it.failed.is_some());
     let has_exited = newest(job, &found.pods).is_some_and(|it| exit(it).is_some());
     if cause.is_none() && had_pod && !has_exited && pending(job, &found.pods).is_none() {
         // A pod may have run until a moment ago.
@@ -140,10 +141,9 @@ fn unstarted(job: &Object, found: &BackupJobs, now: Timestamp) -> Option<Value> 
     }
 
     // The template of a Job is immutable, so a correction reaches only the next one.
-    let revision = |it: &Value| it["metadata"]["annotations"][REVISION].clone();
     let is_outdated = found
         .cron_job_of(job)
-        .is_some_and(|it| revision(&it.0["spec"]["jobTemplate"]) != revision(&job.0));
+        .is_some_and(|it| next_revision(it) != job.annotation(REVISION));
     let limit = if waited >= START_TIMEOUT {
         "within an hour"
     } else if waited >= USUAL_DELAY && blocks_next(job, found, now) {
@@ -155,47 +155,63 @@ fn unstarted(job: &Object, found: &BackupJobs, now: Timestamp) -> Option<Value> 
     };
 
     let cause = cause.unwrap_or_else(|| format!("`kubectl describe job {}` shows why", job.name()));
-    Some(json!({ NOT_STARTED: format!("its pod did not start {limit}: {cause}") }))
+    let message = format!("its pod did not start {limit}: {cause}");
+    Some(string_map(&[(NOT_STARTED, &message)]))
 }
 
 /// The annotations for a Job whose command has ended, while another container keeps its pod
 /// running.
-fn outlived(job: &Object, pods: &[Pod], now: Timestamp) -> Option<Value> {
+fn outlived(job: &Object, pods: &[Pod], now: Timestamp) -> Option<StringMap> {
     let pod = newest(job, pods).filter(|it| phase(it) == Some("Running"))?;
     let ended = exit_time(pod).filter(|it| now.duration_since(*it) >= SIDECAR_DELAY)?;
 
     let warning = "warning: the Job was stopped, because a sidecar kept running: turn its \
                    injection off in spec.jobTemplate.metadata, or use native sidecars";
     if exit(pod)?.exit_code != 0 {
-        return Some(json!({ RESULT: format!("{}; {warning}", words(job, pods, now)) }));
+        let result = format!("{}; {warning}", words(job, pods, now));
+        return Some(string_map(&[(RESULT, &result)]));
     }
 
     let result =
         said(job, pods).map_or_else(|| warning.to_owned(), |it| format!("{it}; {warning}"));
-    Some(json!({ RESULT: result, SUCCEEDED: ended.to_string() }))
+    Some(string_map(&[
+        (RESULT, &result),
+        (SUCCEEDED, &ended.to_string()),
+    ]))
 }
 
 /// The annotations for a Job that has run for too long, whatever the cause.
-fn timed_out(cluster: &Cluster, job: &Object, found: &BackupJobs, now: Timestamp) -> Option<Value> {
+fn timed_out(
+    cluster: &Cluster,
+    job: &Object,
+    found: &BackupJobs,
+    now: Timestamp,
+) -> Option<StringMap> {
     let minutes = cluster
         .spec
         .backup
         .as_ref()?
         .timeout_minutes
         .unwrap_or(DEFAULT_TIMEOUT_MINUTES);
-    let age = now.duration_since(time(&job.0["status"]["startTime"])?);
+    let age = now.duration_since(start_time(job)?);
 
     let result = format!(
         "it ran for more than {minutes} minute(s) and blocked the next run: if it needs more time, \
          raise spec.backup.timeoutMinutes"
     );
     (age.as_mins() >= i64::from(minutes) && blocks_next(job, found, now))
-        .then(|| json!({ RESULT: result }))
+        .then(|| string_map(&[(RESULT, &result)]))
+}
+
+/// The [`REVISION`] that the next Job of a CronJob gets.
+fn next_revision(cron_job: &Object) -> Option<&str> {
+    let metadata = cron_job.cron_job_spec()?.job_template.metadata.as_ref()?;
+    Some(metadata.annotations.as_ref()?.get(REVISION)?)
 }
 
 fn blocks_next(job: &Object, found: &BackupJobs, now: Timestamp) -> bool {
     let schedule = found.cron_job_of(job).and_then(Schedule::of);
-    let next = schedule.and_then(|it| it.next(time(&job.0["status"]["startTime"])?));
+    let next = schedule.and_then(|it| it.next(start_time(job)?));
     next.is_some_and(|it| it <= now)
 }
 

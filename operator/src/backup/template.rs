@@ -1,12 +1,14 @@
 //! Applies `spec.jobTemplate` to the pod of a Job, after what it inherits from the members. Pure.
 
 use anyhow::bail;
-use k8s_openapi::api::core::v1::ResourceRequirements;
+use k8s_openapi::api::core::v1::{PodSpec, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
+use kube::api::ObjectMeta;
 use serde_json::Value;
 
 use super::pod::CONTAINER;
-use crate::build::{merge_metadata, merge_other};
+use crate::api::to_json;
+use crate::build::{merge_metadata, merge_overlay, own_service_account_alias, raw_template};
 use crate::crd::XmppClusterSpec;
 use crate::model::quantity;
 
@@ -22,7 +24,10 @@ const SHARED: [&str; 5] = [
 ];
 
 /// Adds the owner's labels and annotations to the metadata of a CronJob, Job or pod.
-pub(super) fn add_metadata(spec: &XmppClusterSpec, metadata: &mut Value) -> anyhow::Result<()> {
+pub(super) fn add_metadata(
+    spec: &XmppClusterSpec,
+    metadata: &mut ObjectMeta,
+) -> anyhow::Result<()> {
     let given = spec
         .job_template
         .as_ref()
@@ -31,18 +36,24 @@ pub(super) fn add_metadata(spec: &XmppClusterSpec, metadata: &mut Value) -> anyh
 }
 
 /// The template of a pod with all additions.
-pub(super) fn customized(spec: &XmppClusterSpec, mut pod: Value) -> anyhow::Result<Value> {
+pub(super) fn customized(
+    spec: &XmppClusterSpec,
+    mut metadata: ObjectMeta,
+    pod: &PodSpec,
+) -> anyhow::Result<Value> {
+    let mut pod = to_json(pod);
     let members = spec.pod_template.clone().unwrap_or_default();
     for field in SHARED {
         if let Some(value) = members.spec.as_ref().and_then(|it| it.get(field)) {
-            pod["spec"][field] = value.clone();
+            pod[field] = value.clone();
         }
     }
 
     let given = spec.job_template.clone().unwrap_or_default();
-    let mut merged = merge_other(pod.clone(), given.pod_template.as_ref(), POD_FIELD)?;
-    check(&pod["spec"], &merged["spec"])?;
-    crate::build::own_service_account_alias(&mut merged);
+    let mut merged = pod.clone();
+    let overlay = given.pod_template.as_ref();
+    merge_overlay(&mut metadata, &mut merged, overlay, POD_FIELD)?;
+    check(&pod, &merged)?;
 
     // Other metadata of the members could make a Service select the pod, or add a sidecar.
     let mut inherited = members.metadata.unwrap_or_default();
@@ -54,20 +65,20 @@ pub(super) fn customized(spec: &XmppClusterSpec, mut pod: Value) -> anyhow::Resu
         .retain(|key, value| declines_sidecar(key, value));
 
     // The more specific value wins.
-    for metadata in [given.metadata.unwrap_or_default(), inherited] {
-        for (field, entries) in [
-            ("labels", metadata.labels),
-            ("annotations", metadata.annotations),
+    for added in [given.metadata.unwrap_or_default(), inherited] {
+        for (ours, entries) in [
+            (&mut metadata.labels, added.labels),
+            (&mut metadata.annotations, added.annotations),
         ] {
             for (key, value) in entries {
-                let entry = &mut merged["metadata"][field][key];
-                if entry.is_null() {
-                    *entry = value.into();
-                }
+                ours.get_or_insert_default().entry(key).or_insert(value);
             }
         }
     }
-    Ok(merged)
+
+    let mut template = raw_template(&metadata, &merged);
+    own_service_account_alias(&mut template);
+    Ok(template)
 }
 
 /// The resources of the container. A default gives way, so that no request exceeds its limit.

@@ -55,7 +55,7 @@ fn passphrase() -> Secrets {
 /// The CronJob that makes backups.
 fn cron_job(cluster: &Cluster) -> Object {
     let backup = cluster.spec.backup.as_ref().expect("it is asked for");
-    Object(objects::schedule(cluster, backup).expect("valid"))
+    objects::schedule(cluster, backup).expect("valid")
 }
 
 /// The status, and the condition `BackupsReady`.
@@ -75,10 +75,13 @@ fn job(name: &str, component: &str, end: Option<(&str, &str)>) -> Object {
         .map(|(kind, at)| json!({ "type": kind, "status": "True", "lastTransitionTime": at }))
         .into_iter()
         .collect();
-    Object(json!({
-        "metadata": { "name": name, "labels": { "app.kubernetes.io/component": component } },
-        "status": { "conditions": conditions },
-    }))
+    Object::of_kind(
+        "Job",
+        json!({
+            "metadata": { "name": name, "labels": { "app.kubernetes.io/component": component } },
+            "status": { "conditions": conditions },
+        }),
+    )
 }
 
 /// A pod of a Job that has ended with these words.
@@ -101,14 +104,14 @@ fn jobs_are_as_they_were_approved_and_meet_the_restricted_profile() {
         let restore =
             restore.map(|restore| objects::restore(&cluster, restore, "c1").expect("valid"));
         let made = [
-            cluster.spec.backup.as_ref().map(|_| cron_job(&cluster).0),
+            cluster.spec.backup.as_ref().map(|_| cron_job(&cluster)),
             cluster.spec.backup.as_ref().and_then(|it| {
                 objects::verification(&cluster, it, &it.verify.as_ref()?.schedule, "c1").ok()
             }),
             objects::claim(&cluster),
             restore,
         ];
-        for object in made.into_iter().flatten() {
+        for object in made.iter().flatten().map(Object::to_json) {
             text += "---\n";
             text += &serde_saphyr::to_string(&object).expect("plain data");
             let pod = match &object["spec"]["jobTemplate"] {
@@ -143,7 +146,7 @@ fn jobs_get_no_fixed_user_on_a_platform_that_assigns_users() {
     for assigns in [false, true] {
         let mut cluster = backed_up();
         cluster.settings.assigns_users = assigns;
-        let made = cron_job(&cluster).0.to_string();
+        let made = cron_job(&cluster).to_json().to_string();
         for id in ["\"runAsUser\"", "\"runAsGroup\"", "\"fsGroup\""] {
             assert_eq!(made.contains(id), !assigns, "{id}");
         }
@@ -173,8 +176,10 @@ fn a_new_cluster_waits_for_its_backup_and_never_begins_empty() {
         .restore_from
         .as_ref()
         .expect("as in the example");
-    let name =
-        objects::restore(&cluster, restore, "c1").expect("valid")["metadata"]["name"].clone();
+    let name = objects::restore(&cluster, restore, "c1")
+        .expect("valid")
+        .to_json()["metadata"]["name"]
+        .clone();
     let name = name.as_str().expect("a name");
     let of = |jobs: Vec<Object>, secrets: &Secrets, record: Record| {
         let pods = vec![ended(name, "Error: this is no backup\nFix: take another\n")];

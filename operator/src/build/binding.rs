@@ -10,10 +10,10 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
-use serde_json::{Value, json};
 use xmpp_node_client::secret::new_secret;
 
 use super::template::merge_metadata;
+use crate::api::Object;
 use crate::crd::{DeletionPolicy, XmppBridge};
 use crate::keyring::{self, Data, KeyError, Secrets};
 use crate::model::cluster::Cluster;
@@ -25,7 +25,7 @@ pub struct Binding<'a> {
     /// The resource.
     pub bridge: &'a XmppBridge,
     /// Its Secret, if that exists.
-    pub found: Option<Secret>,
+    pub found: Option<&'a Object>,
     /// The content of the Secret in its `secretRef`, if that exists and has the label.
     pub given: Option<Data>,
     /// The secret that moves here from `spec.bridges`.
@@ -42,7 +42,7 @@ impl Binding<'_> {
         cluster: &Cluster,
         secrets: &Secrets,
         now: Timestamp,
-    ) -> Result<(Value, Vec<String>), String> {
+    ) -> Result<(Object, Vec<String>), String> {
         let (_, name) = self.bridge.key();
         let mut data = keyring::binding(cluster, name, keyring::trust(cluster, secrets).as_deref());
         // A certificate of the same CA may come without `ca.crt`, and the bridge still needs it.
@@ -57,10 +57,7 @@ impl Binding<'_> {
             type_: Some("servicebinding.io/xmpp-component".to_owned()),
             ..Secret::default()
         };
-        let copied_since = self
-            .found
-            .as_ref()
-            .and_then(|it| it.annotations().get(COPIED_SINCE));
+        let copied_since = self.found.and_then(|it| it.annotation(COPIED_SINCE));
         let own = self.held(copied_since.map_or(SECRET, |_| SET_ASIDE));
         let own = self.moved.clone().or(own);
         let value = match (self.given_value()?, own) {
@@ -86,16 +83,16 @@ impl Binding<'_> {
             .into_iter()
             .map(|(key, value)| (key, ByteString(value)));
         secret.data = Some(data.collect());
-        let mut secret = json!(secret);
+
         let template = self.bridge.spec.secret_template.as_ref();
         let template = template.and_then(|it| it.metadata.as_ref());
-        merge_metadata(&mut secret["metadata"], template, "secretTemplate")
+        merge_metadata(&mut secret.metadata, template, "secretTemplate")
             .map_err(|error| error.to_string())?;
-        Ok((secret, readings))
+        Ok((Object::new(&secret), readings))
     }
 
     fn held(&self, key: &str) -> Option<Vec<u8>> {
-        Some(self.found.as_ref()?.data.as_ref()?.get(key)?.0.clone())
+        Some(self.found?.secret_data()?.get(key)?.0.clone())
     }
 
     fn given_value(&self) -> Result<Option<Vec<u8>>, String> {
@@ -135,7 +132,7 @@ impl Binding<'_> {
             name: Some(names::binding(name)),
             namespace: Some(namespace.to_owned()),
             // With the id, a write cannot bring back a Secret that has just been deleted.
-            uid: self.found.as_ref().and_then(Secret::uid),
+            uid: self.found.and_then(|it| it.meta().uid.clone()),
             labels: Some(labels.map(owned).into()),
             annotations: Some(BTreeMap::from([owned(NOT_PRUNED)])),
             owner_references: owner.map(|it| vec![it]),

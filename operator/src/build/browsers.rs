@@ -1,12 +1,13 @@
 //! Adds to a member's configuration what concerns browsers: origins, proxies, clients without a
 //! password, tokens and relays.
 
-use serde_json::json;
+use std::collections::BTreeMap;
+
 use toml::{Table, Value};
 use xmpp_node_api::config::{Clients, Config, Token};
 
 use super::pods::CLIENT_KEYS_DIR;
-use crate::crd::{RelayKind, RelaySpec, TokenSpec, WebSocketSpec};
+use crate::crd::{RelayKind, RelaySpec, RelayTransport, TokenSpec, WebSocketSpec};
 use crate::keyring::{relay_file, token_file};
 use crate::model::cluster::Cluster;
 use crate::model::release::Release;
@@ -112,20 +113,22 @@ fn token(asked: &TokenSpec) -> Token {
 }
 
 fn relay(asked: &RelaySpec) -> Result<Value, toml::ser::Error> {
-    let secure = asked.kind == RelayKind::Turns;
-    let (port, transport) = if secure { (5349, "tcp") } else { (3478, "udp") };
-    let mut relay = json!({
-        "type": asked.kind,
-        "host": asked.host,
-        "port": asked.port.unwrap_or(port),
-        "transport": transport,
-    });
-    if let Some(transport) = asked.transport {
-        relay["transport"] = json!(transport);
-    }
+    let (port, transport) = match asked.kind {
+        RelayKind::Turns => (5349, RelayTransport::Tcp),
+        RelayKind::Stun | RelayKind::Turn => (3478, RelayTransport::Udp),
+    };
+    let transport = asked.transport.unwrap_or(transport);
+
+    // The text of the file is hashed, so the keys stay sorted.
+    let mut relay = BTreeMap::new();
+    relay.insert("type", Value::try_from(asked.kind)?);
+    relay.insert("host", asked.host.as_str().into());
+    relay.insert("port", asked.port.unwrap_or(port).into());
+    relay.insert("transport", Value::try_from(transport)?);
     if let Some(secret) = &asked.secret_name {
-        relay["secret"] = format!("{CLIENT_KEYS_DIR}/{}", relay_file(secret)).into();
-        relay["ttl"] = asked.ttl.as_deref().unwrap_or("24h").into();
+        let file = format!("{CLIENT_KEYS_DIR}/{}", relay_file(secret));
+        relay.insert("secret", file.into());
+        relay.insert("ttl", asked.ttl.as_deref().unwrap_or("24h").into());
     }
-    Value::try_from(relay)
+    Ok(relay.into())
 }

@@ -8,14 +8,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use serde_json::{Map, Value, json};
 use xmpp_node_api::config::{
     Admin, Clients, Component, Config, Limits, Metrics, Node, Peer, Timing, Web, Xmpp,
 };
 
+use super::parts::{self, StringMap};
 use super::pods::{CERTIFICATE_DIR, CONFIG_DIR, DATA_DIR, NODE_CERTIFICATE_DIR};
 use super::{browsers, overrides};
-use crate::api::hash;
+use crate::api::{Object, hash, to_json};
 use crate::keyring::Cas;
 use crate::model::cluster::Cluster;
 use crate::model::names::{
@@ -33,7 +33,7 @@ pub(super) fn config_map(
     cluster: &Cluster,
     cas: &Cas,
     release: Option<Release>,
-) -> anyhow::Result<(Value, String)> {
+) -> anyhow::Result<(Object, String)> {
     let has_section = cluster
         .spec
         .config
@@ -45,7 +45,7 @@ pub(super) fn config_map(
             Release::FEDERATION
         );
     }
-    let mut files = Map::new();
+    let mut files = StringMap::new();
     for ordinal in 0..MOST_MEMBERS {
         let pod = cluster.names.pod(ordinal);
         let mut text = browsers::written(cluster, &node(cluster, &pod)?, release)?;
@@ -54,21 +54,16 @@ pub(super) fn config_map(
             text = without(&text, &unset)?;
         }
         let text = overrides::applied(cluster, text)?;
-        files.insert(format!("{pod}.toml"), text.into());
+        files.insert(format!("{pod}.toml"), text);
     }
-    let read_once = hash(&Value::Object(files.clone()));
+    let read_once = hash(&to_json(&files));
     for (key, ca) in [(BRIDGES_CA, &cas.bridges), (CLIENTS_CA, &cas.clients)] {
         if let Some(pem) = ca.pem() {
             files.insert(key.to_owned(), pem.into());
         }
     }
-    let map = json!({
-        "apiVersion": "v1",
-        "kind": "ConfigMap",
-        "metadata": cluster.owned_meta(&cluster.names.config()),
-        "data": files,
-    });
-    Ok((map, read_once))
+    let metadata = cluster.owned_meta(&cluster.names.config());
+    Ok((parts::config_map(metadata, files), read_once))
 }
 
 /// The keys that must be left out, because a node treats even a default value in its file as the

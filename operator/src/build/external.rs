@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{ServicePort, ServiceSpec};
-use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
-use serde_json::{Value, json};
 
+use super::parts::{service, service_port};
+use crate::api::Object;
 use crate::crd::{Expose, NodePort};
 use crate::model::cluster::Cluster;
 use crate::model::names::SERVING;
 
 /// The external Services of a cluster with this many members.
-pub(super) fn services(cluster: &Cluster, replicas: i32) -> Vec<Value> {
+pub(super) fn services(cluster: &Cluster, replicas: i32) -> Vec<Object> {
     let all = (0..replicas).filter_map(|ordinal| of_member(cluster, ordinal));
     all.chain(for_clients(cluster))
         .filter(|it| !it.ports.is_empty())
@@ -65,7 +65,7 @@ fn for_clients(cluster: &Cluster) -> Option<External> {
 }
 
 impl External {
-    fn build(self, cluster: &Cluster) -> Value {
+    fn build(self, cluster: &Cluster) -> Object {
         let mut selector = cluster.names.selector();
         selector.insert(SERVING.to_owned(), "true".to_owned());
         if let Some(pod) = self.pod {
@@ -73,12 +73,8 @@ impl External {
         }
 
         let ports = self.ports.iter().map(|&(name, number)| ServicePort {
-            name: Some(name.to_owned()),
-            port: number.into(),
-            protocol: Some("TCP".to_owned()),
-            target_port: Some(IntOrString::Int(number.into())),
             node_port: self.node_ports.get(name).map(|it| it.0),
-            ..ServicePort::default()
+            ..service_port(name, number)
         });
         let mut spec = ServiceSpec {
             type_: Some("NodePort".to_owned()),
@@ -96,8 +92,8 @@ impl External {
 
         let mut metadata = cluster.owned_meta(&self.name);
         if !self.annotations.is_empty() {
-            metadata["annotations"] = json!(self.annotations);
+            metadata.annotations = Some(self.annotations);
         }
-        json!({ "apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec })
+        service(metadata, spec)
     }
 }

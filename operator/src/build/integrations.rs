@@ -6,9 +6,15 @@
 
 use std::collections::BTreeMap;
 
+use k8s_openapi::api::networking::v1::{
+    HTTPIngressPath, HTTPIngressRuleValue, Ingress, IngressBackend, IngressRule,
+    IngressServiceBackend, IngressSpec as KubeIngressSpec, IngressTLS, ServiceBackendPort,
+};
 use serde_json::{Value, json};
 
+use super::parts::string_map;
 use super::services::zone_lines;
+use crate::api::Object;
 use crate::crd::{HttpRouteSpec, IngressSpec, TemplateMetadata, WebSocketSpec};
 use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
@@ -51,7 +57,7 @@ pub struct Integration {
     /// The field that asks for it, if one does.
     pub field: Option<&'static str>,
     /// The object, if it is known what should be in it.
-    pub object: Option<Value>,
+    pub object: Option<Object>,
 }
 
 /// *Pure.* All objects for third-party controllers, also those that the spec does not ask for.
@@ -123,58 +129,74 @@ fn prefixes(cluster: &Cluster) -> impl Iterator<Item = &'static str> {
     paths.into_iter().flatten()
 }
 
-fn ingress_of(cluster: &Cluster, asked: &IngressSpec) -> Value {
-    let name = cluster.names.web_socket();
-    let host = asked.host.as_deref().unwrap_or(&cluster.spec.domain);
-    let mut annotations: BTreeMap<&str, &str> = OF_NGINX.into();
+fn ingress_of(cluster: &Cluster, asked: &IngressSpec) -> Object {
+    let mut annotations = string_map(&OF_NGINX);
     if !has_tls(cluster) {
         annotations.remove(OF_NGINX[0].0);
     }
-    let has_files = cluster.spec.upload().is_some();
-    annotations.extend(OF_NGINX_FOR_FILES.into_iter().filter(|_| has_files));
-    let given = asked.annotations.iter();
-    annotations.extend(given.map(|(key, value)| (key.as_str(), value.as_str())));
-    let mut meta = cluster.owned_meta(&name);
-    meta["annotations"] = json!(annotations);
-    // ingress-nginx 1.12 refuses the whole Ingress if a path of another type has a dot.
-    let paths = PATHS.map(|path| {
-        (
-            path,
-            if path.contains('.') {
-                "ImplementationSpecific"
-            } else {
-                "Exact"
-            },
-        )
-    });
-    let paths = paths
-        .into_iter()
-        .chain(prefixes(cluster).map(|it| (it, "Prefix")));
-    let api = cluster.spec.exposed_api();
-    let paths = paths.chain(api.map(|(part, _)| (part.path(), "Prefix")));
-    let backend = json!({ "service": { "name": name, "port": { "number": port(cluster) } } });
-    let paths: Vec<Value> = paths
-        .map(|(path, kind)| json!({ "path": path, "pathType": kind, "backend": backend }))
-        .collect();
-    let mut ingress = json!({
-        "apiVersion": "networking.k8s.io/v1",
-        "kind": "Ingress",
-        "metadata": meta,
-        "spec": {
-            "rules": [{ "host": host, "http": { "paths": paths } }],
-            "tls": [{ "hosts": [host] }],
-        },
-    });
-    if let Some(class) = &asked.class_name {
-        ingress["spec"]["ingressClassName"] = class.as_str().into();
+    if cluster.spec.upload().is_some() {
+        annotations.extend(string_map(&OF_NGINX_FOR_FILES));
     }
-    if let Some(secret) = &asked.tls_secret_name {
-        ingress["spec"]["tls"][0]["secretName"] = secret.as_str().into();
-    }
-    ingress
+    annotations.extend(asked.annotations.clone());
+    let mut metadata = cluster.owned_meta(&cluster.names.web_socket());
+    metadata.annotations = Some(annotations);
+
+    let host = asked.host.as_deref().unwrap_or(&cluster.spec.domain);
+    let spec = KubeIngressSpec {
+        ingress_class_name: asked.class_name.clone(),
+        rules: Some(vec![IngressRule {
+            host: Some(host.to_owned()),
+            http: Some(HTTPIngressRuleValue {
+                paths: ingress_paths(cluster),
+            }),
+        }]),
+        tls: Some(vec![IngressTLS {
+            hosts: Some(vec![host.to_owned()]),
+            secret_name: asked.tls_secret_name.clone(),
+        }]),
+        default_backend: None,
+    };
+    Object::new(&Ingress {
+        metadata,
+        spec: Some(spec),
+        status: None,
+    })
 }
 
-fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Value {
+fn ingress_paths(cluster: &Cluster) -> Vec<HTTPIngressPath> {
+    let service = IngressServiceBackend {
+        name: cluster.names.web_socket(),
+        port: Some(ServiceBackendPort {
+            number: Some(port(cluster).into()),
+            name: None,
+        }),
+    };
+    let entry = |path: &str, path_type: &str| HTTPIngressPath {
+        path: Some(path.to_owned()),
+        path_type: path_type.to_owned(),
+        backend: IngressBackend {
+            service: Some(service.clone()),
+            resource: None,
+        },
+    };
+
+    let mut paths = Vec::new();
+    for path in PATHS {
+        // ingress-nginx 1.12 refuses the whole Ingress if a path of another type has a dot.
+        let path_type = if path.contains('.') {
+            "ImplementationSpecific"
+        } else {
+            "Exact"
+        };
+        paths.push(entry(path, path_type));
+    }
+
+    let api = cluster.spec.exposed_api().map(|(part, _)| part.path());
+    paths.extend(prefixes(cluster).chain(api).map(|it| entry(it, "Prefix")));
+    paths
+}
+
+fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Object {
     let name = cluster.names.web_socket();
     let host = asked.host.as_deref().unwrap_or(&cluster.spec.domain);
     let matches = PATHS.map(|path| json!({ "path": { "type": "Exact", "value": path } }));
@@ -199,20 +221,18 @@ fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Value {
             "timeouts": { "request": "2m" },
         }));
     }
-    json!({
-        "apiVersion": "gateway.networking.k8s.io/v1",
-        "kind": "HTTPRoute",
-        "metadata": cluster.owned_meta(&name),
-        "spec": {
-            "parentRefs": asked.parent_refs,
-            "hostnames": [host],
-            "rules": rules,
-        },
-    })
+
+    let spec = json!({
+        "parentRefs": asked.parent_refs,
+        "hostnames": [host],
+        "rules": rules,
+    });
+    let metadata = cluster.owned_meta(&name);
+    Object::third_party("HTTPRoute", metadata, &spec)
 }
 
 /// By this policy a Gateway speaks TLS to members, and checks their certificate.
-fn policy(cluster: &Cluster, trusted: bool) -> Value {
+fn policy(cluster: &Cluster, trusted: bool) -> Object {
     let name = cluster.names.web_socket();
     let mut validation = json!({ "hostname": cluster.spec.domain });
     match trusted {
@@ -223,44 +243,39 @@ fn policy(cluster: &Cluster, trusted: bool) -> Value {
         }
         false => validation["wellKnownCACertificates"] = "System".into(),
     }
-    json!({
-        "apiVersion": "gateway.networking.k8s.io/v1",
-        "kind": "BackendTLSPolicy",
-        "metadata": cluster.owned_meta(&name),
-        "spec": {
-            "targetRefs": [{ "group": "", "kind": "Service", "name": name }],
-            "validation": validation,
-        },
-    })
+
+    let spec = json!({
+        "targetRefs": [{ "group": "", "kind": "Service", "name": name }],
+        "validation": validation,
+    });
+    let metadata = cluster.owned_meta(&name);
+    Object::third_party("BackendTLSPolicy", metadata, &spec)
 }
 
-fn certificate(cluster: &Cluster) -> Option<Value> {
+fn certificate(cluster: &Cluster) -> Option<Object> {
     let issuer = cluster.spec.issuer()?;
-    let mut certificate = json!({
-        "apiVersion": "cert-manager.io/v1",
-        "kind": "Certificate",
-        "metadata": cluster.owned_meta(cluster.names.cluster()),
-        "spec": {
-            "secretName": cluster.names.issued(),
-            "dnsNames": cluster.spec.certificate_names(),
-            "privateKey": { "algorithm": "ECDSA", "size": 256, "rotationPolicy": "Always" },
-            "issuerRef": {
-                "name": issuer.name,
-                "kind": issuer.kind.as_deref().unwrap_or("Issuer"),
-                "group": issuer.group.as_deref().unwrap_or("cert-manager.io"),
-            },
+    let mut spec = json!({
+        "secretName": cluster.names.issued(),
+        "dnsNames": cluster.spec.certificate_names(),
+        "privateKey": { "algorithm": "ECDSA", "size": 256, "rotationPolicy": "Always" },
+        "issuerRef": {
+            "name": issuer.name,
+            "kind": issuer.kind.as_deref().unwrap_or("Issuer"),
+            "group": issuer.group.as_deref().unwrap_or("cert-manager.io"),
         },
     });
 
     let template = super::metadata::of_secrets(cluster).unwrap_or_default();
     if template != TemplateMetadata::default() {
-        certificate["spec"]["secretTemplate"] = json!(template);
+        spec["secretTemplate"] = json!(template);
     }
-    Some(certificate)
+
+    let metadata = cluster.owned_meta(cluster.names.cluster());
+    Some(Object::third_party("Certificate", metadata, &spec))
 }
 
 /// The lines for the zone, as ExternalDNS wants them. `None` as long as no member has an address.
-fn records(cluster: &Cluster, outside: &[ExternalAddress]) -> Option<Value> {
+fn records(cluster: &Cluster, outside: &[ExternalAddress]) -> Option<Object> {
     if !cluster.spec.publishes_dns() || outside.is_empty() {
         return None;
     }
@@ -279,12 +294,10 @@ fn records(cluster: &Cluster, outside: &[ExternalAddress]) -> Option<Value> {
         json!({ "dnsName": name, "recordType": kind, "recordTTL": 60, "targets": targets })
     });
     let endpoints: Vec<Value> = endpoints.collect();
-    Some(json!({
-        "apiVersion": "externaldns.k8s.io/v1alpha1",
-        "kind": "DNSEndpoint",
-        "metadata": cluster.owned_meta(cluster.names.cluster()),
-        "spec": { "endpoints": endpoints },
-    }))
+
+    let spec = json!({ "endpoints": endpoints });
+    let metadata = cluster.owned_meta(cluster.names.cluster());
+    Some(Object::third_party("DNSEndpoint", metadata, &spec))
 }
 
 /// Whether proxies speak TLS to the members.

@@ -4,17 +4,19 @@
 //! that has left a template. Instead, an annotation of each object lists the keys that it got.
 
 use anyhow::ensure;
+use kube::api::ObjectMeta;
 use serde_json::{Value, json};
 
+use super::parts::StringMap;
 use super::template::merge_metadata;
+use crate::api::{Object, to_json};
 use crate::crd::{ObjectTemplate, TemplateMetadata};
 use crate::model::cluster::Cluster;
 
-/// For labels and for annotations, the annotation that lists the keys from a template.
-const LISTS: [(&str, &str); 2] = [
-    ("labels", "xmppcluster.dev/template-labels"),
-    ("annotations", "xmppcluster.dev/template-annotations"),
-];
+/// The annotation that lists the keys of the labels from a template.
+const LABEL_KEYS: &str = "xmppcluster.dev/template-labels";
+/// The annotation that lists the keys of the annotations from a template.
+const ANNOTATION_KEYS: &str = "xmppcluster.dev/template-annotations";
 const NAME_RULE: &str =
     "use at most 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends";
 
@@ -38,68 +40,80 @@ pub fn of_claims(cluster: &Cluster) -> anyhow::Result<TemplateMetadata> {
 
 /// *Pure.* Adds its template to each Secret and claim, since an admission policy may demand labels
 /// from the first write on. An invalid template is left out: it must not stop a renewal.
-pub fn decorate<'a>(cluster: &Cluster, objects: impl IntoIterator<Item = &'a mut Value>) {
+pub fn decorate<'a>(cluster: &Cluster, objects: impl IntoIterator<Item = &'a mut Object>) {
     for object in objects {
         if let Some(template) = template_for(cluster, object) {
-            add(&mut object["metadata"], &template);
+            add(object.meta_mut(), &template);
         }
     }
 }
 
 /// *Pure.* The merge patch that brings a Secret or claim in line with its template, if it differs.
 #[must_use]
-pub fn correction(cluster: &Cluster, object: &Value) -> Option<Value> {
+pub fn correction(cluster: &Cluster, object: &Object) -> Option<Value> {
     let wanted = template_for(cluster, object)?;
-    let found = &object["metadata"];
+    let found = object.meta();
     if added(found) == wanted {
         return None;
     }
 
-    let mut metadata = json!({});
-    for (field, list) in LISTS {
-        for key in listed(found, list) {
-            metadata[field][key] = Value::Null;
-        }
-        metadata["annotations"][list] = Value::Null;
-    }
+    let mut metadata = ObjectMeta::default();
     add(&mut metadata, &wanted);
-    Some(json!({ "metadata": metadata }))
+    let mut patch = to_json(&metadata);
+
+    // `null` removes what only the previous template had.
+    let mut remove_unless_set = |field: &str, key: &str| {
+        if patch[field].get(key).is_none() {
+            patch[field][key] = Value::Null;
+        }
+    };
+    for (field, list) in [("labels", LABEL_KEYS), ("annotations", ANNOTATION_KEYS)] {
+        for key in listed(found, list) {
+            remove_unless_set(field, key);
+        }
+        remove_unless_set("annotations", list);
+    }
+    Some(json!({ "metadata": patch }))
 }
 
 /// *Pure.* The part of an object's metadata that is from a template.
 #[must_use]
-pub fn added(metadata: &Value) -> TemplateMetadata {
-    let [labels, annotations] = LISTS.map(|(field, list)| {
-        let entry = |key: &str| Some((key.to_owned(), metadata[field][key].as_str()?.to_owned()));
-        listed(metadata, list).filter_map(entry).collect()
-    });
+pub fn added(metadata: &ObjectMeta) -> TemplateMetadata {
+    let only_listed = |entries: Option<&StringMap>, list: &str| {
+        let mut entries = entries.cloned().unwrap_or_default();
+        entries.retain(|key, _| listed(metadata, list).any(|it| it == key));
+        entries
+    };
     TemplateMetadata {
-        labels,
-        annotations,
+        labels: only_listed(metadata.labels.as_ref(), LABEL_KEYS),
+        annotations: only_listed(metadata.annotations.as_ref(), ANNOTATION_KEYS),
     }
 }
 
-pub(super) fn add(metadata: &mut Value, template: &TemplateMetadata) {
-    let parts = [&template.labels, &template.annotations];
-    for ((field, list), entries) in LISTS.into_iter().zip(parts) {
-        for (key, value) in entries {
-            metadata[field][key] = value.as_str().into();
-        }
+pub(super) fn add(metadata: &mut ObjectMeta, template: &TemplateMetadata) {
+    let keys = |entries: &StringMap| entries.keys().cloned().collect::<Vec<_>>().join(",");
 
-        let keys: Vec<&str> = entries.keys().map(String::as_str).collect();
-        if !keys.is_empty() {
-            metadata["annotations"][list] = keys.join(",").into();
-        }
+    if !template.labels.is_empty() {
+        let labels = metadata.labels.get_or_insert_default();
+        labels.extend(template.labels.clone());
+        let annotations = metadata.annotations.get_or_insert_default();
+        annotations.insert(LABEL_KEYS.to_owned(), keys(&template.labels));
+    }
+
+    if !template.annotations.is_empty() {
+        let annotations = metadata.annotations.get_or_insert_default();
+        annotations.extend(template.annotations.clone());
+        annotations.insert(ANNOTATION_KEYS.to_owned(), keys(&template.annotations));
     }
 }
 
-fn listed<'a>(metadata: &'a Value, list: &str) -> impl Iterator<Item = &'a str> {
-    let keys = metadata["annotations"][list].as_str().unwrap_or_default();
-    keys.split_terminator(',')
+fn listed<'a>(metadata: &'a ObjectMeta, list: &str) -> impl Iterator<Item = &'a str> {
+    let keys = metadata.annotations.as_ref().and_then(|it| it.get(list));
+    keys.map_or("", String::as_str).split_terminator(',')
 }
 
-fn template_for(cluster: &Cluster, object: &Value) -> Option<TemplateMetadata> {
-    match object["kind"].as_str()? {
+fn template_for(cluster: &Cluster, object: &Object) -> Option<TemplateMetadata> {
+    match object.kind() {
         "Secret" => of_secrets(cluster).ok(),
         "PersistentVolumeClaim" => of_claims(cluster).ok(),
         _ => None,

@@ -12,9 +12,17 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use k8s_openapi::api::networking::v1::{
+    IPBlock, NetworkPolicy, NetworkPolicyEgressRule, NetworkPolicyIngressRule, NetworkPolicyPeer,
+    NetworkPolicyPort, NetworkPolicySpec,
+};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::api::ObjectMeta;
 
-use crate::crd::{Peer, RemoteAddressSpec};
+use super::parts::{StringMap, selector, string_map, strings};
+use crate::api::Object;
+use crate::crd::{Peer, PeerSelector, RemoteAddressSpec};
 use crate::model::cluster::Cluster;
 use crate::model::names::{
     ADMIN_PORT, BACKUP, CLIENT_PORTS, COMPONENT_PORT_NAME, METRICS_PORT, PEER_PORT, SERVER_PORTS,
@@ -36,57 +44,60 @@ const PRIVATE: [&str; 5] = [
 ];
 
 /// The NetworkPolicy.
-pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Value {
-    let members = json!([{ "podSelector": { "matchLabels": cluster.names.selector() } }]);
-    let mut administrators = vec![json!({
-        "namespaceSelector": {
-            "matchLabels": { "kubernetes.io/metadata.name": cluster.settings.namespace },
-        },
-        "podSelector": { "matchLabels": { "app.kubernetes.io/name": "xmpp-operator" } },
-    })];
+pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Object {
+    let names = &cluster.names;
+    let members = vec![pods(names.selector())];
+    let mut administrators = vec![NetworkPolicyPeer {
+        namespace_selector: Some(namespace(&cluster.settings.namespace)),
+        ..pods(string_map(&[("app.kubernetes.io/name", "xmpp-operator")]))
+    }];
     if cluster.spec.uses_backups() {
-        administrators.push(json!({ "podSelector": { "matchLabels": {
-            "app.kubernetes.io/name": BACKUP,
-            "app.kubernetes.io/instance": cluster.names.cluster(),
-        } } }));
+        administrators.push(pods(string_map(&[
+            ("app.kubernetes.io/name", BACKUP),
+            ("app.kubernetes.io/instance", names.cluster()),
+        ])));
     }
 
     let mut ingress = public_rules(cluster);
-    ingress.extend([
-        json!({ "ports": [port(PEER_PORT)], "from": members }),
-        json!({ "ports": [port(ADMIN_PORT)], "from": administrators }),
-    ]);
+    ingress.push(ingress_rule(vec![port(PEER_PORT)], Some(members.clone())));
+    ingress.push(ingress_rule(vec![port(ADMIN_PORT)], Some(administrators)));
     ingress.extend(from_jitsi_proxy(cluster));
 
     let mut egress = vec![
-        json!({ "ports": [port(PEER_PORT)], "to": members }),
-        json!({ "ports": dns_ports() }),
+        egress_rule(vec![port(PEER_PORT)], Some(members)),
+        egress_rule(dns_ports(), None),
     ];
     let urls = cluster.spec.key_urls().chain(cluster.spec.directory_urls());
     let urls = urls.chain(cluster.spec.webhooks().map(|it| it.url.as_str()));
     let of_urls: BTreeSet<u16> = urls.filter_map(port_of).collect();
-    egress.extend(
-        (&of_urls | outgoing)
-            .into_iter()
-            .map(|number| json!({ "ports": [port(number)] })),
-    );
+    for &number in of_urls.union(outgoing) {
+        egress.push(egress_rule(vec![port(number)], None));
+    }
     egress.extend(to_webhook_services(cluster));
     egress.extend(to_other_servers(cluster));
-    json!({
-        "apiVersion": "networking.k8s.io/v1",
-        "kind": "NetworkPolicy",
-        "metadata": cluster.owned_meta(cluster.names.cluster()),
-        "spec": {
-            "podSelector": { "matchLabels": cluster.names.selector() },
-            "policyTypes": ["Ingress", "Egress"],
-            "ingress": ingress,
-            "egress": egress,
-        },
-    })
+
+    let metadata = cluster.owned_meta(names.cluster());
+    policy_for(metadata, names.selector(), ingress, egress)
+}
+
+/// A policy that allows the pods with these labels only these connections.
+pub(super) fn policy_for(
+    metadata: ObjectMeta,
+    labels: StringMap,
+    ingress: Vec<NetworkPolicyIngressRule>,
+    egress: Vec<NetworkPolicyEgressRule>,
+) -> Object {
+    let spec = Some(NetworkPolicySpec {
+        pod_selector: Some(selector(labels)),
+        policy_types: Some(strings(&["Ingress", "Egress"])),
+        ingress: Some(ingress),
+        egress: Some(egress),
+    });
+    Object::new(&NetworkPolicy { metadata, spec })
 }
 
 /// The rules for the ports whose peers the owner chooses.
-fn public_rules(cluster: &Cluster) -> Vec<Value> {
+fn public_rules(cluster: &Cluster) -> Vec<NetworkPolicyIngressRule> {
     let asked = cluster.spec.network_policy.clone().unwrap_or_default();
     let ports = cluster.service_ports().into_iter().map(|(name, number)| {
         let peers = match name {
@@ -103,42 +114,45 @@ fn public_rules(cluster: &Cluster) -> Vec<Value> {
 }
 
 /// The ingress rules that open each port to its peers, or to all sources if it has no list.
-pub(super) fn rules(ports: &[(u16, Option<&[Peer]>)]) -> Vec<Value> {
+pub(super) fn rules(ports: &[(u16, Option<&[Peer]>)]) -> Vec<NetworkPolicyIngressRule> {
     let groups = ports.chunk_by(|a, b| a.1 == b.1);
     let rules = groups.filter_map(|group| {
-        let ports: Vec<Value> = group.iter().map(|it| port(it.0)).collect();
+        let ports = group.iter().map(|it| port(it.0)).collect();
         match group.first()?.1 {
-            None => Some(json!({ "ports": ports })),
+            None => Some(ingress_rule(ports, None)),
             // Kubernetes reads an empty `from` as all sources.
             Some([]) => None,
-            Some(peers) => Some(json!({ "ports": ports, "from": peers })),
+            Some(peers) => Some(ingress_rule(ports, Some(peers.iter().map(peer).collect()))),
         }
     });
     rules.collect()
 }
 
 /// The proxy for Jitsi keeps its connections and health checks, whichever peers the owner lists.
-fn from_jitsi_proxy(cluster: &Cluster) -> Option<Value> {
+fn from_jitsi_proxy(cluster: &Cluster) -> Option<NetworkPolicyIngressRule> {
     let mut ports = vec![port(cluster.jitsi_port()?)];
     if cluster.spec.network_policy.is_some() {
         ports.extend([CLIENT_PORTS[0].1, METRICS_PORT].map(port));
     }
 
-    let proxies = json!({ "podSelector": { "matchLabels": cluster.names.proxy_selector() } });
-    Some(json!({ "ports": ports, "from": [proxies] }))
+    let proxies = pods(cluster.names.proxy_selector());
+    Some(ingress_rule(ports, Some(vec![proxies])))
 }
 
 /// A policy applies to the target port of a Service, which the URL does not tell and the operator
 /// may not read. So members may reach the pods in the Service's namespace.
-fn to_webhook_services(cluster: &Cluster) -> Vec<Value> {
+fn to_webhook_services(cluster: &Cluster) -> Vec<NetworkPolicyEgressRule> {
     let webhooks = cluster.spec.webhooks();
     let namespaces: BTreeSet<&str> = webhooks
         .filter_map(|it| namespace_of(cluster, &it.url))
         .collect();
 
     let rule = |name| {
-        let selector = json!({ "matchLabels": { "kubernetes.io/metadata.name": name } });
-        json!({ "ports": [{ "protocol": "TCP" }], "to": [{ "namespaceSelector": selector }] })
+        let peer = NetworkPolicyPeer {
+            namespace_selector: Some(namespace(name)),
+            ..Default::default()
+        };
+        egress_rule(vec![any_tcp_port()], Some(vec![peer]))
     };
     namespaces.into_iter().map(rule).collect()
 }
@@ -174,7 +188,7 @@ fn namespace_of<'a>(cluster: &'a Cluster, url: &'a str) -> Option<&'a str> {
 
 /// An SRV record may name any port. Some network plugins never match a pod by its address, so the
 /// usual ports have a rule without one.
-fn to_other_servers(cluster: &Cluster) -> Vec<Value> {
+fn to_other_servers(cluster: &Cluster) -> Vec<NetworkPolicyEgressRule> {
     let usual = cluster.server_ports();
     let Some(asked) = cluster
         .spec
@@ -186,27 +200,112 @@ fn to_other_servers(cluster: &Cluster) -> Vec<Value> {
     };
     let mut ports: BTreeSet<u16> = usual.iter().map(|it| it.1).collect();
     ports.extend(asked.addresses.iter().map(RemoteAddressSpec::port));
+
+    let block = |cidr: &str, except| NetworkPolicyPeer {
+        ip_block: Some(IPBlock {
+            cidr: cidr.to_owned(),
+            except,
+        }),
+        ..Default::default()
+    };
     let mut blocks = vec![
-        json!({ "cidr": "0.0.0.0/0", "except": PRIVATE }),
-        json!({ "cidr": "2000::/3" }),
+        block("0.0.0.0/0", Some(strings(&PRIVATE))),
+        block("2000::/3", None),
     ];
     let allowed = asked.allowed_networks.iter().filter_map(|it| network(it));
-    blocks.extend(allowed.map(|it| json!({ "cidr": it })));
-    let blocks: Vec<Value> = blocks.iter().map(|it| json!({ "ipBlock": it })).collect();
-    let ports: Vec<Value> = ports.into_iter().map(port).collect();
+    blocks.extend(allowed.map(|it| block(&it, None)));
+
     vec![
-        json!({ "ports": ports }),
-        json!({ "ports": [{ "protocol": "TCP" }], "to": blocks }),
+        egress_rule(ports.into_iter().map(port).collect(), None),
+        egress_rule(vec![any_tcp_port()], Some(blocks)),
     ]
 }
 
-pub(super) fn dns_ports() -> Vec<Value> {
-    let both = |number| [port(number), json!({ "protocol": "UDP", "port": number })];
-    DNS_PORTS.into_iter().flat_map(both).collect()
+/// Without a list of peers, the rule allows all sources.
+pub(super) const fn ingress_rule(
+    ports: Vec<NetworkPolicyPort>,
+    from: Option<Vec<NetworkPolicyPeer>>,
+) -> NetworkPolicyIngressRule {
+    NetworkPolicyIngressRule {
+        ports: Some(ports),
+        from,
+    }
 }
 
-pub(super) fn port(number: u16) -> Value {
-    json!({ "protocol": "TCP", "port": number })
+/// Without a list of peers, the rule allows all destinations.
+pub(super) const fn egress_rule(
+    ports: Vec<NetworkPolicyPort>,
+    to: Option<Vec<NetworkPolicyPeer>>,
+) -> NetworkPolicyEgressRule {
+    NetworkPolicyEgressRule {
+        ports: Some(ports),
+        to,
+    }
+}
+
+/// The pods with these labels in the policy's namespace.
+pub(super) fn pods(labels: StringMap) -> NetworkPolicyPeer {
+    NetworkPolicyPeer {
+        pod_selector: Some(selector(labels)),
+        ..Default::default()
+    }
+}
+
+fn namespace(name: &str) -> LabelSelector {
+    selector(string_map(&[("kubernetes.io/metadata.name", name)]))
+}
+
+/// A peer of the spec, without its empty lists.
+fn peer(given: &Peer) -> NetworkPolicyPeer {
+    NetworkPolicyPeer {
+        pod_selector: given.pod_selector.as_ref().map(peer_selector),
+        namespace_selector: given.namespace_selector.as_ref().map(peer_selector),
+        ip_block: given.ip_block.as_ref().map(|block| IPBlock {
+            cidr: block.cidr.clone(),
+            except: (!block.except.is_empty()).then(|| block.except.clone()),
+        }),
+    }
+}
+
+fn peer_selector(given: &PeerSelector) -> LabelSelector {
+    let PeerSelector {
+        match_labels,
+        match_expressions,
+    } = given;
+    let requirements = match_expressions.iter().map(|it| LabelSelectorRequirement {
+        key: it.key.clone(),
+        operator: it.operator.clone(),
+        values: (!it.values.is_empty()).then(|| it.values.clone()),
+    });
+    LabelSelector {
+        match_labels: (!match_labels.is_empty()).then(|| match_labels.clone()),
+        match_expressions: (!match_expressions.is_empty()).then(|| requirements.collect()),
+    }
+}
+
+pub(super) fn dns_ports() -> Vec<NetworkPolicyPort> {
+    let udp = |number| NetworkPolicyPort {
+        protocol: Some("UDP".to_owned()),
+        ..port(number)
+    };
+    DNS_PORTS
+        .into_iter()
+        .flat_map(|it| [port(it), udp(it)])
+        .collect()
+}
+
+pub(super) fn port(number: u16) -> NetworkPolicyPort {
+    NetworkPolicyPort {
+        port: Some(IntOrString::Int(number.into())),
+        ..any_tcp_port()
+    }
+}
+
+fn any_tcp_port() -> NetworkPolicyPort {
+    NetworkPolicyPort {
+        protocol: Some("TCP".to_owned()),
+        ..Default::default()
+    }
 }
 
 /// The port of a URL of HTTP or LDAP, with or without TLS.

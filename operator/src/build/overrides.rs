@@ -96,8 +96,8 @@ mod tests {
     use serde_json::{Value, json};
     use xmpp_node_api::config::Config;
 
-    use crate::build::tests::cluster;
-    use crate::build::{Inputs, objects};
+    use crate::build::Inputs;
+    use crate::build::tests::{cluster, objects};
 
     fn member(example: &str, config: &Value) -> Result<Config, String> {
         let mut cluster = cluster(example);

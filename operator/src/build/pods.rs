@@ -5,19 +5,38 @@
 //! [`crate::plan`] knows which pod may be restarted. The template contains nothing that changes
 //! while members run; they read changed certificates from their volumes by themselves.
 
-use serde_json::{Value, json};
+use k8s_openapi::api::apps::v1::{
+    StatefulSet, StatefulSetPersistentVolumeClaimRetentionPolicy, StatefulSetSpec,
+    StatefulSetUpdateStrategy,
+};
+use k8s_openapi::api::core::v1::{
+    Affinity, Capabilities, Container, PersistentVolumeClaim, PodAffinityTerm, PodAntiAffinity,
+    PodSecurityContext, PodSpec, ResourceRequirements, SeccompProfile, SecurityContext,
+    TopologySpreadConstraint, Volume, WeightedPodAffinityTerm,
+};
+use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::api::ObjectMeta;
+use serde_json::Value;
 
 use super::Inputs;
+use super::parts::{
+    self, config_map_volume, container_port, env, env_from_field, http_probe, mount, quantities,
+    read_only_mount, secret_volume, selector, string_map, strings,
+};
 use super::template::merge_pod;
-use crate::api::quantity;
+use crate::api::{Object, quantity};
 use crate::crd::{PullPolicy, TemplateMetadata};
 use crate::model::cluster::Cluster;
 use crate::model::names::{
-    ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, METRICS_PORT, PEER_PORT, SERVES_WEB,
-    SERVING,
+    ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, MANAGED_BY_PREFIX, MANAGED_BY_VARIABLE,
+    METRICS_PORT, PEER_PORT, SERVES_WEB, SERVING,
 };
 use crate::model::origin::Origin;
 
+/// Name of the volume with a member's state.
+pub(super) const DATA_VOLUME: &str = "data";
 /// Directory of a member's state.
 pub(super) const DATA_DIR: &str = "/var/lib/xmpp";
 /// Directory of its configuration.
@@ -52,32 +71,39 @@ pub struct ClaimTemplate {
 /// `minAvailable` is a number, so that a member counts as missing while its pod is in the other
 /// budget or does not exist. With `IfHealthyBudget`, a pod that is not ready is evicted only while
 /// all others are: without a majority, each one that runs is needed.
-pub(super) fn disruption_budgets(cluster: &Cluster, replicas: i32) -> [Value; 2] {
-    let budget = |name: &str, (limit, count): (&str, i32), operator: &str, values: &[&str]| {
-        json!({
-            "apiVersion": "policy/v1",
-            "kind": "PodDisruptionBudget",
-            "metadata": cluster.owned_meta(name),
-            "spec": {
-                limit: count,
-                "unhealthyPodEvictionPolicy": "IfHealthyBudget",
-                "selector": {
-                    "matchLabels": cluster.names.selector(),
-                    "matchExpressions": [{ "key": DISRUPTION, "operator": operator, "values": values }],
-                },
-            },
+pub(super) fn disruption_budgets(cluster: &Cluster, replicas: i32) -> [Object; 2] {
+    let names = &cluster.names;
+    let selecting = |operator: &str, values: &[&str]| PodDisruptionBudgetSpec {
+        unhealthy_pod_eviction_policy: Some("IfHealthyBudget".to_owned()),
+        selector: Some(LabelSelector {
+            match_labels: Some(names.selector()),
+            match_expressions: Some(vec![LabelSelectorRequirement {
+                key: DISRUPTION.to_owned(),
+                operator: operator.to_owned(),
+                values: Some(strings(values)),
+            }]),
+        }),
+        ..Default::default()
+    };
+    let budget = |name: &str, spec| {
+        Object::new(&PodDisruptionBudget {
+            metadata: cluster.owned_meta(name),
+            spec: Some(spec),
+            status: None,
         })
     };
-    let names = &cluster.names;
-    let others = (replicas - 1).max(0);
+
+    let protected = PodDisruptionBudgetSpec {
+        max_unavailable: Some(IntOrString::Int(0)),
+        ..selecting("NotIn", &[BUDGETED, EVICTABLE])
+    };
+    let budgeted = PodDisruptionBudgetSpec {
+        min_available: Some(IntOrString::Int((replicas - 1).max(0))),
+        ..selecting("In", &[BUDGETED])
+    };
     [
-        budget(
-            &names.protected(),
-            ("maxUnavailable", 0),
-            "NotIn",
-            &[BUDGETED, EVICTABLE],
-        ),
-        budget(names.cluster(), ("minAvailable", others), "In", &[BUDGETED]),
+        budget(&names.protected(), protected),
+        budget(names.cluster(), budgeted),
     ]
 }
 
@@ -89,48 +115,48 @@ pub(super) fn stateful_set(
     cluster: &Cluster,
     inputs: &Inputs,
     configuration: &str,
-) -> anyhow::Result<Value> {
+) -> anyhow::Result<Object> {
     let names = &cluster.names;
-    Ok(json!({
-        "apiVersion": "apps/v1",
-        "kind": "StatefulSet",
-        "metadata": cluster.owned_meta(names.cluster()),
-        "spec": {
-            "replicas": inputs.replicas,
-            "serviceName": names.governing(),
-            "podManagementPolicy": "Parallel",
-            "updateStrategy": { "type": "OnDelete" },
-            // Anybody may scale or delete a StatefulSet. Volumes belong to the XmppCluster, and
-            // only the plan knows which may go.
-            "persistentVolumeClaimRetentionPolicy": { "whenDeleted": "Retain", "whenScaled": "Retain" },
-            "selector": { "matchLabels": names.selector() },
-            "template": template(cluster, inputs, configuration)?,
-            "volumeClaimTemplates": [claim(cluster, inputs)],
-        },
-    }))
+    // Anybody may scale or delete a StatefulSet. Volumes belong to the XmppCluster, and only the
+    // plan knows which may go.
+    let retention = StatefulSetPersistentVolumeClaimRetentionPolicy {
+        when_deleted: Some("Retain".to_owned()),
+        when_scaled: Some("Retain".to_owned()),
+    };
+    let spec = StatefulSetSpec {
+        replicas: Some(inputs.replicas),
+        service_name: Some(names.governing()),
+        pod_management_policy: Some("Parallel".to_owned()),
+        update_strategy: Some(StatefulSetUpdateStrategy {
+            type_: Some("OnDelete".to_owned()),
+            rolling_update: None,
+        }),
+        persistent_volume_claim_retention_policy: Some(retention),
+        selector: selector(names.selector()),
+        volume_claim_templates: Some(vec![claim(cluster, inputs)]),
+        ..Default::default()
+    };
+
+    let mut set = Object::new(&StatefulSet {
+        metadata: cluster.owned_meta(names.cluster()),
+        spec: Some(spec),
+        status: None,
+    });
+    set.set_raw_pod_template(template(cluster, inputs, configuration)?);
+    Ok(set)
 }
 
-fn claim(cluster: &Cluster, inputs: &Inputs) -> Value {
-    let asked = || crate::build::volumes::template(&cluster.spec, &[]);
-    let ClaimTemplate {
-        size,
-        class,
-        metadata,
-    } = inputs.claims.clone().unwrap_or_else(asked);
-    let mut claim = json!({
-        "apiVersion": "v1",
-        "kind": "PersistentVolumeClaim",
-        "metadata": { "name": "data", "labels": cluster.names.selector() },
-        "spec": {
-            "accessModes": ["ReadWriteOnce"],
-            "resources": { "requests": { "storage": size } },
-        },
-    });
-    if let Some(class) = class {
-        claim["spec"]["storageClassName"] = class.into();
-    }
-    super::metadata::add(&mut claim["metadata"], &metadata);
-    claim
+fn claim(cluster: &Cluster, inputs: &Inputs) -> PersistentVolumeClaim {
+    let of_spec = || super::volumes::template(&cluster.spec, &[]);
+    let template = inputs.claims.clone().unwrap_or_else(of_spec);
+
+    let mut metadata = ObjectMeta {
+        name: Some(DATA_VOLUME.to_owned()),
+        labels: Some(cluster.names.selector()),
+        ..Default::default()
+    };
+    super::metadata::add(&mut metadata, &template.metadata);
+    parts::claim(metadata, &template.size, template.class)
 }
 
 /// The template of the pods, with the owner's additions.
@@ -142,71 +168,76 @@ pub(super) fn template(
     let names = &cluster.names;
     let mut labels = names.labels();
     labels.insert(SERVING.to_owned(), "true".to_owned());
-    let spread = |key: &str| {
-        json!({
-            "maxSkew": 1,
-            "topologyKey": key,
-            "whenUnsatisfiable": "ScheduleAnyway",
-            "labelSelector": { "matchLabels": names.selector() },
-        })
-    };
-    let mut template = json!({
-        "metadata": { "labels": labels, "annotations": {
-            // A node reads its configuration only when it starts, so a changed one makes the pod
-            // outdated.
-            CONFIGURATION: configuration,
-            "kubectl.kubernetes.io/default-container": CONTAINER,
-        } },
-        "spec": {
-            "automountServiceAccountToken": false,
-            "enableServiceLinks": false,
-            "terminationGracePeriodSeconds": GRACE_SECONDS,
-            "securityContext": pod_security(cluster),
-            "topologySpreadConstraints": [
-                spread("kubernetes.io/hostname"),
-                spread("topology.kubernetes.io/zone"),
-            ],
-            // The scheduler ignores both constraints on machines that have no zone, as is usual
-            // outside clouds.
-            "affinity": { "podAntiAffinity": { "preferredDuringSchedulingIgnoredDuringExecution": [{
-                "weight": 100,
-                "podAffinityTerm": {
-                    "topologyKey": "kubernetes.io/hostname",
-                    "labelSelector": { "matchLabels": names.selector() },
-                },
-            }] } },
-            "containers": [container(cluster, inputs)],
-            "volumes": [
-                { "name": "config", "configMap": { "name": names.config() } },
-                {
-                    "name": "certificate",
-                    "secret": {
-                        "secretName": names.certificate(),
-                        "defaultMode": 0o440,
-                    },
-                },
-                {
-                    "name": "node-certificates",
-                    "secret": { "secretName": names.node_certificates(), "defaultMode": 0o440 },
-                },
-            ],
-        },
-    });
-    if needs_client_keys(cluster) {
-        let volume = json!({
-            "name": "client-keys",
-            "secret": { "secretName": names.client_keys(), "defaultMode": 0o440 },
-        });
-        let mount =
-            json!({ "name": "client-keys", "mountPath": CLIENT_KEYS_DIR, "readOnly": true });
-        let spec = &mut template["spec"];
-        push(&mut spec["volumes"], volume);
-        push(&mut spec["containers"][0]["volumeMounts"], mount);
-    }
+    let mut annotations = string_map(&[
+        // A node reads its configuration only when it starts, so a changed one makes the pod
+        // outdated.
+        (CONFIGURATION, configuration),
+        ("kubectl.kubernetes.io/default-container", CONTAINER),
+    ]);
     if cluster.spec.web.is_some() {
-        template["metadata"]["annotations"][SERVES_WEB] = "true".into();
+        annotations.insert(SERVES_WEB.to_owned(), "true".to_owned());
     }
-    merge_pod(cluster, template)
+    let metadata = ObjectMeta {
+        labels: Some(labels),
+        annotations: Some(annotations),
+        ..Default::default()
+    };
+
+    let spread = |key: &str| TopologySpreadConstraint {
+        max_skew: 1,
+        topology_key: key.to_owned(),
+        when_unsatisfiable: "ScheduleAnyway".to_owned(),
+        label_selector: Some(selector(names.selector())),
+        ..Default::default()
+    };
+    let spec = PodSpec {
+        automount_service_account_token: Some(false),
+        enable_service_links: Some(false),
+        termination_grace_period_seconds: Some(GRACE_SECONDS),
+        security_context: Some(pod_security(cluster)),
+        topology_spread_constraints: Some(vec![
+            spread("kubernetes.io/hostname"),
+            spread("topology.kubernetes.io/zone"),
+        ]),
+        // The scheduler ignores both constraints on Nodes that have no zone, as is usual outside
+        // clouds.
+        affinity: Some(prefer_separate_nodes(cluster)),
+        containers: vec![container(cluster, inputs)],
+        volumes: Some(volumes(cluster)),
+        ..Default::default()
+    };
+    merge_pod(cluster, metadata, &spec)
+}
+
+fn prefer_separate_nodes(cluster: &Cluster) -> Affinity {
+    let term = WeightedPodAffinityTerm {
+        weight: 100,
+        pod_affinity_term: PodAffinityTerm {
+            topology_key: "kubernetes.io/hostname".to_owned(),
+            label_selector: Some(selector(cluster.names.selector())),
+            ..Default::default()
+        },
+    };
+    Affinity {
+        pod_anti_affinity: Some(PodAntiAffinity {
+            preferred_during_scheduling_ignored_during_execution: Some(vec![term]),
+            ..Default::default()
+        }),
+        ..Default::default()
+    }
+}
+
+fn volumes(cluster: &Cluster) -> Vec<Volume> {
+    let names = &cluster.names;
+    let mut volumes = vec![
+        config_map_volume("config", &names.config(), None),
+        secret_volume("certificate", &names.certificate(), None),
+        secret_volume("node-certificates", &names.node_certificates(), None),
+    ];
+    if needs_client_keys(cluster) {
+        volumes.push(secret_volume("client-keys", &names.client_keys(), None));
+    }
+    volumes
 }
 
 /// Whether members need a Secret for tokens or relays.
@@ -215,69 +246,57 @@ fn needs_client_keys(cluster: &Cluster) -> bool {
     cluster.spec.token().is_some() || relays.any(|relay| relay.secret_name.is_some())
 }
 
-fn push(list: &mut Value, item: Value) {
-    if let Some(list) = list.as_array_mut() {
-        list.push(item);
-    }
-}
-
-fn container(cluster: &Cluster, inputs: &Inputs) -> Value {
-    let names = &cluster.names;
-    let probe = |path: &str, period: i32, failures: i32| {
-        json!({
-            "httpGet": { "path": path, "port": "metrics" },
-            "periodSeconds": period,
-            "timeoutSeconds": 2,
-            "failureThreshold": failures,
-        })
-    };
-    let port = |name: &str, number: u16| json!({ "name": name, "containerPort": number, "protocol": "TCP" });
-    let mut ports: Vec<Value> = cluster
-        .public_ports()
-        .into_iter()
-        .map(|(name, number)| port(name, number))
-        .collect();
-    ports.extend([
-        port("xmpp-peer", PEER_PORT),
-        port("admin", ADMIN_PORT),
-        port("metrics", METRICS_PORT),
-    ]);
-    let mount =
-        |name: &str, path: &str| json!({ "name": name, "mountPath": path, "readOnly": true });
+fn container(cluster: &Cluster, inputs: &Inputs) -> Container {
     let file = format!("{CONFIG_DIR}/$(POD_NAME).toml");
     let mut arguments = vec!["--config".to_owned(), file];
     arguments.extend(cluster.origin.iter().flat_map(Origin::arguments));
 
-    json!({
-        "name": CONTAINER,
-        "image": cluster.image(),
-        "imagePullPolicy": pull_policy(cluster),
-        // The last words of a node that stops are shown in the status.
-        "terminationMessagePolicy": "FallbackToLogsOnError",
-        "args": arguments,
-        "env": [
-            { "name": "POD_NAME", "valueFrom": { "fieldRef": { "fieldPath": "metadata.name" } } },
-            // The `xmpp` command line in the pod reads these two: the node's directory, and who
-            // manages the node.
-            { "name": "XMPP_NODE", "value": format!("{DATA_DIR}/node") },
-            { "name": "XMPP_MANAGED_BY", "value": format!("XmppCluster {}/{}", names.namespace, names.cluster()) },
-        ],
-        "ports": ports,
-        "startupProbe": probe("/livez", 1, 60),
-        "livenessProbe": probe("/livez", 5, 6),
-        "readinessProbe": probe("/readyz", 1, 2),
-        "resources": resources(cluster, inputs),
-        "securityContext": container_security(),
-        "volumeMounts": [
-            { "name": "data", "mountPath": DATA_DIR },
-            mount("config", CONFIG_DIR),
-            mount("certificate", CERTIFICATE_DIR),
-            mount("node-certificates", NODE_CERTIFICATE_DIR),
-        ],
-    })
+    let manager = format!("{MANAGED_BY_PREFIX}{}", cluster.names.resource());
+    let variables = vec![
+        env_from_field("POD_NAME", "metadata.name", None),
+        // The `xmpp` command line in the pod reads these two.
+        env("XMPP_NODE", &format!("{DATA_DIR}/node")),
+        env(MANAGED_BY_VARIABLE, &manager),
+    ];
+
+    let mut ports = cluster.public_ports();
+    ports.extend([
+        ("xmpp-peer", PEER_PORT),
+        ("admin", ADMIN_PORT),
+        ("metrics", METRICS_PORT),
+    ]);
+    let ports = ports.iter().map(|&(name, port)| container_port(name, port));
+
+    let mut mounts = vec![
+        mount(DATA_VOLUME, DATA_DIR),
+        read_only_mount("config", CONFIG_DIR),
+        read_only_mount("certificate", CERTIFICATE_DIR),
+        read_only_mount("node-certificates", NODE_CERTIFICATE_DIR),
+    ];
+    if needs_client_keys(cluster) {
+        mounts.push(read_only_mount("client-keys", CLIENT_KEYS_DIR));
+    }
+
+    Container {
+        name: CONTAINER.to_owned(),
+        image: Some(cluster.image().to_owned()),
+        image_pull_policy: Some(pull_policy(cluster).to_owned()),
+        // The status shows the last output of a node that has failed.
+        termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
+        args: Some(arguments),
+        env: Some(variables),
+        ports: Some(ports.collect()),
+        startup_probe: Some(http_probe("metrics", "/livez", 1, 60)),
+        liveness_probe: Some(http_probe("metrics", "/livez", 5, 6)),
+        readiness_probe: Some(http_probe("metrics", "/readyz", 1, 2)),
+        resources: Some(resources(cluster, inputs)),
+        security_context: Some(container_security()),
+        volume_mounts: Some(mounts),
+        ..Default::default()
+    }
 }
 
-pub(super) const fn pull_policy(cluster: &Cluster) -> &'static str {
+pub(crate) const fn pull_policy(cluster: &Cluster) -> &'static str {
     match cluster.spec.image_pull_policy {
         Some(PullPolicy::Always) => "Always",
         Some(PullPolicy::Never) => "Never",
@@ -286,30 +305,36 @@ pub(super) const fn pull_policy(cluster: &Cluster) -> &'static str {
 }
 
 /// Security context of every pod.
-pub fn pod_security(cluster: &Cluster) -> Value {
-    let mut context = json!({
-        "runAsNonRoot": true,
-        "fsGroupChangePolicy": "OnRootMismatch",
-        "seccompProfile": { "type": "RuntimeDefault" },
-    });
-    if !cluster.settings.assigns_users {
-        for id in ["runAsUser", "runAsGroup", "fsGroup"] {
-            context[id] = USER.into();
-        }
+pub fn pod_security(cluster: &Cluster) -> PodSecurityContext {
+    let id = (!cluster.settings.assigns_users).then_some(USER);
+    PodSecurityContext {
+        run_as_non_root: Some(true),
+        run_as_user: id,
+        run_as_group: id,
+        fs_group: id,
+        fs_group_change_policy: Some("OnRootMismatch".to_owned()),
+        seccomp_profile: Some(SeccompProfile {
+            type_: "RuntimeDefault".to_owned(),
+            localhost_profile: None,
+        }),
+        ..Default::default()
     }
-    context
 }
 
 /// Security context of every container.
-pub fn container_security() -> Value {
-    json!({
-        "allowPrivilegeEscalation": false,
-        "readOnlyRootFilesystem": true,
-        "capabilities": { "drop": ["ALL"] },
-    })
+pub fn container_security() -> SecurityContext {
+    SecurityContext {
+        allow_privilege_escalation: Some(false),
+        read_only_root_filesystem: Some(true),
+        capabilities: Some(Capabilities {
+            drop: Some(strings(&["ALL"])),
+            add: None,
+        }),
+        ..Default::default()
+    }
 }
 
-fn resources(cluster: &Cluster, inputs: &Inputs) -> Value {
+fn resources(cluster: &Cluster, inputs: &Inputs) -> ResourceRequirements {
     let asked = cluster.spec.resources.clone().unwrap_or_default();
     let requests = asked.requests.unwrap_or_default();
     let limits = asked.limits.unwrap_or_default();
@@ -318,16 +343,19 @@ fn resources(cluster: &Cluster, inputs: &Inputs) -> Value {
         let lower = limit.filter(|limit| quantity(limit) < quantity(default));
         asked.unwrap_or_else(|| lower.unwrap_or(default).to_owned())
     };
-    let mut resources = json!({
-        "requests": {
-            "cpu": request(requests.cpu, &cluster.spec.default_cpu_request(), limits.cpu.as_deref()),
-            "memory": request(requests.memory, &cluster.spec.default_memory_request(inputs.memory), limits.memory.as_deref()),
-        },
-        "limits": { "memory": cluster.spec.memory_limit(inputs.memory) },
-    });
+    let default_cpu = cluster.spec.default_cpu_request();
+    let default_memory = cluster.spec.default_memory_request(inputs.memory);
+    let cpu = request(requests.cpu, &default_cpu, limits.cpu.as_deref());
+    let memory = request(requests.memory, &default_memory, limits.memory.as_deref());
+
     // There is no CPU limit by default: a member that is throttled would miss heartbeats.
-    if let Some(cpu) = limits.cpu {
-        resources["limits"]["cpu"] = cpu.into();
+    let memory_limit = cluster.spec.memory_limit(inputs.memory);
+    let mut all_limits = vec![("memory", memory_limit.as_str())];
+    all_limits.extend(limits.cpu.as_deref().map(|it| ("cpu", it)));
+
+    ResourceRequirements {
+        requests: Some(quantities(&[("cpu", &cpu), ("memory", &memory)])),
+        limits: Some(quantities(&all_limits)),
+        claims: None,
     }
-    resources
 }

@@ -10,12 +10,27 @@
 
 use std::fmt::Write as _;
 
-use serde_json::{Value, json};
+use k8s_openapi::api::apps::v1::{
+    DaemonSet, DaemonSetSpec, DaemonSetUpdateStrategy, RollingUpdateDaemonSet,
+};
+use k8s_openapi::api::core::v1::{
+    Container, Lifecycle, LifecycleHandler, PodSpec, ResourceRequirements, ServiceSpec,
+    SleepAction, Toleration,
+};
+use k8s_openapi::api::networking::v1::NetworkPolicyPeer;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::api::ObjectMeta;
+use serde_json::Value;
 
-use super::network::{dns_ports, port, rules};
+use super::network::{dns_ports, egress_rule, ingress_rule, pods, policy_for, port, rules};
+use super::parts::{
+    self, config_map_volume, container_port, env_from_field, http_probe, quantities,
+    read_only_mount, selector, service_port, string_map, strings,
+};
 use super::pods::{container_security, pod_security, pull_policy};
 use super::{Integration, template};
-use crate::api::hash;
+use crate::api::{Object, hash, to_json};
 use crate::crd::JitsiProxy;
 use crate::model::cluster::Cluster;
 use crate::model::names::{CLIENT_PORTS, JITSI_HTTP_PORT, METRICS_PORT, MOST_MEMBERS};
@@ -43,7 +58,7 @@ pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
         .map(|it| it.proxy.clone().unwrap_or_default());
     let config = configuration(cluster);
     let mut fault = None;
-    let mut checked = |built: anyhow::Result<Value>| {
+    let mut checked = |built: anyhow::Result<Object>| {
         let refused = |error| fault = Some(format!("{error:#}"));
         built.map_err(refused).ok()
     };
@@ -52,39 +67,34 @@ pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
         &asked.clone().unwrap_or_default(),
         &config,
     ));
+    let service = checked(service(cluster));
+
     let host = names.jitsi_host();
-    let addresses = json!({ "data": {
-        "XMPP_SERVER": host,
-        "XMPP_PORT": CLIENT_PORT.to_string(),
-        "XMPP_BOSH_URL_BASE": format!("http://{host}:{JITSI_HTTP_PORT}"),
-    } });
-    let files = json!({ "data": { "haproxy.cfg": config } });
+    let bosh_url = format!("http://{host}:{JITSI_HTTP_PORT}");
+    let addresses = string_map(&[
+        ("XMPP_SERVER", &host),
+        ("XMPP_PORT", &CLIENT_PORT.to_string()),
+        ("XMPP_BOSH_URL_BASE", &bosh_url),
+    ]);
+    let addresses = parts::config_map(meta(cluster, &names.jitsi()), addresses);
+    let files = string_map(&[("haproxy.cfg", &config)]);
+    let files = parts::config_map(meta(cluster, &names.jitsi_proxy()), files);
+
     let all = [
-        ("v1", "ConfigMap", names.jitsi(), Some(addresses)),
-        ("v1", "ConfigMap", names.jitsi_proxy(), Some(files)),
-        ("v1", "Service", names.jitsi(), checked(service(cluster))),
-        (
-            "networking.k8s.io/v1",
-            "NetworkPolicy",
-            names.jitsi_proxy(),
-            Some(policy(cluster)),
-        ),
-        ("apps/v1", "DaemonSet", names.jitsi_proxy(), pods),
+        ("ConfigMap", names.jitsi(), Some(addresses)),
+        ("ConfigMap", names.jitsi_proxy(), Some(files)),
+        ("Service", names.jitsi(), service),
+        ("NetworkPolicy", names.jitsi_proxy(), Some(policy(cluster))),
+        ("DaemonSet", names.jitsi_proxy(), pods),
     ];
-    let all = all.map(|(version, kind, name, object)| {
+    let all = all.map(|(kind, name, object)| {
         let is_asked = asked.is_some()
             && match kind {
                 "DaemonSet" => !spec.hibernated,
                 "NetworkPolicy" => spec.has_network_policy(),
                 _ => true,
             };
-        let object = object.filter(|_| is_asked).map(|mut object| {
-            (object["apiVersion"], object["kind"]) = (version.into(), kind.into());
-            if object["metadata"].is_null() {
-                object["metadata"] = meta(cluster, &name);
-            }
-            object
-        });
+        let object = object.filter(|_| is_asked);
         let field = is_asked.then_some(FIELD);
         Integration {
             kind,
@@ -97,10 +107,11 @@ pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
 }
 
 /// The labels are not those of the members, so that the other steps leave these objects alone.
-fn meta(cluster: &Cluster, name: &str) -> Value {
-    let mut meta = cluster.owned_meta(name);
-    meta["labels"] = json!(cluster.names.proxy_labels());
-    meta
+fn meta(cluster: &Cluster, name: &str) -> ObjectMeta {
+    ObjectMeta {
+        labels: Some(cluster.names.proxy_labels()),
+        ..cluster.owned_meta(name)
+    }
 }
 
 fn configuration(cluster: &Cluster) -> String {
@@ -180,23 +191,28 @@ frontend health
     )
 }
 
-fn service(cluster: &Cluster) -> anyhow::Result<Value> {
-    let port = |name: &str, number: u16| json!({ "name": name, "port": number, "protocol": "TCP", "targetPort": number });
+fn service(cluster: &Cluster) -> anyhow::Result<Object> {
     let mut meta = meta(cluster, &cluster.names.jitsi());
     let given = cluster.spec.service_template.as_ref();
     let given = given.and_then(|template| template.metadata.as_ref());
     template::merge_metadata(&mut meta, given, "spec.serviceTemplate")?;
-    Ok(json!({ "metadata": meta, "spec": {
-        "selector": cluster.names.proxy_selector(),
-        "internalTrafficPolicy": "Local",
-        "ports": [port("xmpp-client", CLIENT_PORT), port("xmpp-http", JITSI_HTTP_PORT)],
-    } }))
+
+    let spec = ServiceSpec {
+        selector: Some(cluster.names.proxy_selector()),
+        internal_traffic_policy: Some("Local".to_owned()),
+        ports: Some(vec![
+            service_port("xmpp-client", CLIENT_PORT),
+            service_port("xmpp-http", JITSI_HTTP_PORT),
+        ]),
+        ..Default::default()
+    };
+    Ok(parts::service(meta, spec))
 }
 
 /// Videobridges often use the network of their Node, so their port is open to the same peers as the
 /// members' ports for clients. Whoever reaches the other one can claim any address, so that is open
 /// only to the namespace.
-fn policy(cluster: &Cluster) -> Value {
+fn policy(cluster: &Cluster) -> Object {
     let asked = cluster.spec.network_policy.clone().unwrap_or_default();
     let mut ingress = rules(&[
         (CLIENT_PORT, asked.client_peers.as_deref()),
@@ -206,65 +222,116 @@ fn policy(cluster: &Cluster) -> Value {
     if asked.client_peers.is_some() {
         for_jitsi.push(port(CLIENT_PORT));
     }
-    ingress.push(json!({ "ports": for_jitsi, "from": [{ "podSelector": {} }] }));
+    let same_namespace = NetworkPolicyPeer {
+        pod_selector: Some(LabelSelector::default()),
+        ..Default::default()
+    };
+    ingress.push(ingress_rule(for_jitsi, Some(vec![same_namespace])));
 
-    let members = json!([{ "podSelector": { "matchLabels": cluster.names.selector() } }]);
+    let names = &cluster.names;
     let http = cluster.jitsi_port().unwrap_or(JITSI_HTTP_PORT);
-    json!({ "spec": {
-        "podSelector": { "matchLabels": cluster.names.proxy_selector() },
-        "policyTypes": ["Ingress", "Egress"],
-        "ingress": ingress,
-        "egress": [
-            { "ports": [port(CLIENT_PORT), port(http), port(METRICS_PORT)], "to": members },
-            { "ports": dns_ports() },
-        ],
-    } })
+    let member_ports = vec![port(CLIENT_PORT), port(http), port(METRICS_PORT)];
+    let egress = vec![
+        egress_rule(member_ports, Some(vec![pods(names.selector())])),
+        egress_rule(dns_ports(), None),
+    ];
+
+    let metadata = meta(cluster, &names.jitsi_proxy());
+    policy_for(metadata, names.proxy_selector(), ingress, egress)
 }
 
-fn daemon_set(cluster: &Cluster, asked: &JitsiProxy, config: &str) -> anyhow::Result<Value> {
-    let names = &cluster.names;
-    let port = |name: &str, number: u16| json!({ "name": name, "containerPort": number, "protocol": "TCP" });
-    let probe = |path: &str, period: i32| json!({ "httpGet": { "path": path, "port": "health" }, "periodSeconds": period, "timeoutSeconds": 2, "failureThreshold": 6 });
-    let pods = json!({
-        "metadata": {
-            "labels": names.proxy_labels(),
-            "annotations": { "xmppcluster.dev/configuration": hash(&config.into()) },
-        },
-        "spec": {
-            "automountServiceAccountToken": false,
-            "enableServiceLinks": false,
-            "terminationGracePeriodSeconds": 10,
-            "securityContext": pod_security(cluster),
-            "nodeSelector": { "kubernetes.io/os": "linux" },
-            // Videobridges often have tainted Nodes to themselves, and would find no proxy there.
-            "tolerations": [{ "operator": "Exists" }],
-            "containers": [{
-                "name": "haproxy",
-                "image": asked.image.as_deref().unwrap_or(IMAGE),
-                "imagePullPolicy": pull_policy(cluster),
-                "command": ["haproxy", "-W", "-db", "-f", format!("{CONFIG_DIR}/haproxy.cfg")],
-                "terminationMessagePolicy": "FallbackToLogsOnError",
-                "env": [{ "name": "POD_IP", "valueFrom": { "fieldRef": { "fieldPath": "status.podIP" } } }],
-                "ports": [port("xmpp-client", CLIENT_PORT), port("xmpp-http", JITSI_HTTP_PORT), port("health", HEALTH_PORT)],
-                // The Service takes a moment to forget a pod.
-                "lifecycle": { "preStop": { "sleep": { "seconds": 3 } } },
-                "livenessProbe": probe("/livez", 10),
-                "readinessProbe": probe("/readyz", 2),
-                "resources": { "requests": { "cpu": "10m", "memory": "48Mi" }, "limits": { "memory": "512Mi" } },
-                "securityContext": container_security(),
-                "volumeMounts": [{ "name": "config", "mountPath": CONFIG_DIR, "readOnly": true }],
-            }],
-            "volumes": [{ "name": "config", "configMap": { "name": names.jitsi_proxy() } }],
-        },
-    });
-    let at = "spec.jitsi.proxy.podTemplate";
-    let mut pods = template::merge_other(pods, asked.pod_template.as_ref(), at)?;
-    template::own_service_account_alias(&mut pods);
+fn daemon_set(cluster: &Cluster, asked: &JitsiProxy, config: &str) -> anyhow::Result<Object> {
+    // A Node keeps its proxy until the next one reaches a member.
+    let strategy = DaemonSetUpdateStrategy {
+        type_: Some("RollingUpdate".to_owned()),
+        rolling_update: Some(RollingUpdateDaemonSet {
+            max_surge: Some(IntOrString::String("25%".to_owned())),
+            max_unavailable: Some(IntOrString::Int(0)),
+        }),
+    };
 
-    Ok(json!({ "spec": {
-        "selector": { "matchLabels": names.proxy_selector() },
-        // A Node keeps its proxy until the next one reaches a member.
-        "updateStrategy": { "type": "RollingUpdate", "rollingUpdate": { "maxSurge": "25%", "maxUnavailable": 0 } },
-        "template": pods,
-    } }))
+    let mut set = Object::new(&DaemonSet {
+        metadata: meta(cluster, &cluster.names.jitsi_proxy()),
+        spec: Some(DaemonSetSpec {
+            selector: selector(cluster.names.proxy_selector()),
+            update_strategy: Some(strategy),
+            ..Default::default()
+        }),
+        status: None,
+    });
+    set.set_raw_pod_template(pod_template(cluster, asked, config)?);
+    Ok(set)
+}
+
+fn pod_template(cluster: &Cluster, asked: &JitsiProxy, config: &str) -> anyhow::Result<Value> {
+    let names = &cluster.names;
+    let annotations = string_map(&[("xmppcluster.dev/configuration", &hash(&config.into()))]);
+    let mut metadata = ObjectMeta {
+        labels: Some(names.proxy_labels()),
+        annotations: Some(annotations),
+        ..Default::default()
+    };
+    let spec = PodSpec {
+        automount_service_account_token: Some(false),
+        enable_service_links: Some(false),
+        termination_grace_period_seconds: Some(10),
+        security_context: Some(pod_security(cluster)),
+        node_selector: Some(string_map(&[("kubernetes.io/os", "linux")])),
+        // Videobridges often have tainted Nodes to themselves, and would find no proxy there.
+        tolerations: Some(vec![Toleration {
+            operator: Some("Exists".to_owned()),
+            ..Default::default()
+        }]),
+        containers: vec![container(cluster, asked)],
+        volumes: Some(vec![config_map_volume(
+            "config",
+            &names.jitsi_proxy(),
+            None,
+        )]),
+        ..Default::default()
+    };
+
+    let at = "spec.jitsi.proxy.podTemplate";
+    let mut spec = to_json(&spec);
+    template::merge_overlay(&mut metadata, &mut spec, asked.pod_template.as_ref(), at)?;
+    let mut merged = template::raw_template(&metadata, &spec);
+    template::own_service_account_alias(&mut merged);
+    Ok(merged)
+}
+
+fn container(cluster: &Cluster, asked: &JitsiProxy) -> Container {
+    let file = format!("{CONFIG_DIR}/haproxy.cfg");
+    // The Service takes a moment to forget a pod.
+    let pre_stop = LifecycleHandler {
+        sleep: Some(SleepAction { seconds: 3 }),
+        ..Default::default()
+    };
+
+    Container {
+        name: "haproxy".to_owned(),
+        image: Some(asked.image.as_deref().unwrap_or(IMAGE).to_owned()),
+        image_pull_policy: Some(pull_policy(cluster).to_owned()),
+        command: Some(strings(&["haproxy", "-W", "-db", "-f", &file])),
+        termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
+        env: Some(vec![env_from_field("POD_IP", "status.podIP", None)]),
+        ports: Some(vec![
+            container_port("xmpp-client", CLIENT_PORT),
+            container_port("xmpp-http", JITSI_HTTP_PORT),
+            container_port("health", HEALTH_PORT),
+        ]),
+        lifecycle: Some(Lifecycle {
+            pre_stop: Some(pre_stop),
+            ..Default::default()
+        }),
+        liveness_probe: Some(http_probe("health", "/livez", 10, 6)),
+        readiness_probe: Some(http_probe("health", "/readyz", 2, 6)),
+        resources: Some(ResourceRequirements {
+            requests: Some(quantities(&[("cpu", "10m"), ("memory", "48Mi")])),
+            limits: Some(quantities(&[("memory", "512Mi")])),
+            claims: None,
+        }),
+        security_context: Some(container_security()),
+        volume_mounts: Some(vec![read_only_mount("config", CONFIG_DIR)]),
+        ..Default::default()
+    }
 }

@@ -1,8 +1,10 @@
 //! Builds the Services for connections within Kubernetes, and the DNS records of all Services.
 
-use serde_json::{Value, json};
+use k8s_openapi::api::core::v1::{ServicePort, ServiceSpec};
 use xmpp_node_api::status::FederationPort;
 
+use super::parts::{service, service_port, string_map};
+use crate::api::Object;
 use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
 use crate::model::names::{
@@ -11,44 +13,38 @@ use crate::model::names::{
 
 /// The governing Service, which gives each pod a DNS name. It includes pods that are not ready,
 /// since members must find each other to become ready.
-pub(super) fn governing(cluster: &Cluster) -> Value {
-    json!({
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": cluster.owned_meta(&cluster.names.governing()),
-        "spec": {
-            "clusterIP": "None",
-            "publishNotReadyAddresses": true,
-            "selector": cluster.names.selector(),
-            "ports": [
-                port("xmpp-peer", PEER_PORT),
-                port("admin", ADMIN_PORT),
-                port("metrics", METRICS_PORT),
-            ],
-        },
-    })
+pub(super) fn governing(cluster: &Cluster) -> Object {
+    let spec = ServiceSpec {
+        cluster_ip: Some("None".to_owned()),
+        publish_not_ready_addresses: Some(true),
+        selector: Some(cluster.names.selector()),
+        ports: Some(vec![
+            service_port("xmpp-peer", PEER_PORT),
+            service_port("admin", ADMIN_PORT),
+            service_port("metrics", METRICS_PORT),
+        ]),
+        ..Default::default()
+    };
+    service(cluster.owned_meta(&cluster.names.governing()), spec)
 }
 
 /// The Service that bridges look up: DNS has SRV records of its ready members. It is headless,
 /// since a bridge chooses a member itself, and must reach another one with its second choice.
-pub(super) fn clients(cluster: &Cluster) -> Value {
+pub(super) fn clients(cluster: &Cluster) -> Object {
     let mut selector = cluster.names.selector();
     selector.insert(SERVING.to_owned(), "true".to_owned());
-    json!({
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": cluster.owned_meta(cluster.names.cluster()),
-        "spec": {
-            "clusterIP": "None",
-            "selector": selector,
-            "ports": public_ports(cluster),
-        },
-    })
+    let spec = ServiceSpec {
+        cluster_ip: Some("None".to_owned()),
+        selector: Some(selector),
+        ports: Some(public_ports(cluster)),
+        ..Default::default()
+    };
+    service(cluster.owned_meta(cluster.names.cluster()), spec)
 }
 
 /// The Service for proxies in front of the port for browsers. It has an address, as not every proxy
 /// can do without.
-pub(super) fn web_socket(cluster: &Cluster) -> Option<Value> {
+pub(super) fn web_socket(cluster: &Cluster) -> Option<Object> {
     let asked = cluster.spec.web_socket()?;
     let name = cluster.names.web_socket();
     let mut selector = cluster.names.selector();
@@ -57,23 +53,30 @@ pub(super) fn web_socket(cluster: &Cluster) -> Option<Value> {
     if asked.ingress.is_some() && !asked.plain_http {
         // Traefik reads these from the Service, and the manual has the ServersTransport.
         let transport = format!("{}-{name}@kubernetescrd", cluster.names.namespace);
-        meta["annotations"] = json!({
-            "traefik.ingress.kubernetes.io/service.serversscheme": "https",
-            "traefik.ingress.kubernetes.io/service.serverstransport": transport,
-        });
+        meta.annotations = Some(string_map(&[
+            (
+                "traefik.ingress.kubernetes.io/service.serversscheme",
+                "https",
+            ),
+            (
+                "traefik.ingress.kubernetes.io/service.serverstransport",
+                &transport,
+            ),
+        ]));
     }
-    let mut port = port(WEB_SOCKET_PORT_NAME, asked.port());
+    let mut port = service_port(WEB_SOCKET_PORT_NAME, asked.port());
     let usual = match asked.plain_http {
         true => "kubernetes.io/ws",
         false => "kubernetes.io/wss",
     };
-    port["appProtocol"] = asked.app_protocol.as_deref().unwrap_or(usual).into();
-    Some(json!({
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": meta,
-        "spec": { "selector": selector, "ports": [port] },
-    }))
+    port.app_protocol = Some(asked.app_protocol.as_deref().unwrap_or(usual).to_owned());
+
+    let spec = ServiceSpec {
+        selector: Some(selector),
+        ports: Some(vec![port]),
+        ..Default::default()
+    };
+    Some(service(meta, spec))
 }
 
 /// Lines for the DNS zone of the XMPP domain: SRV records with the members' external addresses, or
@@ -119,11 +122,9 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
     lines
 }
 
-fn public_ports(cluster: &Cluster) -> Vec<Value> {
+fn public_ports(cluster: &Cluster) -> Vec<ServicePort> {
     let ports = cluster.service_ports().into_iter();
-    ports.map(|(name, number)| port(name, number)).collect()
-}
-
-fn port(name: &str, number: u16) -> Value {
-    json!({ "name": name, "port": number, "protocol": "TCP", "targetPort": number })
+    ports
+        .map(|(name, number)| service_port(name, number))
+        .collect()
 }

@@ -4,12 +4,17 @@
 //! A list whose items have names is merged by them, as in a strategic merge patch, and any other is
 //! replaced; `null` removes a field. An addition that would break the member is refused with the
 //! reason. Everything else is Kubernetes' own matter, which checks it once more.
+//!
+//! A merged pod spec stays JSON. It is hashed as the owner wrote it, and `PodSpec` would rewrite
+//! it.
 
 use anyhow::{Context as _, bail};
-use k8s_openapi::api::core::v1::PodSpec;
+use k8s_openapi::api::core::v1::{Container, PodSpec};
+use kube::api::ObjectMeta;
 use serde_json::{Value, json};
 
-use super::pods::{DATA_DIR, GRACE_SECONDS};
+use super::pods::{DATA_DIR, DATA_VOLUME, GRACE_SECONDS};
+use crate::api::to_json;
 use crate::crd::{PodTemplate, TemplateMetadata};
 use crate::model::cluster::Cluster;
 use crate::model::names::CONTAINER;
@@ -77,12 +82,19 @@ const SET_ELSEWHERE: [(&str, &str); 3] = [
 ///
 /// # Errors
 /// An addition is refused. The message names the field and the reason.
-pub(super) fn merge_pod(cluster: &Cluster, template: Value) -> anyhow::Result<Value> {
+pub(super) fn merge_pod(
+    cluster: &Cluster,
+    mut metadata: ObjectMeta,
+    spec: &PodSpec,
+) -> anyhow::Result<Value> {
     let given = cluster.spec.pod_template.as_ref();
     if let Some(given) = given.and_then(|given| given.spec.as_ref()) {
-        check(&template["spec"], given)?;
+        check(spec, given)?;
     }
-    merge_other(template, given, "spec.podTemplate")
+
+    let mut spec = to_json(spec);
+    merge_overlay(&mut metadata, &mut spec, given, "spec.podTemplate")?;
+    Ok(raw_template(&metadata, &spec))
 }
 
 /// *Pure.* Merges the additions in the field `at` over the template of any pods that look members
@@ -90,27 +102,30 @@ pub(super) fn merge_pod(cluster: &Cluster, template: Value) -> anyhow::Result<Va
 ///
 /// # Errors
 /// An addition is refused. The message names the field and the reason.
-pub(crate) fn merge_other(
-    mut template: Value,
+pub(crate) fn merge_overlay(
+    metadata: &mut ObjectMeta,
+    spec: &mut Value,
     given: Option<&PodTemplate>,
     at: &str,
-) -> anyhow::Result<Value> {
-    let Some(given) = given else {
-        return Ok(template);
+) -> anyhow::Result<()> {
+    merge_metadata(metadata, given.and_then(|it| it.metadata.as_ref()), at)?;
+    let Some(given) = given.and_then(|it| it.spec.as_ref()) else {
+        return Ok(());
     };
-    merge_metadata(&mut template["metadata"], given.metadata.as_ref(), at)?;
-    let Some(given) = &given.spec else {
-        return Ok(template);
-    };
-    merge(&mut template["spec"], given, "");
-    let spec = &template["spec"];
+    merge(spec, given, "");
+
+    // `PodSpec` ignores unknown fields, so they are those that a round trip loses.
     let typed: PodSpec =
         serde_json::from_value(spec.clone()).with_context(|| format!("{at}.spec"))?;
-    if let Some(field) = unknown_field(spec, &json!(typed)) {
+    if let Some(field) = unknown_field(spec, &to_json(&typed)) {
         bail!("{at}.spec{field}: pods have no such field");
     }
-    check_names(spec, &format!("{at}.spec"))?;
-    Ok(template)
+    check_dns(&typed, &format!("{at}.spec"))
+}
+
+/// *Pure.* The pod template with a spec that [`merge_overlay`] has merged.
+pub(crate) fn raw_template(metadata: &ObjectMeta, spec: &Value) -> Value {
+    json!({ "metadata": metadata, "spec": spec })
 }
 
 /// *Pure.* Repeats `serviceAccountName` of a pod template in the deprecated field `serviceAccount`.
@@ -142,11 +157,11 @@ fn unknown_field(given: &Value, known: &Value) -> Option<String> {
 }
 
 /// Refuses a pod that would not ask the name servers of the Kubernetes cluster.
-fn check_names(spec: &Value, at: &str) -> anyhow::Result<()> {
+fn check_dns(spec: &PodSpec, at: &str) -> anyhow::Result<()> {
     let reason = "members need the Kubernetes cluster's DNS to resolve each other's names";
-    match spec["dnsPolicy"].as_str() {
+    match spec.dns_policy.as_deref() {
         Some("Default") => bail!("{at}.dnsPolicy: cannot be Default: {reason}"),
-        None | Some("" | "ClusterFirst") if spec["hostNetwork"] == true => {
+        None | Some("" | "ClusterFirst") if spec.host_network == Some(true) => {
             bail!("{at}.hostNetwork: needs dnsPolicy: ClusterFirstWithHostNet: {reason}")
         }
         _ => Ok(()),
@@ -171,21 +186,23 @@ fn check_kept(given: &Value, at: &str, lists: [&str; 2]) -> anyhow::Result<()> {
 /// # Errors
 /// The operator or Kubernetes relies on one of them.
 pub(crate) fn merge_metadata(
-    metadata: &mut Value,
+    metadata: &mut ObjectMeta,
     given: Option<&TemplateMetadata>,
     at: &str,
 ) -> anyhow::Result<()> {
     let Some(given) = given else { return Ok(()) };
-    for (field, given) in [
-        ("labels", &given.labels),
-        ("annotations", &given.annotations),
+    for (field, ours, given) in [
+        ("labels", &mut metadata.labels, &given.labels),
+        ("annotations", &mut metadata.annotations, &given.annotations),
     ] {
         for (key, value) in given {
+            // Only an entry creates the map: an empty one would change the hash of the object.
+            let ours = ours.get_or_insert_default();
             let reserved = RESERVED.iter().any(|start| key.starts_with(start));
-            if reserved || !metadata[field][key].is_null() {
+            if reserved || ours.contains_key(key) {
                 bail!("{at}.metadata.{field}.{key}: managed by the operator: remove it");
             }
-            metadata[field][key] = value.as_str().into();
+            ours.insert(key.clone(), value.clone());
         }
     }
     Ok(())
@@ -216,7 +233,7 @@ fn merge(ours: &mut Value, given: &Value, list: &str) {
 }
 
 /// Refuses what would break a member. `ours` is the pod's `spec` without additions.
-fn check(ours: &Value, given: &Value) -> anyhow::Result<()> {
+fn check(ours: &PodSpec, given: &Value) -> anyhow::Result<()> {
     let at = "spec.podTemplate.spec";
     for (field, reason) in REFUSED_OF_POD {
         if given.get(field).is_some() {
@@ -231,34 +248,37 @@ fn check(ours: &Value, given: &Value) -> anyhow::Result<()> {
              to shut down gracefully"
         );
     }
-    let items = |value: &Value, list: &str| value[list].as_array().cloned().unwrap_or_default();
+
     for (list, key) in MERGED {
         if items(given, list).iter().any(|item| !item[key].is_string()) {
             bail!("{at}.{list}: each item must have the field {key}");
         }
     }
-    let data = json!({ "name": "data" });
-    for volume in items(ours, "volumes").iter().chain([&data]) {
-        let name = &volume["name"];
-        if items(given, "volumes")
-            .iter()
-            .any(|one| one["name"] == *name)
-        {
-            bail!("{at}.volumes: {name} is a reserved volume name: choose another name");
+
+    let volumes = ours.volumes.iter().flatten().map(|it| it.name.as_str());
+    for name in volumes.chain([DATA_VOLUME]) {
+        if items(given, "volumes").iter().any(|it| it["name"] == name) {
+            bail!("{at}.volumes: {name:?} is a reserved volume name: choose another name");
         }
     }
-    let member = |value: &Value| {
-        let mut all = items(value, "containers").into_iter();
-        all.find(|one| one["name"] == CONTAINER)
-    };
-    match (member(ours), member(given)) {
-        (Some(ours), Some(given)) => check_member(&ours, &given),
+
+    let ours = ours.containers.iter().find(|it| it.name == CONTAINER);
+    let given = items(given, "containers")
+        .iter()
+        .find(|it| it["name"] == CONTAINER);
+    match (ours, given) {
+        (Some(ours), Some(given)) => check_member(ours, given),
         _ => Ok(()),
     }
 }
 
+/// The items of a list in an overlay.
+fn items<'a>(given: &'a Value, list: &str) -> &'a [Value] {
+    given[list].as_array().map_or(&[], Vec::as_slice)
+}
+
 /// Refuses what would break the member's own container.
-fn check_member(ours: &Value, given: &Value) -> anyhow::Result<()> {
+fn check_member(ours: &Container, given: &Value) -> anyhow::Result<()> {
     let at = format!("spec.podTemplate.spec.containers[{CONTAINER}]");
     for field in given
         .as_object()
@@ -274,10 +294,10 @@ fn check_member(ours: &Value, given: &Value) -> anyhow::Result<()> {
         }
     }
     check_kept(given, &at, ["env", "volumeMounts"])?;
-    let items = |value: &Value, list: &str| value[list].as_array().cloned().unwrap_or_default();
+
     for variable in items(given, "env") {
         let name = &variable["name"];
-        if !name.is_string() || items(ours, "env").iter().any(|one| one["name"] == *name) {
+        if !name.is_string() || ours.env.iter().flatten().any(|it| *name == it.name) {
             bail!("{at}.env: {name} cannot be set: the variable is reserved for the server");
         }
     }
@@ -287,8 +307,7 @@ fn check_member(ours: &Value, given: &Value) -> anyhow::Result<()> {
             let rest = inner.strip_prefix(outer.trim_end_matches('/'));
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
-        let own = items(ours, "volumeMounts");
-        let mut own = own.iter().filter_map(|one| one["mountPath"].as_str());
+        let mut own = ours.volume_mounts.iter().flatten().map(|it| &it.mount_path);
         if path.is_empty() || own.any(|own| within(own, path) || within(path, own)) {
             bail!(
                 "{at}.volumeMounts: {path:?} would hide files of the member, such as {DATA_DIR}: choose another path"

@@ -8,6 +8,8 @@ mod jitsi;
 
 use std::path::PathBuf;
 
+use serde_json::{Value, json};
+
 use super::*;
 use crate::crd::ClientsSpec;
 use crate::crd::XmppCluster;
@@ -38,6 +40,15 @@ pub(crate) fn cluster(which: &str) -> Cluster {
         operator: "xmpp-operator/xmpp-operator".to_owned(),
     };
     Cluster::new(&resource, &settings)
+}
+
+/// The objects of a cluster as the API server gets them.
+pub(crate) fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Value>> {
+    Ok(as_json(&super::objects(cluster, inputs)?))
+}
+
+pub(crate) fn as_json(objects: &[Object]) -> Vec<Value> {
+    objects.iter().map(Object::to_json).collect()
 }
 
 fn serving() -> ClientsSpec {
@@ -91,7 +102,10 @@ fn fulfilled_by_others() -> Vec<Value> {
         outside("xmpp-1", "lb.example.net", &[5223, 5222, 5221]),
     ];
     found.extend(integrations(&browsers, true, &members));
-    found.into_iter().filter_map(|one| one.object).collect()
+    found
+        .into_iter()
+        .filter_map(|one| Some(one.object?.to_json()))
+        .collect()
 }
 
 #[test]
@@ -117,7 +131,7 @@ fn objects_are_as_they_were_approved() {
             "foreign" => fulfilled_by_others(),
             "proxy" => {
                 let all = jitsi_proxy(&cluster("jitsi")).0.into_iter();
-                all.filter_map(|one| one.object).collect()
+                all.filter_map(|one| Some(one.object?.to_json())).collect()
             }
             which => built(which),
         };
@@ -207,7 +221,7 @@ fn a_member_is_reached_as_its_owner_says() {
         "members": [{}, { "host": "one.example.net", "annotations": { "b": "one" } }],
     }))
     .ok();
-    let services = external::services(&cluster, 3);
+    let services = as_json(&external::services(&cluster, 3));
     let annotations = |at: usize| services[at]["metadata"]["annotations"].clone();
     assert_eq!(annotations(0), json!({ "a": "all" }));
     assert_eq!(annotations(1), json!({ "a": "all", "b": "one" }));
@@ -217,7 +231,7 @@ fn a_member_is_reached_as_its_owner_says() {
         let name = service["metadata"]["name"].as_str().expect("a name");
         let key = ("Service".to_owned(), name.to_owned());
         service["spec"]["ports"][0]["nodePort"] = 30123.into();
-        observed.objects.insert(key, crate::api::Object(service));
+        observed.objects.insert(key, Object::from_json(service));
     }
     let outside = observed.outside(&cluster);
     let hosts: Vec<&str> = outside.iter().map(|member| member.host.as_str()).collect();

@@ -4,6 +4,8 @@
 //! effect can be corrected. No decision here deletes a volume. Only claims that never had one are
 //! replaced.
 
+use k8s_openapi::api::core::v1::PersistentVolumeClaimSpec;
+
 use crate::api::{Object, quantity};
 use crate::build::ClaimTemplate;
 use crate::crd::XmppClusterSpec;
@@ -71,9 +73,9 @@ impl<'a> Wanted<'a> {
         let has = capacity(claim)?;
         let asked = request(claim);
         if quantity(has) < quantity(size) {
-            let conditions = claim.0["status"]["conditions"].as_array();
+            let conditions = claim.claim_status().and_then(|it| it.conditions.as_ref());
             let mut said = conditions.into_iter().flatten();
-            let said = said.find_map(|it| it["message"].as_str().filter(|it| !it.is_empty()));
+            let said = said.find_map(|it| it.message.as_deref().filter(|it| !it.is_empty()));
             let said = said.unwrap_or("its volume is being expanded");
             let message =
                 format!("claim {name} has a capacity of {has}, but {size} is requested: {said}");
@@ -138,30 +140,48 @@ pub fn with_real_size(spec: &XmppClusterSpec, claims: &[Object]) -> XmppClusterS
 /// *Pure.* Whether a claim has never had a volume, and would get an empty one.
 #[must_use]
 pub fn is_blank(claim: &Object) -> bool {
-    let sources = ["volumeName", "selector", "dataSource", "dataSourceRef"];
-    claim.0["status"]["phase"] == "Pending"
-        && claim.0["metadata"]["deletionTimestamp"].is_null()
-        && sources.iter().all(|key| claim.0["spec"][key].is_null())
+    let has_source = claim.claim_spec().is_some_and(|spec| {
+        spec.volume_name.is_some()
+            || spec.selector.is_some()
+            || spec.data_source.is_some()
+            || spec.data_source_ref.is_some()
+    });
+    phase(claim) == Some("Pending") && !claim.is_terminating() && !has_source
+}
+
+/// The phase of a claim: `Pending`, `Bound` or `Lost`.
+#[must_use]
+pub fn phase(claim: &Object) -> Option<&str> {
+    claim.claim_status()?.phase.as_deref()
 }
 
 /// The capacity of a claim that has a volume.
 #[must_use]
 pub fn capacity(claim: &Object) -> Option<&str> {
-    let has = claim.0["status"]["capacity"]["storage"].as_str();
-    has.filter(|it| claim.0["status"]["phase"] == "Bound" && quantity(it).is_some())
+    let size = &claim.claim_status()?.capacity.as_ref()?.get("storage")?.0;
+    (phase(claim) == Some("Bound") && quantity(size).is_some()).then_some(size)
 }
 
 /// The size that a claim requests.
 #[must_use]
 pub fn request(claim: &Object) -> &str {
-    let asked = &claim.0["spec"]["resources"]["requests"]["storage"];
-    asked.as_str().unwrap_or_default()
+    claim
+        .claim_spec()
+        .and_then(requested_size)
+        .unwrap_or_default()
+}
+
+/// The size in the spec of a claim or of its template.
+#[must_use]
+pub fn requested_size(spec: &PersistentVolumeClaimSpec) -> Option<&str> {
+    let requests = spec.resources.as_ref()?.requests.as_ref()?;
+    Some(&requests.get("storage")?.0)
 }
 
 /// The storage class of a claim.
 #[must_use]
 pub fn class(claim: &Object) -> Option<&str> {
-    claim.0["spec"]["storageClassName"].as_str()
+    claim.claim_spec()?.storage_class_name.as_deref()
 }
 
 #[cfg(test)]
@@ -172,11 +192,14 @@ mod tests {
     use crate::build::tests::cluster;
 
     fn claim(asked: &str, has: &str) -> Object {
-        Object(json!({
-            "metadata": { "name": "data-xmpp-0" },
-            "spec": { "resources": { "requests": { "storage": asked } } },
-            "status": { "phase": "Bound", "capacity": { "storage": has } },
-        }))
+        Object::of_kind(
+            "PersistentVolumeClaim",
+            json!({
+                "metadata": { "name": "data-xmpp-0" },
+                "spec": { "resources": { "requests": { "storage": asked } } },
+                "status": { "phase": "Bound", "capacity": { "storage": has } },
+            }),
+        )
     }
 
     fn spec(size: Option<&str>) -> XmppClusterSpec {
@@ -236,9 +259,9 @@ mod tests {
     fn a_claim_that_may_get_data_is_not_blank() {
         let mut claim = claim("1Gi", "1Gi");
         assert!(!is_blank(&claim));
-        claim.0["status"] = json!({ "phase": "Pending" });
+        claim.edit(|it| it["status"] = json!({ "phase": "Pending" }));
         assert!(is_blank(&claim));
-        claim.0["spec"]["dataSource"] = json!({ "kind": "VolumeSnapshot" });
+        claim.edit(|it| it["spec"]["dataSource"] = json!({ "kind": "VolumeSnapshot" }));
         assert!(!is_blank(&claim));
     }
 }

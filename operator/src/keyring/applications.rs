@@ -9,11 +9,11 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::digest::{SHA256, digest};
 use ring::rand::{SystemRandom, generate};
-use serde_json::Value;
 use xmpp_node_api::admin::{API_PATH, HOOK_PATH, Secret};
 use xmpp_node_client::secret::new_secret;
 
 use super::{Data, KeyError, secret, text};
+use crate::api::Object;
 use crate::crd::{ApplicationSpec, ExposedApi};
 use crate::model::cluster::Cluster;
 use crate::model::names::{APPLICATION, MANAGER};
@@ -55,7 +55,7 @@ pub(super) fn generated(
     cluster: &Cluster,
     application: &ApplicationSpec,
     trust: Option<&str>,
-) -> Result<Value, KeyError> {
+) -> Result<Object, KeyError> {
     let new = Credentials::generate()?;
     let mut data = Data::from([
         (TOKEN.to_owned(), new.token.expose().into()),
@@ -72,7 +72,8 @@ pub(super) fn generated(
     // A sender outside Kubernetes has a copy, which must stay valid if the resource is created
     // anew.
     let mut meta = cluster.retained_meta(&cluster.names.application(&application.name));
-    meta["labels"][APPLICATION] = application.name.as_str().into();
+    let labels = meta.labels.get_or_insert_default();
+    labels.insert(APPLICATION.to_owned(), application.name.clone());
     Ok(secret(meta, "servicebinding.io/xmpp-application", &data))
 }
 

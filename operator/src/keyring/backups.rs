@@ -2,10 +2,10 @@
 //! requests that only read.
 
 use jiff::Timestamp;
-use serde_json::Value;
 use xmpp_node_client::identity::{PeerIdentity, Role};
 
 use super::{Data, KeyError, Keyring, LEAF_DAYS, Secrets, is_good, pair_data, secret, text};
+use crate::api::Object;
 use crate::model::cluster::Cluster;
 
 impl Keyring {
@@ -15,7 +15,7 @@ impl Keyring {
         cluster: &Cluster,
         secrets: &Secrets,
         now: Timestamp,
-    ) -> Result<Option<Value>, KeyError> {
+    ) -> Result<Option<Object>, KeyError> {
         let name = cluster.names.backup_certificate();
         let ca = self.internal.certificate();
         let good = |found: &Data| {

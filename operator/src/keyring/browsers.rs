@@ -5,9 +5,8 @@
 //! the last good content. As long as there has never been any, they stay as they are: without the
 //! key of tokens, everybody could enter.
 
-use serde_json::Value;
-
 use super::{Data, Secrets, secret};
+use crate::api::Object;
 use crate::model::cluster::Cluster;
 
 /// Longest content of one of these files.
@@ -106,7 +105,7 @@ pub(crate) fn content<'a>(
 }
 
 /// The Secret with the files, if it is needed and differs from the present one.
-pub(super) fn client_keys_secret(cluster: &Cluster, secrets: &Secrets) -> Option<Value> {
+pub(super) fn client_keys_secret(cluster: &Cluster, secrets: &Secrets) -> Option<Object> {
     let name = cluster.names.client_keys();
     let wanted = client_keys(cluster, secrets).data;
     let differs = !wanted.is_empty() && secrets.own.get(&name) != Some(&wanted);
@@ -151,7 +150,7 @@ mod tests {
         let found = client_keys(&cluster, &secrets);
         assert!(!found.lacking && found.fault.is_none());
         let made = client_keys_secret(&cluster, &secrets).expect("it is new");
-        assert_eq!(made["metadata"]["name"], "xmpp-client-keys");
+        assert_eq!(made.name(), "xmpp-client-keys");
         secrets
             .own
             .insert(cluster.names.client_keys(), found.data.clone());

@@ -7,10 +7,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
+use k8s_openapi::api::core::v1::{EnvFromSource, EnvVar};
 use xmpp_jitsi::{Origin, Place, Reading, Variable, Variables};
 use xmpp_node_api::admin::{Directory, JitsiLogin, TokenKeys};
 
+use crate::api::Object;
 use crate::crd::JitsiSpec;
 
 /// The kind and the name of an object.
@@ -71,21 +72,26 @@ impl Sources {
     /// operator's ConfigMap with the address of the proxy, which has no rules and may not exist
     /// yet.
     #[must_use]
-    pub fn new(asked: &JitsiSpec, set: Option<&Value>, own: &str) -> Option<Self> {
+    pub fn new(asked: &JitsiSpec, set: Option<&Object>, own: &str) -> Option<Self> {
         let name = ("StatefulSet", asked.prosody()?);
-        let container = set.map(|it| &it["spec"]["template"]["spec"]["containers"][0]);
-        let list = |field: &'static str| {
-            let list = container.and_then(|it| it[field].as_array());
-            list.into_iter().flatten()
+        let container = set.and_then(|it| it.pod_spec()?.containers.first());
+
+        let mut imports = if set.is_some() {
+            Vec::new()
+        } else {
+            usual(asked)
         };
-        let mut imports: Vec<Import> = match container {
-            Some(_) => (list("envFrom").filter_map(env_from))
-                .chain(list("env").filter_map(env))
-                .collect(),
-            None => usual(asked),
-        };
+        if let Some(container) = container {
+            imports.extend(container.env_from.iter().flatten().filter_map(env_from));
+            imports.extend(container.env.iter().flatten().map(env));
+        }
         imports.retain(|it| it.object() != Some(&("ConfigMap", own.to_owned())));
-        let paths = list("volumeMounts").filter_map(|it| it["mountPath"].as_str());
+
+        let mounts = container.and_then(|it| it.volume_mounts.as_ref());
+        let paths = mounts
+            .into_iter()
+            .flatten()
+            .map(|it| it.mount_path.as_str());
         let replaces = |path: &&str| {
             path.ends_with(".lua") || CONFIGURATION_PATHS.iter().any(|it| path.starts_with(it))
         };
@@ -217,41 +223,39 @@ fn usual(asked: &JitsiSpec) -> Vec<Import> {
     all.into_iter().filter_map(import).collect()
 }
 
-/// The object that one of these two fields names, with that field.
-fn reference<'a>(entry: &'a Value, [map, secret]: [&str; 2]) -> Option<(Reference, &'a Value)> {
-    let (kind, field) = match entry.get(map) {
-        Some(field) => ("ConfigMap", field),
-        None => ("Secret", entry.get(secret)?),
-    };
-    let from = Reference {
-        object: (kind, field["name"].as_str()?.to_owned()),
-        is_optional: field["optional"] == true,
-    };
-    Some((from, field))
+/// `None` if the name is missing, which k8s-openapi reads as an empty one.
+fn reference(kind: &'static str, name: &str, optional: Option<bool>) -> Option<Reference> {
+    (!name.is_empty()).then(|| Reference {
+        object: (kind, name.to_owned()),
+        is_optional: optional == Some(true),
+    })
 }
 
-fn env_from(entry: &Value) -> Option<Import> {
-    let (from, _) = reference(entry, ["configMapRef", "secretRef"])?;
-    let prefix = entry["prefix"].as_str().unwrap_or_default();
-    Some(Import::All(from, prefix.to_owned()))
+fn env_from(entry: &EnvFromSource) -> Option<Import> {
+    let from = match (&entry.config_map_ref, &entry.secret_ref) {
+        (Some(it), _) => reference("ConfigMap", &it.name, it.optional),
+        (None, Some(it)) => reference("Secret", &it.name, it.optional),
+        (None, None) => None,
+    };
+    Some(Import::All(from?, entry.prefix.clone().unwrap_or_default()))
 }
 
-fn env(entry: &Value) -> Option<Import> {
-    let name = entry["name"].as_str()?.to_owned();
-    let Some(source) = entry.get("valueFrom") else {
+fn env(entry: &EnvVar) -> Import {
+    let name = entry.name.clone();
+    let Some(source) = &entry.value_from else {
         // The kubelet replaces `$(NAME)` and `$$`.
-        let value = Some(entry["value"].as_str().unwrap_or_default());
-        let value = value.filter(|it| !it.contains("$(") && !it.contains("$$"));
-        return Some(Import::Value(name, value.map(str::to_owned)));
+        let value = entry.value.clone().unwrap_or_default();
+        let is_literal = !value.contains("$(") && !value.contains("$$");
+        return Import::Value(name, is_literal.then_some(value));
     };
-    Some(
-        match reference(source, ["configMapKeyRef", "secretKeyRef"]) {
-            Some((from, field)) => Import::Key(
-                from,
-                name,
-                field["key"].as_str().unwrap_or_default().to_owned(),
-            ),
-            None => Import::Value(name, None),
-        },
-    )
+
+    let key = match (&source.config_map_key_ref, &source.secret_key_ref) {
+        (Some(it), _) => reference("ConfigMap", &it.name, it.optional).zip(Some(&it.key)),
+        (None, Some(it)) => reference("Secret", &it.name, it.optional).zip(Some(&it.key)),
+        (None, None) => None,
+    };
+    match key {
+        Some((from, key)) => Import::Key(from, name, key.clone()),
+        None => Import::Value(name, None),
+    }
 }

@@ -1,5 +1,8 @@
 //! What is made once, what is renewed, and the messages about Secrets that the owner supplies.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
 use super::*;
 use crate::build::tests::cluster;
 
@@ -12,8 +15,8 @@ fn later(days: i64) -> Timestamp {
 }
 
 /// What the API server would hold after these were created or applied.
-fn store(secrets: &mut Secrets, written: Vec<Value>) {
-    for object in written {
+fn store(secrets: &mut Secrets, written: Vec<Object>) {
+    for object in written.iter().map(Object::to_json) {
         let name = object["metadata"]["name"]
             .as_str()
             .expect("a name")
@@ -53,12 +56,7 @@ fn what_is_good_is_not_written_again_and_what_is_due_is() {
         let written = keyring
             .renewed(&cluster, &secrets, later(days))
             .expect("issued");
-        let name = |object: &Value| {
-            object["metadata"]["name"]
-                .as_str()
-                .expect("a name")
-                .to_owned()
-        };
+        let name = |object: &Object| object.name().to_owned();
         written.iter().map(name).collect()
     };
     assert!(names(0).is_empty() && names(58).is_empty());
@@ -90,8 +88,8 @@ fn a_binding_that_changes_never_carries_the_secret() {
     let renewed = keyring.renewed(&cluster, &secrets, now()).expect("issued");
     let binding = renewed
         .iter()
-        .find(|object| object["metadata"]["name"] == "xmpp-bridge-cb1");
-    let data = &binding.expect("it changed")["data"];
+        .find(|object| object.name() == "xmpp-bridge-cb1");
+    let data = &binding.expect("it changed").to_json()["data"];
     assert!(data["secret"].is_null() && !data["srv"].is_null());
 }
 
@@ -198,7 +196,7 @@ fn members_have_a_copy_of_the_last_good_certificate_of_a_user() {
     let copied = |secrets: &mut Secrets, at| {
         let keyring = Keyring::load(&cluster, secrets).expect("loads");
         let written = keyring.renewed(&cluster, secrets, at).expect("issued");
-        let is_copy = |object: &&Value| object["metadata"]["name"] == "xmpp-certificate";
+        let is_copy = |object: &&Object| object.name() == "xmpp-certificate";
         let copies = written.iter().filter(is_copy).count();
         store(secrets, written);
         copies == 1

@@ -16,12 +16,12 @@ use std::collections::BTreeMap;
 
 use ring::hmac;
 use ring::rand::{SecureRandom as _, SystemRandom};
-use serde_json::Value;
 use xmpp_files::secret::{Doubt, Readings};
 use xmpp_files::text::TextFault;
 use xmpp_node_api::admin::{MAX_SECRET_BYTES, Secret};
 
 use super::{Data, KeyError, Secrets, secret, text};
+use crate::api::Object;
 use crate::crd::UserSource;
 use crate::model::cluster::Cluster;
 use crate::model::users::{Entry, Record, Removal};
@@ -114,7 +114,7 @@ fn password_of(value: &[u8]) -> Result<Secret, String> {
 }
 
 /// The Secret of an empty record, for creation.
-pub(super) fn new_record(cluster: &Cluster) -> Result<Value, KeyError> {
+pub(super) fn new_record(cluster: &Cluster) -> Result<Object, KeyError> {
     let mut key = vec![0; 32];
     SystemRandom::new()
         .fill(&mut key)
@@ -127,7 +127,7 @@ pub(super) fn new_record(cluster: &Cluster) -> Result<Value, KeyError> {
 /// The Secret of a record, for an update. The key of the hashes is left out: it was written at
 /// creation, under another field manager, and stays.
 #[must_use]
-pub fn record_secret(cluster: &Cluster, record: &Record) -> Value {
+pub fn record_secret(cluster: &Cluster, record: &Record) -> Object {
     let users = serde_json::to_vec(&record.users).unwrap_or_default();
     let data = Data::from([(USERS.to_owned(), users)]);
     secret(

@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::{
 };
 
 use crate::api::{Object, SeenEvent};
+use crate::build::volumes;
 use crate::model::Diagnosis;
 use crate::observe;
 
@@ -110,7 +111,7 @@ fn unscheduled(
 
 /// Why a PVC has no volume.
 fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Diagnosis> {
-    let phase = claim.0["status"]["phase"].as_str();
+    let phase = volumes::phase(claim);
     let name = claim.name();
     if phase == Some("Lost") {
         let message = format!(
@@ -122,7 +123,7 @@ fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Diagnosis> {
     if phase == Some("Bound") {
         return None;
     }
-    let message = match (claim.0["spec"]["storageClassName"].as_str(), events.first()) {
+    let message = match (volumes::class(claim), events.first()) {
         (None | Some(""), _) => format!(
             "claim {name} cannot be bound: it has no storage class, and the Kubernetes cluster has no \
              default class: mark a class as the default (this also applies to existing claims), or set \

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::Resource as _;
-use serde_json::{Value, json};
+use kube::api::ObjectMeta;
 
 use crate::crd::{Retention, SecretRef, XmppCluster, XmppClusterSpec};
 use crate::model::names::{
@@ -138,37 +139,41 @@ impl Cluster {
 
     /// Metadata of an object that the API server deletes together with the `XmppCluster`.
     #[must_use]
-    pub fn owned_meta(&self, name: &str) -> Value {
-        json!({
-            "name": name,
-            "namespace": self.names.namespace,
-            "labels": self.names.labels(),
-            "ownerReferences": [self.owner()],
-        })
+    pub fn owned_meta(&self, name: &str) -> ObjectMeta {
+        ObjectMeta {
+            name: Some(name.to_owned()),
+            namespace: Some(self.names.namespace.clone()),
+            labels: Some(self.names.labels()),
+            owner_references: Some(vec![self.owner()]),
+            ..Default::default()
+        }
     }
 
     /// Metadata of an object that stays when the `XmppCluster` is deleted, unless
     /// `storage.whenDeleted` is `Delete`.
     #[must_use]
-    pub fn retained_meta(&self, name: &str) -> Value {
+    pub fn retained_meta(&self, name: &str) -> ObjectMeta {
         let (key, value) = NOT_PRUNED;
         let mut meta = self.owned_meta(name);
-        meta["annotations"] = json!({ key: value });
-        if let (Retention::Retain, Some(fields)) = (self.spec.retention(), meta.as_object_mut()) {
-            fields.remove("ownerReferences");
+        meta.annotations
+            .get_or_insert_default()
+            .insert(key.to_owned(), value.to_owned());
+        if self.spec.retention() == Retention::Retain {
+            meta.owner_references = None;
         }
         meta
     }
 
     /// The `XmppCluster` as the owner of another object.
     #[must_use]
-    pub fn owner(&self) -> Value {
-        json!({
-            "apiVersion": XmppCluster::api_version(&()),
-            "kind": XmppCluster::kind(&()),
-            "name": self.names.cluster,
-            "uid": self.uid,
-            "controller": true,
-        })
+    pub fn owner(&self) -> OwnerReference {
+        OwnerReference {
+            api_version: XmppCluster::api_version(&()).into_owned(),
+            kind: XmppCluster::kind(&()).into_owned(),
+            name: self.names.cluster.clone(),
+            uid: self.uid.clone(),
+            controller: Some(true),
+            block_owner_deletion: None,
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! Finds the addresses that Kubernetes has given the Services of `spec.expose`.
 
 use super::Observed;
+use crate::api::Object;
 use crate::crd::Expose;
 use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
@@ -45,20 +46,18 @@ impl Observed {
         given: Option<&str>,
         node: Option<&str>,
     ) -> Option<ExternalAddress> {
-        let service = &self.object("Service", service)?.0;
-        let balancer = &service["status"]["loadBalancer"]["ingress"][0];
-        let balancer = balancer["hostname"]
-            .as_str()
-            .or_else(|| balancer["ip"].as_str());
-        let (host, field) = match service["spec"]["type"].as_str() {
-            Some("LoadBalancer") => (balancer, "port"),
-            _ => (node, "nodePort"),
+        let service = self.object("Service", service)?;
+        let spec = service.service_spec()?;
+        let is_balanced = spec.type_.as_deref() == Some("LoadBalancer");
+        let host = if is_balanced {
+            load_balancer_address(service)
+        } else {
+            node
         };
 
-        let ports = service["spec"]["ports"].as_array()?;
-        let ports = ports.iter().filter_map(|port| {
-            let number = u16::try_from(port[field].as_u64()?).ok()?;
-            Some((port["name"].as_str()?.to_owned(), number))
+        let ports = spec.ports.iter().flatten().filter_map(|it| {
+            let number = if is_balanced { it.port } else { it.node_port? };
+            Some((it.name.clone()?, u16::try_from(number).ok()?))
         });
         let address = ExternalAddress {
             pod: label.to_owned(),
@@ -73,4 +72,10 @@ impl Observed {
         let pod = pods.find(|it| it.metadata.name.as_deref() == Some(pod))?;
         pod.status.as_ref()?.host_ip.as_deref()
     }
+}
+
+fn load_balancer_address(service: &Object) -> Option<&str> {
+    let balancer = service.service_status()?.load_balancer.as_ref()?;
+    let first = balancer.ingress.as_ref()?.first()?;
+    first.hostname.as_deref().or(first.ip.as_deref())
 }

@@ -1,11 +1,12 @@
 //! Decides what a restored copy waits for before its members start. Pure.
 
-use k8s_openapi::api::core::v1::Pod;
-use serde_json::{Value, json};
+use k8s_openapi::api::core::v1::{Pod, PodSpec};
 
 use super::update;
+use crate::api::Object;
 use crate::model::Waiting;
 use crate::model::cluster::Cluster;
+use crate::model::names::{MANAGED_BY_PREFIX, MANAGED_BY_VARIABLE};
 use crate::model::origin::{COPY_OPTION, Origin};
 use crate::model::release::Release;
 use crate::observe::{self, Observed};
@@ -16,9 +17,9 @@ pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, Stri
     let origin = cluster.origin.as_ref()?;
     let original = &origin.original;
     let here = cluster.names.resource();
-    let is_copied = |pod: &Value| made_for(pod).is_some_and(|it| it != here);
+    let is_copied = |pod: Option<&PodSpec>| made_for(pod).is_some_and(|it| it != here);
     let pods = observed.pods.iter();
-    let copied: Vec<&Pod> = pods.filter(|it| is_copied(&json!(it))).collect();
+    let copied: Vec<&Pod> = pods.filter(|it| is_copied(it.spec.as_ref())).collect();
 
     // Velero's file system restore writes into the volume of a pod that an init container holds.
     if let Some(pod) = copied.iter().find(|it| is_initializing(it)) {
@@ -31,7 +32,7 @@ pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, Stri
     }
 
     let set = observed.stateful_set(cluster);
-    let template = set.map_or(&Value::Null, |it| &it.0["spec"]["template"]);
+    let template = set.and_then(Object::pod_spec);
     let image = update::image(template);
     let prefix = format!("this copy of XmppCluster {original} is stopped and keeps its data");
     if let Some(step) = needed_step(cluster, origin, image) {
@@ -50,10 +51,10 @@ pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, Stri
 
 /// *Pure.* The `XmppCluster` for which a pod or a template was built, as `<namespace>/<name>`.
 #[must_use]
-pub fn made_for(pod: &Value) -> Option<&str> {
-    let mut variables = update::container(pod)["env"].as_array()?.iter();
-    let manager = variables.find(|it| it["name"] == "XMPP_MANAGED_BY")?;
-    manager["value"].as_str()?.strip_prefix("XmppCluster ")
+pub fn made_for(pod: Option<&PodSpec>) -> Option<&str> {
+    let mut variables = update::container(pod)?.env.iter().flatten();
+    let manager = variables.find(|it| it.name == MANAGED_BY_VARIABLE)?;
+    manager.value.as_ref()?.strip_prefix(MANAGED_BY_PREFIX)
 }
 
 /// What the owner has to do before the copy can start.
@@ -107,5 +108,5 @@ fn is_initializing(pod: &Pod) -> bool {
 fn refuses_option(pod: &Pod, image: &str) -> bool {
     let last = observe::container(pod).and_then(|it| it.last_state.as_ref());
     let output = last.and_then(|it| it.terminated.as_ref()?.message.as_ref());
-    output.is_some_and(|it| it.contains(COPY_OPTION)) && update::image(&json!(pod)) == image
+    output.is_some_and(|it| it.contains(COPY_OPTION)) && update::image(pod.spec.as_ref()) == image
 }

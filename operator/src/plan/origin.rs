@@ -3,10 +3,11 @@
 //! The record names the `XmppCluster` that it belongs to. If only volumes were restored, the
 //! members notice, and name the original when they exit.
 
-use serde_json::Value;
+use xmpp_node_api::wire_text::VOLUME_OWNER;
 
 use super::copies::made_for;
 use crate::crd::XmppCluster;
+use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::{COPY_OF, TAKE_OVER};
 use crate::model::origin::Origin;
@@ -31,23 +32,20 @@ pub(crate) fn origin(
         let (original, copy) = cluster.annotations.get(key)?.split_once(':')?;
         (copy == here && original != here).then_some(original)
     };
-    let data = record(cluster, observed);
+
+    let recorded = |key| observed.recorded(cluster, key);
     let moved = former_home(resource, cluster, observed);
-    let known = moved.as_deref().or_else(|| data[ORIGINAL].as_str());
+    let known = moved.as_deref().or_else(|| recorded(ORIGINAL));
     let original = annotated(COPY_OF).or(known);
     let original = original.or_else(|| owner_of_volumes(cluster, observed))?;
 
-    let was_confirmed = moved.is_none() && data[ORIGINAL] == original && data[TAKEN_OVER] == "true";
+    let was_confirmed = moved.is_none()
+        && recorded(ORIGINAL) == Some(original)
+        && recorded(TAKEN_OVER) == Some("true");
     Some(Origin {
         original: original.to_owned(),
         has_taken_over: was_confirmed || annotated(TAKE_OVER) == Some(original),
     })
-}
-
-/// The keys of the cluster's record.
-pub(crate) fn record<'a>(cluster: &Cluster, observed: &'a Observed) -> &'a Value {
-    let map = observed.object("ConfigMap", &cluster.names.record());
-    map.map_or(&Value::Null, |it| &it.0["data"])
 }
 
 /// The `XmppCluster` for which the objects were written, if that is another one.
@@ -59,7 +57,7 @@ pub(crate) fn former_home(
     let mut conditions = resource.status.iter().flat_map(|it| &it.conditions);
     let is_available = conditions.any(|it| it.type_ == "Available" && it.status == "True");
 
-    let home = match record(cluster, observed)[HOME].as_str() {
+    let home = match observed.recorded(cluster, HOME) {
         Some(home) => home.to_owned(),
         // Under operator 0.4.0, a single member could move and keep its outdated template.
         None if is_available && cluster.spec.replicas == 1 => return None,
@@ -72,12 +70,12 @@ pub(crate) fn former_home(
 fn unrecorded_home(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let names = &cluster.names;
     let set = observed.stateful_set(cluster);
-    if let Some(home) = set.and_then(|it| made_for(&it.0["spec"]["template"])) {
+    if let Some(home) = set.and_then(|it| made_for(it.pod_spec())) {
         return Some(home.to_owned());
     }
 
-    let files = &observed.object("ConfigMap", &names.config())?.0["data"];
-    let text = files[format!("{}.toml", names.pod(0))].as_str()?;
+    let files = observed.object("ConfigMap", &names.config())?;
+    let text = files.text(&format!("{}.toml", names.pod(0)))?;
     let config: toml::Table = toml::from_str(text).ok()?;
     let address = config.get("peer")?.get("advertise")?.as_str()?;
     Some(format!("{}/{}", address.split('.').nth(2)?, names.cluster))
@@ -86,7 +84,7 @@ fn unrecorded_home(cluster: &Cluster, observed: &Observed) -> Option<String> {
 /// The `XmppCluster` that a member has found on its volume. One foreign volume must not isolate a
 /// cluster that has been started, so there the member asks for the annotation [`COPY_OF`].
 fn owner_of_volumes<'a>(cluster: &Cluster, observed: &'a Observed) -> Option<&'a str> {
-    if record(cluster, observed)["started"] == "true" {
+    if observed.recorded(cluster, Record::STARTED_KEY) == Some("true") {
         return None;
     }
 
@@ -94,7 +92,7 @@ fn owner_of_volumes<'a>(cluster: &Cluster, observed: &'a Observed) -> Option<&'a
     let mut states = containers.flat_map(|it| it.state.iter().chain(&it.last_state));
     states.find_map(|state| {
         let output = state.terminated.as_ref()?.message.as_ref()?;
-        let (_, rest) = output.split_once("the volume belongs to XmppCluster ")?;
+        let (_, rest) = output.split_once(VOLUME_OWNER)?;
         rest.split([':', ',']).next()
     })
 }

@@ -15,9 +15,12 @@
 //! before 0.2.0 wrote neither.
 
 use anyhow::Result;
-use serde_json::{Value, json};
+use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec};
+use k8s_openapi::api::core::v1::{Container, PodSpec, PodTemplateSpec};
+use serde_json::Value;
 
-use crate::api::{Object, covers, hash};
+use crate::api::{Object, covers, hash, to_json};
+use crate::build::parts;
 use crate::crd::{UpdatePolicy, WebSocketSpec, XmppClusterSpec};
 use crate::model::cluster::Cluster;
 use crate::model::names::{CONTAINER, UPDATE};
@@ -31,6 +34,8 @@ const ASKED: &str = "xmppcluster.dev/asked";
 const BUILT: &str = "xmppcluster.dev/built";
 /// Key among what concerns pods: an Ingress or a route is in front of them.
 const PROXIED: &str = "proxied";
+/// Key among what concerns pods: the name and the options of a copy.
+const ORIGIN: &str = "origin";
 /// Digits of a hash that are enough to name an update.
 const ID_DIGITS: usize = 8;
 
@@ -81,8 +86,8 @@ pub struct Running<'a> {
 pub fn build(
     cluster: &Cluster,
     running: Option<Running<'_>>,
-    build: impl Fn(&Cluster) -> Result<Vec<Value>>,
-) -> Result<(Vec<Value>, Option<Update>)> {
+    build: impl Fn(&Cluster) -> Result<Vec<Object>>,
+) -> Result<(Vec<Object>, Option<Update>)> {
     let mut possible = cluster.clone();
     if let Some(running) = running.filter(|running| running.refuses(cluster).is_some()) {
         possible.spec.image = Some(running.image().to_owned());
@@ -92,7 +97,7 @@ pub fn build(
     let mut spec = concerns_pods(&cluster.spec);
     // A copy cannot keep the template of its original.
     if let Some(origin) = &cluster.origin {
-        spec["origin"] = json!([cluster.names.resource(), origin.arguments()]);
+        spec[ORIGIN] = to_json(&(cluster.names.resource(), origin.arguments()));
     }
     let asked = hash(&spec);
 
@@ -122,24 +127,43 @@ pub fn build(
 /// pods are built anew with that image.
 #[must_use]
 pub fn former_set(image: &str) -> Object {
-    Object(json!({
-        "metadata": { "annotations": { ASKED: "", BUILT: "" } },
-        "spec": { "template": { "spec": { "containers": [{ "name": CONTAINER, "image": image }] } } },
-    }))
+    let container = Container {
+        name: CONTAINER.to_owned(),
+        image: Some(image.to_owned()),
+        ..Default::default()
+    };
+    let template = PodTemplateSpec {
+        metadata: None,
+        spec: Some(PodSpec {
+            containers: vec![container],
+            ..Default::default()
+        }),
+    };
+
+    let mut set = Object::new(&StatefulSet {
+        spec: Some(StatefulSetSpec {
+            template,
+            ..Default::default()
+        }),
+        ..Default::default()
+    });
+    // No hash is empty, so this incomplete template is never kept.
+    set.annotate(ASKED, "");
+    set.annotate(BUILT, "");
+    set
 }
 
 impl Running<'_> {
     /// The update, if the template would change and its owner has not let it yet.
-    fn update(&self, cluster: &Cluster, objects: &mut [Value], built: &str) -> Option<Update> {
-        let wanted = &stateful_set(objects)?["spec"]["template"];
-        let found = self.template();
-        let same = match self.annotation(BUILT) {
+    fn update(&self, cluster: &Cluster, objects: &mut [Object], built: &str) -> Option<Update> {
+        let wanted = stateful_set(objects)?;
+        let same = match self.set.annotation(BUILT) {
             Some(before) => before == built,
-            None => covers(wanted, found),
+            None => covers(wanted.raw_pod_template(), self.set.raw_pod_template()),
         };
         let id = &built[..ID_DIGITS];
         let old = self.image();
-        let new = image(wanted);
+        let new = image(wanted.pod_spec());
         let impossible = self.lacks_level(new);
         let doubt = impossible.clone().or_else(|| doubt(old, new));
         let automatic = cluster.spec.update_policy == Some(UpdatePolicy::Automatic);
@@ -194,7 +218,7 @@ impl Running<'_> {
         // The hash of operator 0.2.0 does not say whether a proxy is in front.
         let mut former = concerns_pods(&cluster.spec);
         former.as_object_mut().map(|it| it.remove(PROXIED));
-        match self.annotation(ASKED) {
+        match self.set.annotation(ASKED) {
             Some(before) if before == asked => true,
             Some(before) if before != hash(&former) => false,
             _ => self.spec_was_seen && cluster.origin.is_none(),
@@ -202,51 +226,47 @@ impl Running<'_> {
     }
 
     /// Puts the present template and configuration files into the place of those that were built.
-    fn keep(&self, objects: &mut [Value], asked: &str) {
-        let template = without_nulls(self.template());
+    fn keep(&self, objects: &mut [Object], asked: &str) {
+        let template = without_nulls(self.set.raw_pod_template());
         let built = self
+            .set
             .annotation(BUILT)
             .map_or_else(|| hash(&template), str::to_owned);
         if let Some(set) = stateful_set(objects) {
-            set["spec"]["template"] = template;
-            set["metadata"]["annotations"] = json!({ ASKED: asked, BUILT: built });
+            set.set_raw_pod_template(template);
+            set.annotate(ASKED, asked);
+            set.annotate(BUILT, &built);
         }
         let Some(config) = self.config else { return };
-        let same = |one: &&mut Value| {
-            one["kind"] == "ConfigMap" && one["metadata"]["name"] == config.name()
+        let same = |one: &&mut Object| one.kind() == "ConfigMap" && one.name() == config.name();
+        let Some(map) = objects.iter_mut().find(same) else {
+            return;
         };
-        let files = objects.iter_mut().find(same);
-        let files = files.and_then(|map| map["data"].as_object_mut());
-        for (file, text) in files.into_iter().flatten() {
-            if file.ends_with(".toml") && config.0["data"][file].is_string() {
-                *text = config.0["data"][file].clone();
+
+        let mut files = map.config_map_data().cloned().unwrap_or_default();
+        for (file, text) in &mut files {
+            // The other keys are CAs, which members reload without a restart.
+            if file.ends_with(".toml")
+                && let Some(present) = config.text(file)
+            {
+                present.clone_into(text);
             }
         }
-    }
-
-    fn template(&self) -> &Value {
-        &self.set.0["spec"]["template"]
+        *map = parts::config_map(map.meta().clone(), files);
     }
 
     fn image(&self) -> &str {
-        image(self.template())
-    }
-
-    fn annotation(&self, key: &str) -> Option<&str> {
-        self.set.0["metadata"]["annotations"][key].as_str()
+        image(self.set.pod_spec())
     }
 }
 
 /// *Pure.* Whether a StatefulSet that [`build`] has returned asks for the same pods as the one that
 /// was found.
 #[must_use]
-pub fn has_same_pods(built: &Value, found: &Object) -> bool {
-    let pods = |set: &Value| {
-        let template = &set["metadata"]["annotations"][BUILT];
-        json!([template, set["spec"]["replicas"]])
-    };
-    pods(built) == pods(&found.0)
-        && covers(&built["spec"]["template"], &found.0["spec"]["template"])
+pub fn has_same_pods(built: &Object, found: &Object) -> bool {
+    built.annotation(BUILT) == found.annotation(BUILT)
+        && built.replicas() == found.replicas()
+        && covers(built.raw_pod_template(), found.raw_pod_template())
 }
 
 /// Why an update to another image can hardly be meant.
@@ -261,36 +281,36 @@ fn doubt(old: &str, new: &str) -> Option<String> {
     old.skips(new).then_some(skipped)
 }
 
-fn stateful_set(objects: &mut [Value]) -> Option<&mut Value> {
-    objects.iter_mut().find(|one| one["kind"] == "StatefulSet")
+fn stateful_set(objects: &mut [Object]) -> Option<&mut Object> {
+    objects.iter_mut().find(|one| one.kind() == "StatefulSet")
 }
 
 /// Writes the two annotations, and returns the hash of the template.
-fn mark(set: &mut Value, asked: &str) -> String {
-    let built = hash(&set["spec"]["template"]);
-    set["metadata"]["annotations"] = json!({ ASKED: asked, BUILT: built });
+fn mark(set: &mut Object, asked: &str) -> String {
+    let built = hash(set.raw_pod_template());
+    set.annotate(ASKED, asked);
+    set.annotate(BUILT, &built);
     built
 }
 
 /// The image of the node, whichever container comes first.
 #[must_use]
-pub fn image(template: &Value) -> &str {
-    container(template)["image"].as_str().unwrap_or_default()
+pub fn image(pod: Option<&PodSpec>) -> &str {
+    container(pod)
+        .and_then(|it| it.image.as_deref())
+        .unwrap_or_default()
 }
 
-/// The container of the node, or `null`.
+/// The container of the node.
 #[must_use]
-pub fn container(template: &Value) -> &Value {
-    let containers = template["spec"]["containers"].as_array();
-    let mut containers = containers.into_iter().flatten();
-    let node = containers.find(|one| one["name"] == CONTAINER);
-    node.unwrap_or(&Value::Null)
+pub fn container(pod: Option<&PodSpec>) -> Option<&Container> {
+    pod?.containers.iter().find(|it| it.name == CONTAINER)
 }
 
 /// The spec without the fields that never change a pod or its configuration file.
 fn concerns_pods(spec: &XmppClusterSpec) -> Value {
     let is_proxied = spec.web_socket().is_some_and(WebSocketSpec::is_proxied);
-    let mut spec = json!(spec);
+    let mut spec = to_json(spec);
     if is_proxied {
         spec[PROXIED] = true.into();
     }

@@ -213,7 +213,7 @@ impl Access {
     pub(super) async fn find(&self, kind: &str, name: &str) -> Result<Option<Object>, Failure> {
         let found = self.objects(kind).get_opt(name).await;
         let found = self.result("get", &format!("{kind} {name}"), found)?;
-        Ok(found.and_then(|found| serde_json::to_value(found).ok().map(Object)))
+        Ok(found.map(|it| Object::received(kind, it)))
     }
 
     /// Objects of such a kind that have these labels.
@@ -221,9 +221,7 @@ impl Access {
         let params = ListParams::default().labels(labels).limit(LIST);
         let found = self.objects(kind).list(&params).await;
         let found = self.result("list", kind, found)?.items.into_iter();
-        Ok(found
-            .filter_map(|one| serde_json::to_value(one).ok().map(Object))
-            .collect())
+        Ok(found.map(|it| Object::received(kind, it)).collect())
     }
 
     /// A bridge's Secret. No other Secret is ever read.

@@ -5,13 +5,15 @@ use std::process::Stdio;
 
 use clap::{ArgGroup, Subcommand};
 use kube::ResourceExt as _;
-use serde_json::json;
+use serde::Serialize;
 
 use super::failure::Failure;
 use super::kubectl::{Input, run};
 use super::picture::unknown_settings;
 use super::remote::{Passed, Remote, open, unusable, words};
 use super::{Answer, finish};
+use crate::api::to_json;
+use crate::crd::status::BackupStatus;
 use crate::model::cluster::Cluster;
 use crate::model::names::Names;
 
@@ -36,6 +38,17 @@ pub(super) enum BackupCommand {
     },
     #[command(hide = true, aliases = ["remove", "delete"])]
     Set(Passed),
+}
+
+#[derive(Serialize)]
+struct ScheduleOutput<'a> {
+    schedule: &'a str,
+    status: &'a BackupStatus,
+}
+
+#[derive(Serialize)]
+struct DownloadOutput<'a> {
+    file: &'a str,
 }
 
 impl BackupCommand {
@@ -113,7 +126,10 @@ fn show(remote: &Remote<'_>) -> Result<Answer, Failure> {
         .as_ref()
         .and_then(|it| it.backup.clone())
         .unwrap_or_default();
-    let value = json!({ "schedule": schedule, "status": last });
+    let value = to_json(&ScheduleOutput {
+        schedule,
+        status: &last,
+    });
     Ok(Answer::of(remote.kubectl.output, &value, || {
         let [time, result, success] = [&last.last_time, &last.last_result, &last.last_success_time]
             .map(|it| it.as_deref().unwrap_or("none"));
@@ -154,7 +170,7 @@ async fn download(
     let name = path.display().to_string();
     Ok(finish(&Answer::of(
         remote.kubectl.output,
-        &json!({ "file": name }),
+        &to_json(&DownloadOutput { file: &name }),
         || format!("Success: wrote the backup to {name}\n"),
     )))
 }

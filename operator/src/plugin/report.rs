@@ -9,16 +9,18 @@
 //! Bounds: those of [`super::access`], and two logs for each of at most seven members.
 
 mod archive;
+mod excerpt;
 
 use std::path::PathBuf;
 
 use futures::future::join_all;
-use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
+use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::events::v1::Event;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use self::archive::File;
+use self::excerpt::{containers, event, pod};
 use super::access::Access;
 use super::failure::Failure;
 use super::picture::Picture;
@@ -78,18 +80,8 @@ fn about(picture: &Picture, unseen: &[Failure]) -> Vec<File> {
         .collect();
     events.sort_by_key(|one| one.metadata.creation_timestamp.as_ref().map(|time| time.0));
     let events: Vec<Value> = events.into_iter().map(event).collect();
-    let meta = &picture.resource.metadata;
-    let resource = json!({
-        "metadata": {
-            "name": meta.name,
-            "namespace": meta.namespace,
-            "uid": meta.uid,
-            "generation": meta.generation,
-            "creationTimestamp": meta.creation_timestamp,
-        },
-        "spec": picture.resource.spec,
-        "status": picture.resource.status,
-    });
+    let resource = excerpt::resource(&picture.resource);
+
     let mut files = vec![
         File::new("status.txt", status::answer(picture, Output::Text).text),
         File::new("resource.json", text::json(&resource)),
@@ -121,63 +113,6 @@ fn is_about(picture: &Picture, event: &Event) -> bool {
             || rest
                 .strip_prefix(cluster.as_str())
                 .is_some_and(|rest| rest.starts_with('-'))
-    })
-}
-
-fn event(event: &Event) -> Value {
-    let regarding = event.regarding.as_ref();
-    json!({
-        "time": event.metadata.creation_timestamp,
-        "type": event.type_,
-        "reason": event.reason,
-        "note": event.note,
-        "kind": regarding.and_then(|one| one.kind.as_ref()),
-        "name": regarding.and_then(|one| one.name.as_ref()),
-        "count": event.series.as_ref().map(|series| series.count),
-        "by": event.reporting_controller,
-    })
-}
-
-fn pod(pod: &Pod) -> Value {
-    let status = pod.status.as_ref();
-    let conditions = status
-        .iter()
-        .flat_map(|one| one.conditions.iter().flatten());
-    let conditions: Vec<Value> = conditions
-        .map(|one| {
-            json!({
-                "type": one.type_, "status": one.status, "reason": one.reason, "message": one.message,
-                "since": one.last_transition_time,
-            })
-        })
-        .collect();
-    let containers: Vec<Value> = containers(pod).map(container).collect();
-    json!({
-        "name": pod.metadata.name,
-        "uid": pod.metadata.uid,
-        "created": pod.metadata.creation_timestamp,
-        "deleted": pod.metadata.deletion_timestamp,
-        "machine": pod.spec.as_ref().and_then(|spec| spec.node_name.as_ref()),
-        "phase": status.and_then(|one| one.phase.as_ref()),
-        "address": status.and_then(|one| one.pod_ip.as_ref()),
-        "conditions": conditions,
-        "containers": containers,
-    })
-}
-
-fn containers(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
-    let status = pod.status.iter();
-    status.flat_map(|one| one.container_statuses.iter().flatten())
-}
-
-fn container(one: &ContainerStatus) -> Value {
-    json!({
-        "name": one.name,
-        "image": one.image,
-        "ready": one.ready,
-        "restarts": one.restart_count,
-        "state": one.state,
-        "before": one.last_state,
     })
 }
 
@@ -214,6 +149,8 @@ async fn logs(access: &Access, pods: &[Pod]) -> (Vec<File>, Vec<Failure>) {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

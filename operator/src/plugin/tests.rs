@@ -66,7 +66,7 @@ fn picture() -> Picture {
         value.as_object_mut().expect("fields").extend(more);
         (
             (kind.to_owned(), name.to_owned()),
-            crate::api::Object(value),
+            crate::api::Object::from_json(value),
         )
     };
     let objects = BTreeMap::from([

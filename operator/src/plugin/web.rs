@@ -12,7 +12,7 @@ use clap::Args;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use kube::ResourceExt as _;
-use serde_json::json;
+use serde::Serialize;
 use tokio::net::{TcpListener, TcpStream};
 use xmpp_node_client::progress::say;
 use xmpp_web::site::MAX_CONNECTIONS;
@@ -20,6 +20,7 @@ use xmpp_web::site::MAX_CONNECTIONS;
 use super::access::Access;
 use super::failure::Failure;
 use super::{Answer, Output, finish};
+use crate::api::to_json;
 use crate::crd::XmppCluster;
 use crate::model::names::WEB_PORT;
 
@@ -33,6 +34,13 @@ pub(super) struct WebCommand {
     /// Print the URL without opening a browser.
     #[arg(long)]
     no_browser: bool,
+}
+
+#[derive(Serialize)]
+struct ForwardOutput<'a> {
+    url: &'a str,
+    pod: &'a str,
+    warning: Option<&'a String>,
 }
 
 impl WebCommand {
@@ -65,7 +73,11 @@ impl WebCommand {
         let url = format!("https://{}/", listener.local_addr().map_err(failed)?);
         finish(&Answer::of(
             output,
-            &json!({ "url": url, "pod": pod, "warning": warning }),
+            &to_json(&ForwardOutput {
+                url: &url,
+                pod: &pod,
+                warning,
+            }),
             || {
                 let warning = warning
                     .map(|it| format!("Warning: {}\n", it.replace(char::is_control, "?")))

@@ -4,7 +4,6 @@
 //! An object that the API server refuses, or that another program keeps changing, holds back only
 //! what depends on it.
 
-use serde_json::Value;
 use tokio::time::Instant;
 
 use super::conflicts::stands_back;
@@ -32,7 +31,7 @@ impl Reconciler {
     pub(super) async fn apply(
         &self,
         ctx: &ReconcileContext<'_>,
-        objects: &[Value],
+        objects: &[Object],
     ) -> Result<Applied> {
         let mut applied = Applied::default();
         let conflicts = || {
@@ -43,12 +42,12 @@ impl Reconciler {
         let back = stands_back(ctx.cluster, &conflicts());
         let mut incomplete = false;
         for object in objects {
-            let kind = object["kind"].as_str().unwrap_or_default();
+            let kind = object.kind();
             // Pods mount ConfigMaps and Secrets, which must be the right ones.
             if (kind == "StatefulSet" && incomplete) || (kind != "StatefulSet" && back) {
                 continue;
             }
-            let name = object["metadata"]["name"].as_str().unwrap_or_default();
+            let name = object.name();
             let found = ctx.observed.object(kind, name);
             if found.is_some_and(|found| is_applied(object, found)) {
                 continue;
@@ -76,7 +75,7 @@ impl Reconciler {
     pub(super) async fn write_object(
         &self,
         cluster: &Cluster,
-        object: &Value,
+        object: &Object,
         found: Option<&Object>,
     ) -> Result<bool, ApiError> {
         let may_write = self.memory.of(cluster, |memory| {
@@ -95,7 +94,7 @@ impl Reconciler {
 
     /// Notes that no other program is the reason why an object needs another write: the last one
     /// has failed, or the operator itself has deleted the object.
-    pub(super) fn forget_writes(&self, cluster: &Cluster, object: &Value) {
+    pub(super) fn forget_writes(&self, cluster: &Cluster, object: &Object) {
         self.memory
             .of(cluster, |memory| memory.writes.forget(object));
     }
@@ -105,7 +104,7 @@ impl Reconciler {
     pub(super) async fn renew_certificates(
         &self,
         ctx: &ReconcileContext<'_>,
-        renewed: &[Value],
+        renewed: &[Object],
     ) -> Result<()> {
         let names = &ctx.cluster.names;
         for name in [
@@ -114,7 +113,7 @@ impl Reconciler {
             names.backup_certificate(),
         ] {
             let mut renewed = renewed.iter();
-            let due = renewed.find(|one| one["metadata"]["name"] == *name);
+            let due = renewed.find(|one| one.name() == name);
             if let (Some(secret), Some(found)) = (due, ctx.observed.object("Secret", &name)) {
                 self.access.apply(secret, Some(found)).await?;
             }

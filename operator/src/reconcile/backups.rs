@@ -4,10 +4,8 @@
 //! A schedule or storage class that the API server refuses concerns backups alone, so it does not
 //! end the reconciliation.
 
-use serde_json::Value;
-
 use super::{ReconcileContext, Reconciler, Result};
-use crate::api::ApiError;
+use crate::api::{ApiError, Object};
 use crate::backup::objects::{self, BACKUP, VERIFY};
 use crate::backup::stuck::{Remedy, remedy};
 use crate::backup::{Refusal, Refusals, conclude, may_change, restoring};
@@ -80,7 +78,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         component: &str,
-        wanted: Option<anyhow::Result<Value>>,
+        wanted: Option<anyhow::Result<Object>>,
     ) -> Result<Option<Refusal>> {
         match (wanted, ctx.backup_jobs.cron_job(component)) {
             (Some(Ok(wanted)), old) => {
@@ -116,9 +114,7 @@ fn refusal(answer: Result<(), ApiError>) -> Result<Option<Refusal>, ApiError> {
 
 /// Whether the cluster's record says that it began with a backup.
 pub(super) fn is_restored(ctx: &ReconcileContext<'_>) -> bool {
-    let name = ctx.cluster.names.record();
-    let record = ctx.observed.object("ConfigMap", &name);
-    record.is_some_and(|record| record.0["data"][restoring::RESTORED] == "true")
+    ctx.observed.recorded(ctx.cluster, restoring::RESTORED) == Some("true")
 }
 
 /// *Pure.* What there is to say about backups.

@@ -3,8 +3,6 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
 use super::retention::{IMAGE, LEVEL};
 use super::turns::Progress;
 use super::{ReconcileContext, Reconciler};
@@ -22,7 +20,7 @@ use crate::plan::update::{self, Running, Update, Waits, window};
 /// The objects that the cluster should have.
 pub(super) struct Built {
     /// In the order in which they are applied.
-    pub(super) objects: Vec<Value>,
+    pub(super) objects: Vec<Object>,
     /// These are all objects. Otherwise the spec is not valid, and they are only the Secrets.
     pub(super) complete: bool,
     /// The update of the pods that waits for the owner or for its turn.
@@ -38,7 +36,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         plan: &Plan,
-        mut secrets: Vec<Value>,
+        mut secrets: Vec<Object>,
     ) -> Built {
         let mut built = self.try_build(ctx, plan).unwrap_or_else(|fault| Built {
             objects: Vec::new(),
@@ -126,12 +124,7 @@ fn level(ctx: &ReconcileContext<'_>) -> Option<i32> {
     let said = said.filter_map(|node| Some(node.level.as_ref()?.current.into()));
     let last = ctx.resource.status.as_ref();
     let said = said.chain(last.and_then(|status| status.level)).max();
-    said.or_else(|| recorded(ctx, LEVEL)?.parse().ok())
-}
-
-fn recorded<'a>(ctx: &'a ReconcileContext<'_>, key: &str) -> Option<&'a str> {
-    let name = ctx.cluster.names.record();
-    ctx.observed.object("ConfigMap", &name)?.0["data"][key].as_str()
+    said.or_else(|| ctx.observed.recorded(ctx.cluster, LEVEL)?.parse().ok())
 }
 
 /// The StatefulSet of a cluster that has been started, or what the record knows of it if it was
@@ -140,9 +133,10 @@ fn stateful_set<'a>(ctx: &'a ReconcileContext<'_>) -> Option<Cow<'a, Object>> {
     match (&ctx.view.record, ctx.observed.stateful_set(ctx.cluster)) {
         (Record::New(_), _) => None,
         (Record::Started(_) | Record::Lost, Some(set)) => Some(Cow::Borrowed(set)),
-        (Record::Started(_) | Record::Lost, None) => {
-            recorded(ctx, IMAGE).map(|image| Cow::Owned(update::former_set(image)))
-        }
+        (Record::Started(_) | Record::Lost, None) => ctx
+            .observed
+            .recorded(ctx.cluster, IMAGE)
+            .map(|image| Cow::Owned(update::former_set(image))),
     }
 }
 
@@ -187,11 +181,11 @@ fn releases(ctx: &ReconcileContext<'_>) -> BTreeMap<String, Release> {
 /// A field of the spec that the members' release does not know, as a refusal.
 fn too_new(
     cluster: &Cluster,
-    objects: &[Value],
+    objects: &[Object],
     releases: &BTreeMap<String, Release>,
 ) -> Option<(String, String)> {
-    let set = objects.iter().find(|one| one["kind"] == "StatefulSet")?;
-    let image = update::image(&set["spec"]["template"]);
+    let set = objects.iter().find(|one| one.kind() == "StatefulSet")?;
+    let image = update::image(set.pod_spec());
     let run = releases.get(image).copied();
     let release = run.or_else(|| Release::of_image(image))?;
     if let Some(needed) = cluster
@@ -220,14 +214,20 @@ fn build(
     ctx: &ReconcileContext<'_>,
     plan: &Plan,
     automatic: bool,
-) -> anyhow::Result<(Vec<Value>, Option<Update>)> {
+) -> anyhow::Result<(Vec<Object>, Option<Update>)> {
     let observed = &ctx.observed;
     let mut cluster = ctx.cluster.clone();
     cluster.spec.update_policy = automatic.then_some(UpdatePolicy::Automatic);
     let cluster = &cluster;
+
+    // The claim template of an existing StatefulSet is immutable.
+    let claims = match observed.stateful_set(cluster) {
+        Some(_) => observed.claim_template(cluster),
+        None => Some(build::volumes::template(&cluster.spec, &observed.claims)),
+    };
     let inputs = Inputs {
         replicas: plan.replicas,
-        claims: observed.claim_template(cluster),
+        claims,
         memory: ctx.memory_defaults(),
         trust: keyring::trust(cluster, &observed.secrets),
         cas: observed.cas(cluster),
@@ -240,18 +240,19 @@ fn build(
     let (mut objects, update) =
         update::build(cluster, running, |cluster| build::objects(cluster, &inputs))?;
     let mut sets = objects.iter_mut();
-    if let Some(set) = sets.find(|one| one["kind"] == "StatefulSet") {
+    if let Some(set) = sets.find(|one| one.kind() == "StatefulSet") {
         // The template has been hashed by now, so this causes no update.
-        build::own_service_account_alias(&mut set["spec"]["template"]);
+        let mut template = set.raw_pod_template().clone();
+        build::own_service_account_alias(&mut template);
+        set.set_raw_pod_template(template);
 
-        let annotations = &mut set["metadata"]["annotations"];
-        annotations[OPERATOR] = cluster.settings.operator.as_str().into();
-        annotations[KEEPS_MEMORY_LIMIT] =
-            (inputs.memory == MemoryDefaults::V0_3).to_string().into();
+        let keeps_limit = inputs.memory == MemoryDefaults::V0_3;
+        set.annotate(OPERATOR, &cluster.settings.operator);
+        set.annotate(KEEPS_MEMORY_LIMIT, &keeps_limit.to_string());
         if ctx.view.creation_trouble.is_some() {
             // Kubernetes tries again after ever longer pauses, up to a quarter of an hour, but at
             // once if the StatefulSet changes.
-            annotations[RETRIED] = (ctx.now.as_second() / 60).to_string().into();
+            set.annotate(RETRIED, &(ctx.now.as_second() / 60).to_string());
         }
     }
     Ok((objects, update))

@@ -9,7 +9,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde_json::Value;
 use tokio::time::Instant;
 use xmpp_core::backoff;
 
@@ -53,12 +52,12 @@ impl Writes {
     /// wait, since it was written in vain.
     pub(super) fn may_write(
         &mut self,
-        wanted: &Value,
+        wanted: &Object,
         found: Option<&Object>,
         now: Instant,
     ) -> bool {
         let key = key(wanted);
-        let hash = hash(wanted);
+        let hash = hash(&wanted.to_json());
         let before = self.0.remove(&key);
         let before = before.filter(|write| write.hash == hash && now - write.at < OVER);
         let (tries, at) = before
@@ -81,7 +80,7 @@ impl Writes {
     }
 
     /// Forgets the writes of an object.
-    pub(super) fn forget(&mut self, object: &Value) {
+    pub(super) fn forget(&mut self, object: &Object) {
         self.0.remove(&key(object));
     }
 
@@ -97,9 +96,8 @@ impl Writes {
     }
 }
 
-fn key(object: &Value) -> (String, String) {
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    (text(&object["kind"]), text(&object["metadata"]["name"]))
+fn key(object: &Object) -> (String, String) {
+    (object.kind().to_owned(), object.name().to_owned())
 }
 
 /// The pause after so many equal writes.
@@ -111,16 +109,14 @@ fn pause(tries: u32) -> Duration {
 }
 
 /// Who has changed an object, if it is not as wanted.
-fn conflict(wanted: &Value, found: &Object) -> Option<Conflict> {
-    let kind = wanted["kind"].as_str().unwrap_or_default();
-    let of = |object: &Value| object["metadata"]["annotations"][OPERATOR].clone();
-    let ours = of(wanted);
-    let theirs = of(&found.0);
-    if let (Value::String(ours), Value::String(theirs)) = (ours, theirs)
+fn conflict(wanted: &Object, found: &Object) -> Option<Conflict> {
+    let kind = wanted.kind();
+    if let Some(ours) = wanted.annotation(OPERATOR)
+        && let Some(theirs) = found.annotation(OPERATOR)
         && ours != theirs
     {
         // Both operators report the same text, so that neither corrects the other's.
-        let mut both = [ours, theirs.clone()];
+        let mut both = [ours, theirs];
         both.sort();
         let message = format!(
             "{kind} {}: two operators ({}) manage this cluster: uninstall one of them, or change the namespaces \
@@ -130,11 +126,11 @@ fn conflict(wanted: &Value, found: &Object) -> Option<Conflict> {
         );
         return Some(Conflict {
             message,
-            operator: Some(theirs),
+            operator: Some(theirs.to_owned()),
         });
     }
-    let field = difference(wanted, &found.0)?;
-    let by = match field.manager(&found.0, MANAGER) {
+    let field = difference(&wanted.to_json(), &found.to_json())?;
+    let by = match field.manager(found.meta(), MANAGER) {
         Some(manager) => format!("the field manager {manager}"),
         None => "an admission webhook or a policy of the API server".to_owned(),
     };
@@ -152,13 +148,15 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn set(grace: i32) -> Value {
-        json!({ "kind": "StatefulSet", "metadata": { "name": "xmpp" }, "spec": { "grace": grace } })
+    fn set(grace: i32) -> Object {
+        Object::from_json(
+            json!({ "kind": "StatefulSet", "metadata": { "name": "xmpp" }, "spec": { "grace": grace } }),
+        )
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_change_is_undone_at_once_and_one_that_comes_back_ever_later() {
-        let (mut writes, found) = (Writes::default(), Object(set(60)));
+        let (mut writes, found) = (Writes::default(), set(60));
         let start = Instant::now();
         let mut times = Vec::new();
         for second in 0..3600 {
@@ -183,13 +181,13 @@ mod tests {
     async fn two_operators_say_the_same_of_each_other() {
         let by = |operator: &str| {
             let mut set = set(30);
-            set["metadata"]["annotations"] = json!({ OPERATOR: operator });
+            set.annotate(OPERATOR, operator);
             set
         };
         let told = |me: &str, other: &str| {
             let mut writes = Writes::default();
             for _ in 0..MANY {
-                writes.may_write(&by(me), Some(&Object(by(other))), Instant::now());
+                writes.may_write(&by(me), Some(&by(other)), Instant::now());
             }
             writes.conflicts(Instant::now()).pop().expect("a conflict")
         };

@@ -3,16 +3,18 @@
 //! A copy gets its own internal CA, so that its certificates are worthless at the original.
 //! [`crate::plan::copies`] then replaces its pods.
 
-use k8s_openapi::api::core::v1::ConfigMap;
+use std::collections::BTreeMap;
+
 use serde_json::{Map, Value, json};
 
 use super::{ReconcileContext, Reconciler, Result};
+use crate::build::parts::{config_map, string_map};
 use crate::crd::XmppCluster;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
 use crate::model::names::MOST_MEMBERS;
 use crate::observe::Observed;
-use crate::plan::origin::{HOME, ORIGINAL, TAKEN_OVER, former_home, record};
+use crate::plan::origin::{HOME, ORIGINAL, TAKEN_OVER, former_home};
 
 impl Reconciler {
     /// *Writes.* Records the cluster's home and origin, and discards an inherited internal CA.
@@ -31,14 +33,15 @@ impl Reconciler {
             return Ok(false);
         }
 
-        let data = json!({
-            HOME: names.resource(),
-            ORIGINAL: origin.original,
-            TAKEN_OVER: origin.has_taken_over.to_string(),
-        });
-        let found = record(cluster, observed);
-        let keys = [HOME, ORIGINAL, TAKEN_OVER];
-        if keys.iter().all(|key| found[key] == data[key]) {
+        let data = string_map(&[
+            (HOME, &names.resource()),
+            (ORIGINAL, &origin.original),
+            (TAKEN_OVER, &origin.has_taken_over.to_string()),
+        ]);
+        if data
+            .iter()
+            .all(|(key, value)| observed.recorded(cluster, key) == Some(value))
+        {
             return Ok(false);
         }
 
@@ -71,9 +74,7 @@ impl Reconciler {
                 self.access.patch(what, map.uid(), patch).await?;
             }
             None => {
-                let mut map = json!(ConfigMap::default());
-                map["metadata"] = cluster.retained_meta(&names.record());
-                map["data"] = data;
+                let map = config_map(cluster.retained_meta(&names.record()), data);
                 self.access.create(&map).await?;
             }
         }
@@ -84,9 +85,9 @@ impl Reconciler {
     /// step *apply* cannot, since they belong to the field manager of the restore.
     pub(super) async fn withdraw_host_names(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
         let objects = ctx.observed.objects.values();
-        for service in objects.filter(|it| it.0["kind"] == "Service") {
-            let found = service.0["metadata"]["annotations"].as_object();
-            let keys = found.into_iter().flat_map(Map::keys);
+        for service in objects.filter(|it| it.kind() == "Service") {
+            let found = service.meta().annotations.as_ref();
+            let keys = found.into_iter().flat_map(BTreeMap::keys);
             let keys = keys.filter(|key| ctx.cluster.withholds_annotation(key));
             let removed: Map<_, _> = keys.map(|key| (key.clone(), Value::Null)).collect();
 

@@ -1,12 +1,13 @@
 //! The step *create*: creates the objects that are written only once.
 
 use jiff::Timestamp;
-use serde_json::{Value, json};
 
 use super::{Done, ReconcileError, Reconciler, Result};
-use crate::api::ApiError;
+use crate::api::{ApiError, Object};
 use crate::backup::restoring::RESTORED;
+use crate::build::parts::{config_map, string_map};
 use crate::keyring;
+use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::{APPLICATION, BRIDGE, CLUSTER_ID};
 use crate::observe::Observed;
@@ -42,19 +43,17 @@ impl Reconciler {
 
         let mut created = false;
         for object in &missing {
-            let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
             let result = match self.access.create(object).await {
                 // The object belongs to somebody else, so the next reconciliation would fail in the
                 // same way.
                 Err(error) if error.reason() == "Conflict" => Err(ApiError::Taken {
-                    kind: text(&object["kind"]),
-                    name: text(&object["metadata"]["name"]),
+                    kind: object.kind().to_owned(),
+                    name: object.name().to_owned(),
                 }),
                 other => other,
             };
             created |= result.is_ok();
-            let labels = &object["metadata"]["labels"];
-            if labels[BRIDGE].is_string() || labels[APPLICATION].is_string() {
+            if object.label(BRIDGE).is_some() || object.label(APPLICATION).is_some() {
                 done.note(result.map_err(ReconcileError::Api))?;
             } else {
                 result?;
@@ -70,20 +69,15 @@ fn is_id(text: &str) -> bool {
 
 /// The ConfigMap that records the cluster's id and domain, whether the cluster was started, and
 /// whether it began with a backup.
-pub(super) fn record(cluster: &Cluster, id: &str, started: bool, restored: bool) -> Value {
-    let mut record = json!({
-        "apiVersion": "v1",
-        "kind": "ConfigMap",
-        "metadata": cluster.retained_meta(&cluster.names.record()),
-        "data": {
-            "clusterId": id,
-            "started": started.to_string(),
-            "domain": cluster.spec.domain,
-            HOME: cluster.names.resource(),
-        },
-    });
+pub(super) fn record(cluster: &Cluster, id: &str, started: bool, restored: bool) -> Object {
+    let mut data = string_map(&[
+        (Record::ID_KEY, id),
+        (Record::STARTED_KEY, &started.to_string()),
+        (Record::DOMAIN_KEY, &cluster.spec.domain),
+        (HOME, &cluster.names.resource()),
+    ]);
     if restored {
-        record["data"][RESTORED] = "true".into();
+        data.insert(RESTORED.to_owned(), "true".to_owned());
     }
-    record
+    config_map(cluster.retained_meta(&cluster.names.record()), data)
 }

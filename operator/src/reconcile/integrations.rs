@@ -4,8 +4,6 @@
 //! Their CRDs may be missing, and a rejected object affects nothing else, so neither ends the
 //! reconciliation.
 
-use serde_json::Value;
-
 use super::{ReconcileContext, Reconciler, Result, route};
 use crate::api::{ApiError, Object};
 use crate::build::{Integration, integrations};
@@ -59,9 +57,9 @@ impl Reconciler {
                 Ok(found) if one.kind == "Certificate" => {
                     result.certificate = found.as_ref().and_then(said);
                 }
-                Ok(found) if one.kind == "Ingress" => found_ingress = found.map(|it| it.0),
-                Ok(found) if one.kind == "HTTPRoute" => found_route = found.map(|it| it.0),
-                Ok(found) if one.kind == "BackendTLSPolicy" => found_policy = found.map(|it| it.0),
+                Ok(found) if one.kind == "Ingress" => found_ingress = found,
+                Ok(found) if one.kind == "HTTPRoute" => found_route = found,
+                Ok(found) if one.kind == "BackendTLSPolicy" => found_policy = found,
                 Ok(_) => {}
                 Err(refused) => {
                     let (reason, what) = refusal(&one, refused)?;
@@ -89,7 +87,7 @@ impl Reconciler {
     async fn judge_ingress(
         &self,
         cluster: &Cluster,
-        ingress: Option<&Value>,
+        ingress: Option<&Object>,
     ) -> Result<Option<Verdict>, ApiError> {
         let asked = cluster.spec.web_socket().and_then(|it| it.ingress.as_ref());
         let name = asked.and_then(|it| it.tls_secret_name.as_deref());
@@ -136,7 +134,7 @@ impl Reconciler {
         let namespace = &cluster.names.namespace;
         match self.access.find(one.kind, namespace, &one.name).await {
             Ok(Some(found)) if is_ours(cluster, &found) => {
-                self.forget_writes(cluster, &found.0);
+                self.forget_writes(cluster, &found);
                 self.access
                     .delete(one.kind, namespace, &one.name, found.uid())
                     .await
@@ -150,9 +148,8 @@ impl Reconciler {
 
 /// Whether the operator made the object for this cluster.
 fn is_ours(cluster: &Cluster, object: &Object) -> bool {
-    let labels = &object.0["metadata"]["labels"];
-    labels["app.kubernetes.io/managed-by"] == MANAGER
-        && labels["app.kubernetes.io/instance"] == *cluster.names.cluster()
+    object.label("app.kubernetes.io/managed-by") == Some(MANAGER)
+        && object.label("app.kubernetes.io/instance") == Some(cluster.names.cluster())
 }
 
 /// The refusal in an error. Any other error ends the reconciliation.
@@ -177,7 +174,7 @@ fn refusal(one: &Integration, error: ApiError) -> Result<(String, String), ApiEr
 
 /// What cert-manager says about a certificate that is not ready.
 fn said(certificate: &Object) -> Option<String> {
-    let conditions = certificate.0["status"]["conditions"].as_array()?;
+    let conditions = certificate.dynamic().data["status"]["conditions"].as_array()?;
     let mut waiting = conditions.iter().filter(|one| one["status"] != "True");
     let ready = waiting.find(|one| one["type"] == "Ready")?;
     let message = ready["message"].as_str().filter(|text| !text.is_empty())?;

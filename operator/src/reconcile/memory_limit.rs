@@ -8,10 +8,12 @@
 //! Release 0.5.0 lowered the defaults. Members keep those of 0.4.0 until the spec asks for another
 //! size. These values are odd enough to be recognised in the template.
 
-use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::core::v1::PodSpec;
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
 use super::ReconcileContext;
-use crate::api::Object;
 use crate::crd::MemoryDefaults;
 use crate::model::names::{CLIENT_PORTS, KEEPS_MEMORY_LIMIT};
 use crate::model::quantity;
@@ -42,17 +44,21 @@ impl ReconcileContext<'_> {
             let limit = quantity(&spec.memory_limit(it));
             (quantity(&spec.default_memory_request(it)).min(limit), limit)
         });
-        let has_former = |pod: &Value| {
-            let resources = &update::container(pod)["resources"];
-            let [request, limit] = ["requests", "limits"]
-                .map(|it| resources[it]["memory"].as_str().and_then(quantity));
+        let has_former = |pod: Option<&PodSpec>| {
+            let resources = update::container(pod).and_then(|it| it.resources.as_ref());
+            let request = resources.and_then(|it| quantity(memory(it.requests.as_ref())?));
+            let limit = resources.and_then(|it| quantity(memory(it.limits.as_ref())?));
             (request == former.0 && request != current.0)
                 || (limit == former.1 && limit != current.1)
         };
 
         match self.observed.stateful_set(self.cluster) {
-            Some(Object(set)) => has_former(&set["spec"]["template"]),
-            None => self.observed.pods.iter().any(|it| has_former(&json!(it))),
+            Some(set) => has_former(set.pod_spec()),
+            None => self
+                .observed
+                .pods
+                .iter()
+                .any(|it| has_former(it.spec.as_ref())),
         }
     }
 
@@ -67,24 +73,37 @@ impl ReconcileContext<'_> {
     /// The default of releases before 0.4.0, if the members keep it.
     fn kept_memory_limit(&self) -> Option<&'static str> {
         let former = self.cluster.spec.former_memory_limit()?;
-        let has_former = |pod: &Value| serves_clients_with(update::container(pod), former);
+        let has_former = |pod: Option<&PodSpec>| serves_clients_with(pod, former);
 
         // When the StatefulSet is replaced for its claims, only the pods are left.
-        let Some(Object(set)) = self.observed.stateful_set(self.cluster) else {
+        let Some(set) = self.observed.stateful_set(self.cluster) else {
             let mut pods = self.observed.pods.iter();
-            return pods.any(|it| has_former(&json!(it))).then_some(former);
+            return pods
+                .any(|it| has_former(it.spec.as_ref()))
+                .then_some(former);
         };
-        let keeps = match set["metadata"]["annotations"][KEEPS_MEMORY_LIMIT].as_str() {
+        let keeps = match set.annotation(KEEPS_MEMORY_LIMIT) {
             Some(decision) => decision == "true",
-            None => has_former(&set["spec"]["template"]),
+            None => has_former(set.pod_spec()),
         };
         keeps.then_some(former)
     }
 }
 
-fn serves_clients_with(container: &Value, memory_limit: &str) -> bool {
+fn serves_clients_with(pod: Option<&PodSpec>, memory_limit: &str) -> bool {
+    let Some(container) = update::container(pod) else {
+        return false;
+    };
+
     let (client_port, _) = CLIENT_PORTS[0];
-    let mut ports = container["ports"].as_array().into_iter().flatten();
-    ports.any(|it| it["name"] == client_port)
-        && container["resources"]["limits"]["memory"] == memory_limit
+    let mut ports = container.ports.iter().flatten();
+    let limits = container
+        .resources
+        .as_ref()
+        .and_then(|it| it.limits.as_ref());
+    ports.any(|it| it.name.as_deref() == Some(client_port)) && memory(limits) == Some(memory_limit)
+}
+
+fn memory(amounts: Option<&BTreeMap<String, Quantity>>) -> Option<&str> {
+    Some(&amounts?.get("memory")?.0)
 }

@@ -7,12 +7,14 @@
 
 use std::collections::BTreeMap;
 
+use k8s_openapi::api::core::v1::ServicePort;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::apply::Applied;
 use super::{Done, ReconcileContext, Reconciler, Result};
 use crate::api::Object;
+use crate::build::parts;
 use crate::model::grace::{Fate, Grace};
 use crate::model::names::MOST_MEMBERS;
 
@@ -27,7 +29,7 @@ struct NodePorts(BTreeMap<String, Noted>);
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Noted {
-    number: u64,
+    number: i32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unused_since: Option<String>,
 }
@@ -37,7 +39,7 @@ impl Reconciler {
     pub(super) async fn apply_with_node_ports(
         &self,
         ctx: &ReconcileContext<'_>,
-        objects: &mut [Value],
+        objects: &mut [Object],
         done: &mut Done,
     ) -> Result<Applied> {
         let before: NodePorts = ctx.noted(NOTE).unwrap_or_default();
@@ -80,20 +82,23 @@ impl Reconciler {
     async fn release_swapped_ports(
         &self,
         ctx: &ReconcileContext<'_>,
-        wanted: &[Value],
+        wanted: &[Object],
     ) -> Result<()> {
         for service in own_services(ctx) {
-            let mut ports = ports_of(&service.0).to_vec();
-            for port in &mut ports {
-                let next = wanted_port(wanted, service, port);
-                let number = &port["nodePort"];
-                if next.is_some_and(|it| moves(port, it)) && is_requested(wanted, number) {
-                    port["name"] = format!("released-{number}").into();
-                    port["nodePort"] = Value::Null;
+            // The patch replaces the whole list, so it must keep fields that `ServicePort` lacks.
+            let before = &service.dynamic().data["spec"]["ports"];
+            let mut ports = before.clone();
+            for (index, port) in ports_of(service).iter().enumerate() {
+                if let Some(number) = port.node_port
+                    && wanted_port(wanted, service, port).is_some_and(|it| moves(port, it))
+                    && is_requested(wanted, number)
+                {
+                    ports[index]["name"] = format!("released-{number}").into();
+                    ports[index]["nodePort"] = Value::Null;
                 }
             }
 
-            if ports != ports_of(&service.0) {
+            if ports != *before {
                 let what = (
                     "Service",
                     ctx.cluster.names.namespace.as_str(),
@@ -128,30 +133,26 @@ impl NodePorts {
         &mut self,
         ctx: &ReconcileContext<'_>,
         before: &Self,
-        service: &mut Value,
-    ) -> Vec<(String, u64)> {
+        service: &mut Object,
+    ) -> Vec<(String, i32)> {
         let mut requested = Vec::new();
-        let kind = service.pointer("/spec/type").and_then(Value::as_str);
-        if !matches!(kind, Some("NodePort" | "LoadBalancer")) {
+        let mut spec = service.service_spec().cloned().unwrap_or_default();
+        if !matches!(spec.type_.as_deref(), Some("NodePort" | "LoadBalancer")) {
             return requested;
         }
 
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let name = text(&service["metadata"]["name"]);
-        let ports = service["spec"]["ports"]
-            .as_array_mut()
-            .into_iter()
-            .flatten();
-        for port in ports.filter(|it| it["nodePort"].is_null()) {
-            let port_name = text(&port["name"]);
+        let name = service.name();
+        let ports = spec.ports.iter_mut().flatten();
+        for port in ports.filter(|it| it.node_port.is_none()) {
+            let port_name = port.name.as_deref().unwrap_or_default();
             let key = format!("{}/{name}/{port_name}", ctx.cluster.names.namespace);
-            let present = present(ctx, &name, &port_name);
+            let present = present(ctx, name, port_name);
             let lost = before.0.get(&key).filter(|noted| {
                 present.is_none_or(|it| it != noted.number && noted.unused_since.is_some())
             });
 
             if let Some(noted) = lost {
-                port["nodePort"] = noted.number.into();
+                port.node_port = Some(noted.number);
                 self.0.insert(key.clone(), noted.clone());
                 requested.push((key, noted.number));
             } else if let Some(number) = present {
@@ -164,42 +165,48 @@ impl NodePorts {
                 );
             }
         }
+
+        *service = parts::service(service.meta().clone(), spec);
         requested
     }
 }
 
 /// The NodePort that a port of a Service has now.
-fn present(ctx: &ReconcileContext<'_>, service: &str, port: &str) -> Option<u64> {
-    let ports = ports_of(&ctx.observed.object("Service", service)?.0);
-    ports.iter().find(|it| it["name"] == port)?["nodePort"].as_u64()
+fn present(ctx: &ReconcileContext<'_>, service: &str, port: &str) -> Option<i32> {
+    let ports = ports_of(ctx.observed.object("Service", service)?);
+    ports
+        .iter()
+        .find(|it| it.name.as_deref() == Some(port))?
+        .node_port
 }
 
 /// Whether one of the cluster's Services has this NodePort, but is about to give it up.
-fn is_being_released(ctx: &ReconcileContext<'_>, wanted: &[Value], number: u64) -> bool {
+fn is_being_released(ctx: &ReconcileContext<'_>, wanted: &[Object], number: i32) -> bool {
     own_services(ctx).into_iter().any(|service| {
-        let mut ports = ports_of(&service.0).iter();
-        let port = ports.find(|it| it["nodePort"] == number);
+        let mut ports = ports_of(service).iter();
+        let port = ports.find(|it| it.node_port == Some(number));
         port.is_some_and(|port| wanted_port(wanted, service, port).is_none_or(|it| moves(port, it)))
     })
 }
 
-fn is_requested(wanted: &[Value], number: &Value) -> bool {
+fn is_requested(wanted: &[Object], number: i32) -> bool {
     let mut ports = wanted.iter().flat_map(ports_of);
-    number.is_number() && ports.any(|it| it["nodePort"] == *number)
+    ports.any(|it| it.node_port == Some(number))
 }
 
 /// Whether a port is to get another NodePort.
-fn moves(port: &Value, wanted: &Value) -> bool {
-    wanted["nodePort"].is_number() && wanted["nodePort"] != port["nodePort"]
+fn moves(port: &ServicePort, wanted: &ServicePort) -> bool {
+    wanted.node_port.is_some() && wanted.node_port != port.node_port
 }
 
 /// What a port of an existing Service should be, unless it is to be removed.
-fn wanted_port<'a>(wanted: &'a [Value], service: &Object, port: &Value) -> Option<&'a Value> {
-    let same = wanted
-        .iter()
-        .filter(|it| it["metadata"]["name"] == service.name());
-    same.flat_map(ports_of)
-        .find(|it| it["name"] == port["name"])
+fn wanted_port<'a>(
+    wanted: &'a [Object],
+    service: &Object,
+    port: &ServicePort,
+) -> Option<&'a ServicePort> {
+    let same = wanted.iter().filter(|it| it.name() == service.name());
+    same.flat_map(ports_of).find(|it| it.name == port.name)
 }
 
 fn own_services<'a>(ctx: &'a ReconcileContext<'_>) -> Vec<&'a Object> {
@@ -210,7 +217,7 @@ fn own_services<'a>(ctx: &'a ReconcileContext<'_>) -> Vec<&'a Object> {
         .collect()
 }
 
-fn ports_of(service: &Value) -> &[Value] {
-    let ports = service["spec"]["ports"].as_array();
-    ports.map_or(&[], Vec::as_slice)
+fn ports_of(service: &Object) -> &[ServicePort] {
+    let ports = service.service_spec().and_then(|it| it.ports.as_deref());
+    ports.unwrap_or_default()
 }

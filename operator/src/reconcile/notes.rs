@@ -6,13 +6,12 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::{ReconcileContext, Reconciler, Result};
+use crate::api::to_json;
 
 impl ReconcileContext<'_> {
     /// A note as it was when the reconciliation began; `None` if it is missing or cannot be read.
     pub(super) fn noted<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
-        let name = self.cluster.names.record();
-        let map = self.observed.object("ConfigMap", &name)?;
-        serde_json::from_str(map.0["data"][key].as_str()?).ok()
+        serde_json::from_str(self.observed.recorded(self.cluster, key)?).ok()
     }
 }
 
@@ -27,7 +26,7 @@ impl Reconciler {
         let names = &ctx.cluster.names;
         if let Some(map) = ctx.observed.object("ConfigMap", &names.record()) {
             let what = ("ConfigMap", names.namespace.as_str(), map.name());
-            let patch = json!({ "data": { key: value.map(|it| json!(it).to_string()) } });
+            let patch = json!({ "data": { key: value.map(|it| to_json(it).to_string()) } });
             self.access.patch(what, map.uid(), patch).await?;
         }
         Ok(())

@@ -73,12 +73,10 @@ fn state(cluster: &Cluster, set: Option<&Object>) -> (Option<bool>, &'static str
     if cluster.spec.hibernated {
         return (None, "Hibernated", "spec.hibernated is true".to_owned());
     }
-    let count = |key: &str| {
-        set.and_then(|set| set.0["status"][key].as_u64())
-            .unwrap_or(0)
-    };
-    let ready = count("numberReady");
-    let nodes = count("desiredNumberScheduled");
+
+    let status = set.and_then(Object::daemon_set_status);
+    let ready = status.map_or(0, |it| it.number_ready);
+    let nodes = status.map_or(0, |it| it.desired_number_scheduled);
     let names = &cluster.names;
     let name = names.jitsi_proxy();
     let look = format!(

@@ -7,10 +7,13 @@
 //! corrects the owner references: the field may have changed, and objects that come from a backup
 //! name owners that no longer exist, for which Kubernetes deletes them.
 
-use serde_json::{Map, Value, json};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::api::ObjectMeta;
+use serde_json::json;
 
 use super::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::Object;
+use crate::build::parts::{StringMap, string_map};
 use crate::crd::Retention;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
@@ -37,7 +40,7 @@ impl Reconciler {
         let namespace = cluster.names.namespace.as_str();
         for object in observed.objects.values().chain(&observed.claims) {
             if let Some(metadata) = correction(cluster, object) {
-                let kind = object.0["kind"].as_str().unwrap_or_default();
+                let kind = object.kind();
                 let what = (kind, namespace, object.name());
                 let patch = json!({ "metadata": metadata });
                 let patched = self.access.patch(what, object.uid(), patch).await;
@@ -56,7 +59,7 @@ impl Reconciler {
             return Ok(());
         };
         let record = observed.object("ConfigMap", &cluster.names.record());
-        if record.is_some_and(|record| record.0["data"]["domain"].is_null()) {
+        if record.is_some_and(|record| record.text(Record::DOMAIN_KEY).is_none()) {
             self.write_record(ctx, id, true).await?;
         }
         if cluster.annotations.get(CLUSTER_ID) != Some(id) {
@@ -68,8 +71,8 @@ impl Reconciler {
         }
         if let Some(record) = record {
             let mut data = release(ctx);
-            data.insert(HOME.to_owned(), cluster.names.resource().into());
-            data.retain(|key, value| record.0["data"][key] != *value);
+            data.insert(HOME.to_owned(), cluster.names.resource());
+            data.retain(|key, value| record.text(key) != Some(value));
             if !data.is_empty() {
                 let what = ("ConfigMap", namespace, record.name());
                 self.access
@@ -84,14 +87,14 @@ impl Reconciler {
 /// The image and the level of the members, as far as they are known now. The record has them for
 /// times without a StatefulSet or without pods, in which the members must not get another release
 /// by accident either.
-fn release(ctx: &ReconcileContext<'_>) -> Map<String, Value> {
+fn release(ctx: &ReconcileContext<'_>) -> StringMap {
     let set = ctx.observed.stateful_set(ctx.cluster);
-    let image = set.map(|set| update::image(&set.0["spec"]["template"]).to_owned());
+    let image = set.map(|set| update::image(set.pod_spec()).to_owned());
     let level = ctx.view.leader().and_then(|node| node.level.as_ref());
     let level = level.map(|level| i32::from(level.current).to_string());
     let known = [(IMAGE, image), (LEVEL, level)].into_iter();
     known
-        .filter_map(|(key, value)| Some((key.to_owned(), Value::from(value?))))
+        .filter_map(|(key, value)| Some((key.to_owned(), value?)))
         .collect()
 }
 
@@ -100,10 +103,10 @@ fn release(ctx: &ReconcileContext<'_>) -> Map<String, Value> {
 fn is_kept(cluster: &Cluster, object: &Object) -> bool {
     let names = &cluster.names;
     let name = object.name();
-    match object.0["kind"].as_str() {
-        Some("PersistentVolumeClaim") => names.ordinal_of_claim(name).is_some(),
-        Some("ConfigMap") => name == names.record(),
-        Some("Secret") => {
+    match object.kind() {
+        "PersistentVolumeClaim" => names.ordinal_of_claim(name).is_some(),
+        "ConfigMap" => name == names.record(),
+        "Secret" => {
             let own = [names.internal_ca(), names.public_ca(), names.user_record()];
             own.iter().any(|own| own == name)
                 || bridge_of(cluster, object).is_some()
@@ -116,56 +119,52 @@ fn is_kept(cluster: &Cluster, object: &Object) -> bool {
 /// The bridge for which the operator made a Secret. A copy by hand has the label too, but another
 /// name.
 pub(super) fn bridge_of<'a>(cluster: &Cluster, secret: &'a Object) -> Option<&'a str> {
-    let bridge = secret.0["metadata"]["labels"][BRIDGE].as_str()?;
+    let bridge = secret.label(BRIDGE)?;
     (cluster.names.bridge(bridge) == secret.name()).then_some(bridge)
 }
 
 /// The same for an application.
 pub(super) fn application_of<'a>(cluster: &Cluster, secret: &'a Object) -> Option<&'a str> {
-    let name = secret.0["metadata"]["labels"][APPLICATION].as_str()?;
+    let name = secret.label(APPLICATION)?;
     (cluster.names.application(name) == secret.name()).then_some(name)
 }
 
 /// *Pure.* The metadata to correct, if there is any.
-fn correction(cluster: &Cluster, object: &Object) -> Option<Value> {
-    let found = &object.0["metadata"];
-    if !found["deletionTimestamp"].is_null() {
+fn correction(cluster: &Cluster, object: &Object) -> Option<ObjectMeta> {
+    if object.is_terminating() {
         return None;
     }
     let kept = is_kept(cluster, object);
     let dies_with_resource = kept && cluster.spec.retention() == Retention::Delete;
-    let ours = |owner: &Value| owner["uid"] == *cluster.uid;
-    let mut owners = found["ownerReferences"]
-        .as_array()
-        .cloned()
-        .unwrap_or_default();
-    let before = owners.clone();
-    owners.retain(|owner| match owner["kind"].as_str() {
+    let ours = |owner: &OwnerReference| owner.uid == cluster.uid;
+    let mut owners = object.owners().to_vec();
+    owners.retain(|owner| match owner.kind.as_str() {
         // Another resource of that name is a former one.
-        Some("XmppCluster") => ours(owner) && (dies_with_resource || !kept),
-        Some("StatefulSet" | "Pod") => !kept,
+        "XmppCluster" => ours(owner) && (dies_with_resource || !kept),
+        "StatefulSet" | "Pod" => !kept,
         _ => true,
     });
     if dies_with_resource && !owners.iter().any(ours) {
         let mut owner = cluster.owner();
         // An object can have only one controller.
-        owner["controller"] = (!owners.iter().any(|owner| owner["controller"] == true)).into();
+        owner.controller = Some(!owners.iter().any(|it| it.controller == Some(true)));
         owners.push(owner);
     }
-    let mut metadata = json!({});
-    if owners != before {
-        metadata["ownerReferences"] = owners.into();
-    }
+
     let (key, value) = NOT_PRUNED;
-    if kept && found["annotations"][key] != value {
-        metadata["annotations"] = json!({ key: value });
-    }
-    let nothing = metadata.as_object().is_none_or(Map::is_empty);
-    (!nothing).then_some(metadata)
+    let lacks_annotation = kept && object.annotation(key) != Some(value);
+    let metadata = ObjectMeta {
+        owner_references: (owners != object.owners()).then_some(owners),
+        annotations: lacks_annotation.then(|| string_map(&[NOT_PRUNED])),
+        ..Default::default()
+    };
+    (metadata != ObjectMeta::default()).then_some(metadata)
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::Value;
+
     use super::*;
     use crate::build::tests::cluster;
 
@@ -175,14 +174,14 @@ mod tests {
 
     fn object(kind: &str, name: &str, owners: &[Value]) -> Object {
         let (key, value) = NOT_PRUNED;
-        Object(json!({ "kind": kind, "metadata": {
+        Object::from_json(json!({ "kind": kind, "metadata": {
             "name": name, "ownerReferences": owners, "annotations": { key: value },
         } }))
     }
 
     /// Kinds and unique ids of the owners that an object gets; `None` if nothing is changed.
     fn corrected(cluster: &Cluster, object: &Object) -> Option<Vec<String>> {
-        let metadata = correction(cluster, object)?;
+        let metadata = json!(correction(cluster, object)?);
         let owners = metadata["ownerReferences"].as_array().expect("owners");
         let one = |owner: &Value| format!("{} {}", owner["kind"], owner["uid"]).replace('"', "");
         Some(owners.iter().map(one).collect())
@@ -218,9 +217,9 @@ mod tests {
     fn only_what_the_operator_made_is_kept() {
         let cluster = cluster("small");
         let mut secret = object("Secret", "xmpp-bridge-cb1", &[]);
-        secret.0["metadata"]["labels"] = json!({ BRIDGE: "cb1" });
+        secret.edit(|it| it["metadata"]["labels"] = json!({ BRIDGE: "cb1" }));
         assert!(is_kept(&cluster, &secret));
-        secret.0["metadata"]["name"] = "copy".into();
+        secret.edit(|it| it["metadata"]["name"] = "copy".into());
         assert!(!is_kept(&cluster, &secret));
         for (kind, name, kept) in [
             ("Secret", "xmpp-internal-ca", true),

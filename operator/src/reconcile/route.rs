@@ -3,13 +3,14 @@
 
 use serde_json::Value;
 
+use crate::api::Object;
 use crate::model::Verdict;
 
 /// Type of the condition.
 pub(super) const KIND: &str = "RouteReady";
 
 /// The condition, from the objects as they were found.
-pub(super) fn told(route: Option<&Value>, policy: Option<&Value>) -> Verdict {
+pub(super) fn told(route: Option<&Object>, policy: Option<&Object>) -> Verdict {
     let tell = |holds, reason: &str, message: String| Verdict {
         kind: KIND,
         holds,
@@ -25,18 +26,18 @@ pub(super) fn told(route: Option<&Value>, policy: Option<&Value>) -> Verdict {
         return tell(None, "Pending", "there is no HTTPRoute yet".to_owned());
     };
     let has_accepted = |gateway: &Value| {
-        let answers = list(&route["status"]["parents"]);
+        let answers = list(&route.dynamic().data["status"]["parents"]);
         let answers = answers.filter(|it| is_same(&it["parentRef"], gateway, route));
         let mut conditions = answers.flat_map(|answer| current(answer, route));
         conditions.any(|it| it["type"] == "Accepted" && it["status"] == "True")
     };
-    match list(&route["spec"]["parentRefs"]).find(|it| !has_accepted(it)) {
+    match list(&route.dynamic().data["spec"]["parentRefs"]).find(|it| !has_accepted(it)) {
         Some(silent) => {
             let message = format!(
                 "Gateway {} has not accepted HTTPRoute {} yet: check that the Gateway exists and that its \
                  controller is running",
                 text(&silent["name"]),
-                text(&route["metadata"]["name"])
+                route.name()
             );
             tell(None, "Pending", message)
         }
@@ -49,9 +50,10 @@ pub(super) fn told(route: Option<&Value>, policy: Option<&Value>) -> Verdict {
 }
 
 /// The condition for an Ingress as it was found, and for the Secret with its certificate.
-pub(super) fn of_ingress(ingress: Option<&Value>, secret: &str, has_secret: bool) -> Verdict {
-    let addresses = ingress.map(|it| &it["status"]["loadBalancer"]["ingress"]);
-    let has_address = addresses.is_some_and(|it| list(it).next().is_some());
+pub(super) fn of_ingress(ingress: Option<&Object>, secret: &str, has_secret: bool) -> Verdict {
+    let balancer = ingress.and_then(|it| it.ingress_status()?.load_balancer.as_ref());
+    let addresses = balancer.and_then(|it| it.ingress.as_ref());
+    let has_address = addresses.is_some_and(|it| !it.is_empty());
 
     let (holds, reason, message) = match (has_secret, has_address) {
         (false, _) => (
@@ -86,8 +88,8 @@ pub(super) fn of_ingress(ingress: Option<&Value>, secret: &str, has_secret: bool
 
 /// Reason and message of the first Gateway that refuses an object. Its status lists `answers`, each
 /// with a `reference` to a Gateway.
-fn refusal<'a>(object: &'a Value, answers: &str, reference: &str) -> Option<(&'a str, String)> {
-    list(&object["status"][answers]).find_map(|answer| {
+fn refusal<'a>(object: &'a Object, answers: &str, reference: &str) -> Option<(&'a str, String)> {
+    list(&object.dynamic().data["status"][answers]).find_map(|answer| {
         let decides = |it: &&Value| it["type"] == "Accepted" || it["type"] == "ResolvedRefs";
         let refused = current(answer, object)
             .filter(decides)
@@ -95,8 +97,8 @@ fn refusal<'a>(object: &'a Value, answers: &str, reference: &str) -> Option<(&'a
         let message = format!(
             "spec.clients.webSocket.httpRoute: Gateway {} rejected {} {}: {}",
             text(&answer[reference]["name"]),
-            text(&object["kind"]),
-            text(&object["metadata"]["name"]),
+            object.kind(),
+            object.name(),
             text(&refused["message"])
         );
         Some((text(&refused["reason"]), message))
@@ -104,8 +106,8 @@ fn refusal<'a>(object: &'a Value, answers: &str, reference: &str) -> Option<(&'a
 }
 
 /// The conditions of an answer that are about the object as it is now.
-fn current<'a>(answer: &'a Value, object: &Value) -> impl Iterator<Item = &'a Value> {
-    let generation = object["metadata"]["generation"].as_i64();
+fn current<'a>(answer: &'a Value, object: &Object) -> impl Iterator<Item = &'a Value> {
+    let generation = object.meta().generation;
     list(&answer["conditions"]).filter(move |it| {
         it["observedGeneration"]
             .as_i64()
@@ -115,8 +117,8 @@ fn current<'a>(answer: &'a Value, object: &Value) -> impl Iterator<Item = &'a Va
 
 /// Whether two references name the same Gateway and listener. Some controllers fill in the
 /// namespace.
-fn is_same(one: &Value, other: &Value, route: &Value) -> bool {
-    let own = &route["metadata"]["namespace"];
+fn is_same(one: &Value, other: &Value, route: &Object) -> bool {
+    let own = &Value::from(route.namespace());
     let key = |it: &Value| {
         [
             &it["name"],
@@ -152,7 +154,8 @@ mod tests {
             (Some(&unserved), true, None, "Pending"),
             (None, true, None, "Pending"),
         ] {
-            let told = of_ingress(ingress, "chat-tls", has_secret);
+            let ingress = ingress.map(|it| Object::of_kind("Ingress", it.clone()));
+            let told = of_ingress(ingress.as_ref(), "chat-tls", has_secret);
             assert_eq!((told.holds, &*told.reason), (holds, reason), "{ingress:?}");
         }
     }
@@ -199,7 +202,8 @@ mod tests {
             ),
         ] {
             let (route, policy) = (route(of_route), policy(of_policy));
-            let told = told(Some(&route), Some(&policy));
+            let found = [&route, &policy].map(|it| Object::from_json(it.clone()));
+            let told = told(Some(&found[0]), Some(&found[1]));
             assert_eq!(
                 (told.holds, &*told.reason),
                 (holds, reason),

@@ -26,7 +26,6 @@ mod web;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
-use serde_json::json;
 use xmpp_node_api::admin::ErasureTarget;
 use xmpp_node_api::status::NodeStatus;
 
@@ -35,6 +34,7 @@ pub(super) use self::chat::outgoing_ports;
 pub(super) use self::domains::Trials;
 pub(super) use self::run::Run;
 use super::{Done, ReconcileContext, Reconciler, Result};
+use crate::api::{Object, to_json};
 use crate::model::Verdict;
 use crate::report::UsersState;
 use crate::settings::domains::Fault;
@@ -252,9 +252,9 @@ fn shared_inputs(ctx: &ReconcileContext<'_>) -> u64 {
         .object("ConfigMap", &ctx.cluster.names.record());
     let leader = ctx.started_leader();
     hash(&(
-        json!(ctx.cluster.spec),
+        to_json(&ctx.cluster.spec),
         (&secrets.own, &secrets.given, &secrets.maps),
-        record.map(|it| &it.0["data"]),
+        record.map(Object::config_map_data),
         leader.map(|it| (&it.cluster_id, &it.configuration_digest, level(it))),
     ))
 }

@@ -19,9 +19,9 @@ impl Reconciler {
 
         for object in objects {
             if is_generated(names, object)
-                && let Some(patch) = correction(ctx.cluster, &object.0)
+                && let Some(patch) = correction(ctx.cluster, object)
             {
-                let kind = object.0["kind"].as_str().unwrap_or_default();
+                let kind = object.kind();
                 let what = (kind, names.namespace.as_str(), object.name());
                 let patched = self.access.patch(what, object.uid(), patch).await;
                 done.note(patched.map_err(ReconcileError::Api))?;
@@ -33,8 +33,8 @@ impl Reconciler {
 
 /// Whether the object was created for the cluster. A copy has the labels too, but another name.
 fn is_generated(names: &Names, object: &Object) -> bool {
-    let manager = &object.0["metadata"]["labels"]["app.kubernetes.io/managed-by"];
+    let manager = object.label("app.kubernetes.io/managed-by");
     let suffix = object.name().strip_prefix(names.cluster());
     names.ordinal_of_claim(object.name()).is_some()
-        || (*manager == MANAGER && suffix.is_some_and(|it| it.starts_with('-')))
+        || (manager == Some(MANAGER) && suffix.is_some_and(|it| it.starts_with('-')))
 }

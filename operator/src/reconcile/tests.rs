@@ -46,7 +46,7 @@ mod volumes;
 #[cfg(target_os = "linux")]
 mod web;
 
-use serde_json::json;
+use serde_json::{Value, json};
 use xmpp_node_client::tls::install_provider;
 
 use self::server::Server;
@@ -320,4 +320,13 @@ async fn objects_of_other_programs_come_and_go_with_the_spec_and_a_missing_kind_
         assert!(message.contains(word), "{message}");
     }
     assert_eq!(world.condition("CertificatesReady").1, "NotIssued");
+}
+
+/// The container of the node in a pod template.
+fn node_container(template: &Value) -> &Value {
+    let containers = template["spec"]["containers"].as_array().expect("a list");
+    containers
+        .iter()
+        .find(|it| it["name"] == "xmpp-node")
+        .expect("the node")
 }

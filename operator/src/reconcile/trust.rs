@@ -61,7 +61,7 @@ impl Reconciler {
                 let value = known.map(|ca| STANDARD.encode(ca));
                 (held.map(Vec::as_slice), Value::from(value))
             } else if *kind == "ConfigMap" && *name == cluster.names.trust() {
-                let held = object.0["data"]["ca.crt"].as_str();
+                let held = object.text("ca.crt");
                 (held.map(str::as_bytes), Value::from(known))
             } else {
                 continue;

@@ -5,7 +5,7 @@
 //! from a pod.
 
 use jiff::Timestamp;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::retention::{application_of, bridge_of};
 use super::{ReconcileContext, Reconciler, Result};
@@ -19,7 +19,7 @@ impl Reconciler {
     pub(super) async fn delete_unneeded(
         &self,
         ctx: &ReconcileContext<'_>,
-        wanted: &[Value],
+        wanted: &[Object],
     ) -> Result<()> {
         let namespace = ctx.cluster.names.namespace.as_str();
         for ((kind, name), object) in &ctx.observed.objects {
@@ -28,7 +28,7 @@ impl Reconciler {
                 Fate::Mark => Some(format!("{:.0}", ctx.now)),
                 Fate::Unmark => None,
                 Fate::Delete => {
-                    self.forget_writes(ctx.cluster, &object.0);
+                    self.forget_writes(ctx.cluster, object);
                     self.access
                         .delete(kind, namespace, name, object.uid())
                         .await?;
@@ -49,29 +49,26 @@ fn fate(
     cluster: &Cluster,
     secrets: &Secrets,
     object: &Object,
-    wanted: &[Value],
+    wanted: &[Object],
     now: Timestamp,
 ) -> Fate {
-    let kind = &object.0["kind"];
-    let meta = &object.0["metadata"];
     let at_once = |is_unused| if is_unused { Fate::Delete } else { Fate::Keep };
-    match kind.as_str() {
-        _ if !meta["deletionTimestamp"].is_null() => Fate::Keep,
+    match object.kind() {
+        _ if object.is_terminating() => Fate::Keep,
         // A Service or policy that stayed would keep its ports open.
-        Some("Service" | "NetworkPolicy") => {
-            let mut owners = meta["ownerReferences"].as_array().into_iter().flatten();
-            let is_same =
-                |it: &Value| it["kind"] == *kind && it["metadata"]["name"] == meta["name"];
-            at_once(owners.any(|owner| owner["uid"] == *cluster.uid) && !wanted.iter().any(is_same))
+        "Service" | "NetworkPolicy" => {
+            let is_ours = object.owners().iter().any(|it| it.uid == cluster.uid);
+            let is_same = |it: &Object| it.kind() == object.kind() && it.name() == object.name();
+            at_once(is_ours && !wanted.iter().any(is_same))
         }
         // A revert copies the owner's keys again. An old copy could bring a withdrawn key back.
-        Some("Secret") if object.name() == cluster.names.client_keys() => {
+        "Secret" if object.name() == cluster.names.client_keys() => {
             at_once(cluster.spec.token().is_none() && cluster.spec.relays().is_empty())
         }
-        Some("Secret") => is_used(cluster, secrets, object).map_or(Fate::Keep, |is_used| {
+        "Secret" => is_used(cluster, secrets, object).map_or(Fate::Keep, |is_used| {
             // The spec may refer to a generated Secret, for example for a renamed bridge.
             let is_used = is_used || secrets.given.contains_key(object.name());
-            let since = meta["annotations"][UNUSED_SINCE].as_str();
+            let since = object.annotation(UNUSED_SINCE);
             Grace::of(&cluster.spec).fate(is_used, since, now)
         }),
         _ => Fate::Keep,
@@ -108,6 +105,7 @@ mod tests {
         let (cluster, mut secrets) = (cluster("small"), Secrets::default());
         secrets.given.insert("xmpp-bridge-renamed".to_owned(), None);
         let wanted = [json!({ "kind": "Service", "metadata": { "name": "xmpp" } })];
+        let wanted = wanted.map(Object::from_json);
         let uid = cluster.uid.as_str();
         for (kind, name, owner, expected) in [
             ("Service", "xmpp", uid, Fate::Keep),
@@ -124,7 +122,7 @@ mod tests {
         ] {
             let bridge = name.strip_prefix("xmpp-bridge-").unwrap_or("gone");
             let labels = json!({ "app.kubernetes.io/instance": "xmpp", BRIDGE: bridge });
-            let object = Object(json!({ "kind": kind, "metadata": {
+            let object = Object::from_json(json!({ "kind": kind, "metadata": {
                 "name": name, "labels": labels, "ownerReferences": [{ "uid": owner }],
             } }));
             let found = fate(&cluster, &secrets, &object, &wanted, Timestamp::UNIX_EPOCH);

@@ -1,10 +1,8 @@
 //! The step *grow*: brings claims and their template in line with the spec, and finds volumes that
 //! are missing or differ from it.
 
-use serde_json::{Value, json};
-
 use super::{ReconcileContext, Reconciler, Result};
-use crate::api::{ApiError, Object, hash, quantity};
+use crate::api::{ApiError, Object, hash, quantity, to_json};
 use crate::build::ClaimTemplate;
 pub(super) use crate::build::volumes::VolumeFault;
 use crate::build::volumes::{self, Wanted, capacity, class, is_blank, request};
@@ -69,7 +67,7 @@ impl Reconciler {
         let Some(set) = ctx.observed.stateful_set(cluster) else {
             return Ok(false);
         };
-        if !set.0["metadata"]["deletionTimestamp"].is_null() {
+        if set.is_terminating() {
             return Ok(true);
         }
         if is_template_outdated(cluster, &ctx.observed) {
@@ -77,7 +75,7 @@ impl Reconciler {
             // does.
             let may = view.replicas == view.wanted && !update_waits && can_create_stateful_set(ctx);
             if may {
-                self.forget_writes(cluster, &set.0);
+                self.forget_writes(cluster, set);
                 self.access.orphan(namespace, set).await?;
             }
             return Ok(may);
@@ -87,7 +85,7 @@ impl Reconciler {
             let name = cluster.names.claim(pod.ordinal);
             let mut claims = ctx.observed.claims.iter();
             let claim = claims.find(|it| it.name() == name && is_blank(it));
-            if let Some(claim) = claim.filter(|it| created(it) < created(set)) {
+            if let Some(claim) = claim.filter(|it| it.created() < set.created()) {
                 self.access.delete_claim(namespace, claim).await?;
                 self.access
                     .delete_pod(namespace, &pod.name, &pod.uid)
@@ -109,11 +107,6 @@ fn can_create_stateful_set(ctx: &ReconcileContext<'_>) -> bool {
         && ctx.view.record != Record::Lost
         && observed.cas(cluster).are_known()
         && !keyring::client_keys(cluster, &observed.secrets).lacking
-}
-
-/// The time in RFC 3339, which sorts as text.
-fn created(object: &Object) -> Option<&str> {
-    object.0["metadata"]["creationTimestamp"].as_str()
 }
 
 fn backup_claim<'a>(ctx: &'a ReconcileContext<'_>) -> Option<(Wanted<'a>, &'a Object)> {
@@ -139,7 +132,7 @@ fn created_for(cluster: &Cluster, observed: &Observed) -> Option<String> {
             &observed.claims,
         )));
     };
-    let noted = set.0["metadata"]["annotations"][CLAIMS].as_str();
+    let noted = set.annotation(CLAIMS);
     noted.map(str::to_owned)
 }
 
@@ -148,25 +141,16 @@ fn describe(template: &ClaimTemplate) -> String {
     let volume = format!("{}/{class}", template.size);
     match template.metadata == TemplateMetadata::default() {
         true => volume,
-        false => format!("{volume}/{}", hash(&json!(template.metadata))),
+        false => format!("{volume}/{}", hash(&to_json(&template.metadata))),
     }
 }
 
-/// *Pure.* Gives a StatefulSet that is about to be created the template for new claims, and notes
-/// it in the annotation [`CLAIMS`].
-pub(super) fn complete_stateful_set(ctx: &ReconcileContext<'_>, objects: &mut [Value]) {
-    let cluster = ctx.cluster;
-    let observed = &ctx.observed;
-    let Some(set) = objects.iter_mut().find(|it| it["kind"] == "StatefulSet") else {
-        return;
-    };
-    if observed.stateful_set(cluster).is_none() {
-        let size = volumes::template(&cluster.spec, &observed.claims).size;
-        set["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"] =
-            size.into();
-    }
-    if let Some(noted) = created_for(cluster, observed) {
-        set["metadata"]["annotations"][CLAIMS] = noted.into();
+/// *Pure.* Gives the StatefulSet the annotation [`CLAIMS`].
+pub(super) fn note_claim_template(ctx: &ReconcileContext<'_>, objects: &mut [Object]) {
+    if let Some(set) = objects.iter_mut().find(|it| it.kind() == "StatefulSet")
+        && let Some(noted) = created_for(ctx.cluster, &ctx.observed)
+    {
+        set.annotate(CLAIMS, &noted);
     }
 }
 
@@ -285,6 +269,8 @@ fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeFa
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::build::tests::cluster;
 
@@ -293,7 +279,7 @@ mod tests {
         let claim = json!({ "metadata": { "name": "data-xmpp-0", "deletionTimestamp": "2026-03-01T12:00:00Z" } });
         let pod = json!({ "metadata": { "name": "xmpp-0" } });
         let observed = Observed {
-            claims: vec![Object(claim)],
+            claims: vec![Object::of_kind("PersistentVolumeClaim", claim)],
             pods: vec![serde_json::from_value(pod).expect("a pod")],
             ..Observed::default()
         };
@@ -319,8 +305,12 @@ mod tests {
             let set = json!({ "spec": { "volumeClaimTemplates": [claim(template)] } });
             let mut observed = Observed::default();
             let key = ("StatefulSet".to_owned(), "xmpp".to_owned());
-            observed.objects.insert(key, Object(set));
-            observed.claims.push(Object(claim(existing)));
+            observed
+                .objects
+                .insert(key, Object::of_kind("StatefulSet", set));
+            observed
+                .claims
+                .push(Object::of_kind("PersistentVolumeClaim", claim(existing)));
             let mut cluster = cluster("full");
             cluster.spec.volume_claim_template = None;
             fault(&cluster, &observed, &View::default()).unwrap_or_default()
@@ -334,15 +324,18 @@ mod tests {
     #[test]
     fn a_volume_that_is_asked_to_grow_is_told_of_until_it_has() {
         let claim = |has: &str| {
-            Object(json!({
-                "metadata": { "name": "data-xmpp-0" },
-                "spec": { "resources": { "requests": { "storage": "2Gi" } } },
-                "status": { "phase": "Bound", "capacity": { "storage": has } },
-            }))
+            Object::of_kind(
+                "PersistentVolumeClaim",
+                json!({
+                    "metadata": { "name": "data-xmpp-0" },
+                    "spec": { "resources": { "requests": { "storage": "2Gi" } } },
+                    "status": { "phase": "Bound", "capacity": { "storage": has } },
+                }),
+            )
         };
         let told = |has: &str| {
             let mut claim = claim(has);
-            claim.0["spec"]["storageClassName"] = "fast".into();
+            claim.edit(|it| it["spec"]["storageClassName"] = "fast".into());
             let observed = Observed {
                 claims: vec![claim],
                 ..Observed::default()

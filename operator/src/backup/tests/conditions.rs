@@ -67,7 +67,7 @@ fn an_earlier_success_does_not_hide_that_backups_have_stopped() {
             cron_jobs: vec![cron_job(&cluster)],
             ..BackupJobs::default()
         };
-        found.cron_jobs[0].0["metadata"]["creationTimestamp"] = day(created).into();
+        found.cron_jobs[0].edit(|it| it["metadata"]["creationTimestamp"] = day(created).into());
         let before = BackupStatus {
             last_success_time: success.map(day),
             ..BackupStatus::default()

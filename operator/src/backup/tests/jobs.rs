@@ -21,9 +21,11 @@ fn unstarted(job: &Object, pods: &[Pod], now: Timestamp) -> Option<Value> {
 /// A Job of the nightly CronJob, without a pod.
 fn started(name: &str, component: &str, at: &str) -> BackupJobs {
     let (mut job, cron_job) = (job(name, component, None), cron_job(&backed_up()));
-    job.0["status"]["startTime"] = at.into();
-    job.0["metadata"]["annotations"] =
-        cron_job.0["spec"]["jobTemplate"]["metadata"]["annotations"].clone();
+    job.edit(|it| it["status"]["startTime"] = at.into());
+    job.edit(|it| {
+        it["metadata"]["annotations"] =
+            cron_job.to_json()["spec"]["jobTemplate"]["metadata"]["annotations"].clone()
+    });
     BackupJobs {
         jobs: vec![job],
         cron_jobs: vec![cron_job],
@@ -86,7 +88,7 @@ fn a_restore_whose_pod_is_refused_says_so() {
         .restore_from
         .as_ref()
         .expect("as in the example");
-    let job = Object(objects::restore(&cluster, restore, "c1").expect("valid"));
+    let job = objects::restore(&cluster, restore, "c1").expect("valid");
     let (found, record) = (refused(job.name(), RESTORE), Record::New("c1".to_owned()));
 
     let progress = restoring::progress(&cluster, &found, &passphrase(), &record, now());
@@ -103,7 +105,8 @@ fn a_job_that_a_sidecar_keeps_running_is_stopped_and_keeps_its_result() {
 
         found.pods.clear();
         found.jobs[0] = job("a", BACKUP, Some(("Failed", "2026-12-21T12:00:00Z")));
-        found.jobs[0].0["metadata"]["annotations"] = patch["metadata"]["annotations"].clone();
+        found.jobs[0]
+            .edit(|it| it["metadata"]["annotations"] = patch["metadata"]["annotations"].clone());
         let (_, verdict) = judged(&backed_up(), &found, &passphrase()).expect("asked for");
         assert_eq!(verdict.holds, Some(code == 0));
         assert!(
@@ -147,9 +150,14 @@ fn a_job_whose_pod_never_terminates_is_deleted() {
 
 #[test]
 fn a_job_runs_without_a_deadline_and_fails_if_its_pod_cannot_start() {
-    assert!(!cron_job(&backed_up()).0.to_string().contains("Deadline"));
+    assert!(
+        !cron_job(&backed_up())
+            .to_json()
+            .to_string()
+            .contains("Deadline")
+    );
     let mut job = job("a", BACKUP, None);
-    job.0["status"]["startTime"] = "2026-12-19T03:00:00Z".into();
+    job.edit(|it| it["status"]["startTime"] = "2026-12-19T03:00:00Z".into());
     let pod = |phase: &str, created: &str| -> Pod {
         let pod = json!({
             "metadata": { "labels": { "batch.kubernetes.io/job-name": "a" }, "creationTimestamp": created },
@@ -172,8 +180,8 @@ fn a_job_runs_without_a_deadline_and_fails_if_its_pod_cannot_start() {
     let patch = unstarted(&job, &[pod("Pending", old)], now()).expect("it is ended");
     assert_eq!(patch["spec"]["activeDeadlineSeconds"], 1);
 
-    job.0["metadata"]["annotations"] = patch["metadata"]["annotations"].clone();
-    job.0["spec"] = patch["spec"].clone();
+    job.edit(|it| it["metadata"]["annotations"] = patch["metadata"]["annotations"].clone());
+    job.edit(|it| it["spec"] = patch["spec"].clone());
     assert_eq!(unstarted(&job, &[], now()), None);
     assert_eq!(
         history::words(&job, &[], now()),
@@ -196,7 +204,7 @@ fn a_cluster_with_postgresql_is_restored_into_that_database() {
         "c1",
     )
     .expect("valid");
-    let pod = &job["spec"]["template"]["spec"];
+    let pod = &job.raw_pod_template()["spec"];
     let find = |list: &Value, key: &str, value: &str| {
         let mut all = list.as_array().expect("a list").iter();
         all.find(|it| it[key] == value).expect(value).clone()

@@ -36,6 +36,7 @@ fn every_job_and_its_pod_are_customized() -> anyhow::Result<()> {
         objects::verification(&cluster, backup, "@daily", "c1")?,
         objects::restore(&cluster, restore, "c1")?,
     ] {
+        let object = object.to_json();
         let job = object["spec"].get("jobTemplate").unwrap_or(&object);
         let pod = &job["spec"]["template"];
         for each in [&object, job, pod] {

@@ -34,7 +34,7 @@ fn policies(example: &str, asked: Value) -> Vec<Value> {
         jitsi_proxy(&cluster)
             .0
             .into_iter()
-            .filter_map(|it| it.object),
+            .filter_map(|it| Some(it.object?.to_json())),
     );
     all.retain(|it| it["kind"] == "NetworkPolicy");
     all
@@ -59,7 +59,7 @@ fn bridges_and_clients_can_have_separate_load_balancers() {
             spec["loadBalancerSourceRanges"]
         ])
     };
-    let found: Value = external::services(&cluster, 1)
+    let found: Value = as_json(&external::services(&cluster, 1))
         .iter()
         .map(summary)
         .collect();
@@ -74,11 +74,11 @@ fn bridges_and_clients_can_have_separate_load_balancers() {
 fn the_records_of_a_single_service_are_published_and_checked() {
     let mut cluster =
         exposed(json!({ "type": "none", "clientService": { "type": "loadBalancer" } }));
-    let mut service = external::services(&cluster, 3).remove(0);
+    let mut service = as_json(&external::services(&cluster, 3)).remove(0);
     service["status"] = json!({ "loadBalancer": { "ingress": [{ "hostname": "lb.test" }] } });
     let mut observed = Observed::default();
     let key = ("Service".to_owned(), "xmpp-clients".to_owned());
-    observed.objects.insert(key, Object(service));
+    observed.objects.insert(key, Object::from_json(service));
 
     let addresses = observed.outside(&cluster);
     assert_eq!(
@@ -98,7 +98,7 @@ fn the_records_of_a_single_service_are_published_and_checked() {
     assert_eq!(finding.holds, Some(true));
 
     cluster.spec.clients = None;
-    assert!(external::services(&cluster, 3).is_empty());
+    assert!(as_json(&external::services(&cluster, 3)).is_empty());
     let fault = cluster.exposure_fault().expect("no port is left");
     assert!(fault.starts_with("spec.expose.clientService: "), "{fault}");
 }

@@ -108,7 +108,10 @@ fn each_federated_name_gets_srv_records_and_a_place_in_the_certificate() {
         let found = integrations(cluster, false, &[])
             .into_iter()
             .find(|it| it.kind == "Certificate");
-        found.and_then(|it| it.object).expect("it has an issuer")["spec"]["dnsNames"].clone()
+        found
+            .and_then(|it| Some(it.object?.to_json()))
+            .expect("it has an issuer")["spec"]["dnsNames"]
+            .clone()
     };
     assert_eq!(
         certified(&cluster),

@@ -8,7 +8,8 @@ fn every_configuration_is_one_that_a_node_takes() {
         let cluster = cluster(which);
         let map = config::config_map(&cluster, &Cas::default(), None)
             .expect("written")
-            .0;
+            .0
+            .to_json();
         let files = map["data"].as_object().expect("files");
         assert_eq!(files.len(), 7);
         for (file, text) in files {
@@ -145,7 +146,7 @@ fn a_detach_timeout_that_nobody_has_set_is_left_out_only_where_that_matters() {
         cluster.spec.clients = serde_json::from_value(clients.clone()).expect("of the CRD");
         cluster.spec.limits = serde_json::from_value(limits.clone()).expect("of the CRD");
         let (map, _) = config::config_map(&cluster, &Cas::default(), None).expect("written");
-        let text = map["data"]["xmpp-0.toml"].as_str().expect("text");
+        let text = map.text("xmpp-0.toml").expect("text");
         let file: toml::Table = toml::from_str(text).expect("its own format");
         let found = file["timing"].get("detach_timeout").is_some();
         assert_eq!(found, written, "{tag}, {clients}, {limits}");

@@ -54,6 +54,7 @@ fn the_proxy_finds_the_members_one_port_for_plain_http() {
         let files = jitsi_proxy(&cluster).0.remove(1).object.expect("asked for");
         assert!(
             files
+                .to_json()
                 .to_string()
                 .contains(&format!("cluster.local:{port} tcp-ut 4s track"))
         );
@@ -93,7 +94,9 @@ fn domains_services_and_settings_of_jitsi_replace_no_pod() {
         "jitsi": { "release": "other", "login": "Passwords", "proxy": { "image": "mine" } },
     }));
     let set = |cluster: &Cluster| {
-        let built = crate::plan::update::build(cluster, None, |it| objects(it, &Inputs::default()));
+        let built = crate::plan::update::build(cluster, None, |it| {
+            crate::build::objects(it, &Inputs::default())
+        });
         built.expect("written").0.pop()
     };
     assert_eq!(set(&changed), set(&with(&json!({}))));

@@ -46,11 +46,14 @@ fn unscheduled() -> KubePod {
 #[test]
 fn a_claim_without_volume_is_named_with_its_class_and_the_fix() {
     let claim = |class: Value, phase: &str| {
-        Object(json!({
-            "metadata": { "name": "data-xmpp-0" },
-            "spec": { "storageClassName": class },
-            "status": { "phase": phase },
-        }))
+        Object::of_kind(
+            "PersistentVolumeClaim",
+            json!({
+                "metadata": { "name": "data-xmpp-0" },
+                "spec": { "storageClassName": class },
+                "status": { "phase": phase },
+            }),
+        )
     };
     let absent = said(
         "ProvisioningFailed",

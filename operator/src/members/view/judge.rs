@@ -18,7 +18,7 @@ use crate::observe::{Observed, is_past, is_ready, is_running};
 #[must_use]
 pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Timestamp) -> View {
     let set = observed.stateful_set(cluster);
-    let replicas = set.and_then(|set| set.0["spec"]["replicas"].as_i64());
+    let replicas = set.and_then(Object::replicas);
     let revision = set.and_then(current_revision);
     let mut record = observed.record(cluster).unwrap_or_default();
     let confirmed = cluster.annotations.get(START_EMPTY).map(String::as_str);
@@ -36,9 +36,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
 
     View {
         wanted: cluster.spec.replicas,
-        replicas: replicas
-            .and_then(|replicas| i32::try_from(replicas).ok())
-            .unwrap_or(0),
+        replicas: replicas.unwrap_or(0),
         unobserved: set.is_some() && revision.is_none(),
         paused: cluster.spec.paused,
         hibernated: cluster.spec.hibernated,
@@ -56,7 +54,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
 
 fn volumes(cluster: &Cluster, observed: &Observed) -> Vec<Volume> {
     let claims = observed.claims.iter();
-    let lasting = claims.filter(|claim| claim.0["metadata"]["deletionTimestamp"].is_null());
+    let lasting = claims.filter(|claim| !claim.is_terminating());
     let mut volumes: Vec<Volume> = lasting
         .filter_map(|claim| {
             let ordinal = cluster.names.ordinal_of_claim(claim.name())?;
@@ -89,8 +87,7 @@ fn pod(
     let claim = cluster.names.claim(ordinal);
     let events = observed.events_of("PersistentVolumeClaim", &claim);
     let claim = observed.claims.iter().find(|found| found.name() == claim);
-    let claim_deleted =
-        claim.is_some_and(|claim| !claim.0["metadata"]["deletionTimestamp"].is_null());
+    let claim_deleted = claim.is_some_and(Object::is_terminating);
     let answer = answers.get(&name);
     let rescued = annotation(REPLACE).is_some_and(|value| value == "rescued");
     let answered = answer.is_some_and(Result::is_ok);
@@ -122,8 +119,7 @@ fn pod(
 /// The revision that pods should have. It is unknown until the StatefulSet's controller has
 /// observed the latest template.
 fn current_revision(set: &Object) -> Option<&str> {
-    let observed = set.0["status"]["observedGeneration"] == set.0["metadata"]["generation"];
-    set.0["status"]["updateRevision"]
-        .as_str()
-        .filter(|_| observed)
+    let status = set.stateful_set_status()?;
+    let is_observed = status.observed_generation == set.meta().generation;
+    status.update_revision.as_deref().filter(|_| is_observed)
 }

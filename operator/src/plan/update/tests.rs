@@ -1,5 +1,7 @@
 //! A new operator takes over running clusters, and their owners go on changing them.
 
+use serde_json::json;
+
 use super::*;
 use crate::build::tests::cluster;
 use crate::build::{self, Inputs};
@@ -10,7 +12,7 @@ struct World {
     config: Object,
 }
 
-fn objects(cluster: &Cluster) -> Result<Vec<Value>> {
+fn objects(cluster: &Cluster) -> Result<Vec<Object>> {
     let inputs = Inputs {
         replicas: cluster.spec.replicas,
         ..Inputs::default()
@@ -19,32 +21,34 @@ fn objects(cluster: &Cluster) -> Result<Vec<Value>> {
 }
 
 /// As another release of the operator would build them.
-fn otherwise(cluster: &Cluster) -> Result<Vec<Value>> {
+fn otherwise(cluster: &Cluster) -> Result<Vec<Object>> {
     let mut objects = objects(cluster)?;
     for object in &mut objects {
-        if let Some(files) = object["data"].as_object_mut() {
-            for text in files.values_mut() {
-                *text = format!("{}# new\n", text.as_str().unwrap_or_default()).into();
+        object.edit(|object| {
+            if let Some(files) = object["data"].as_object_mut() {
+                for text in files.values_mut() {
+                    *text = format!("{}# new\n", text.as_str().unwrap_or_default()).into();
+                }
             }
-        }
+        });
     }
     let set = stateful_set(&mut objects).expect("built");
-    set["spec"]["template"]["spec"]["hostname"] = "new".into();
+    set.edit(|it| it["spec"]["template"]["spec"]["hostname"] = "new".into());
     Ok(objects)
 }
 
 impl World {
     /// Applies a reconciliation's objects, with a default that the API server adds to the template.
-    fn new(mut objects: Vec<Value>, cluster: &Cluster) -> Self {
+    fn new(mut objects: Vec<Object>, cluster: &Cluster) -> Self {
         let set = stateful_set(&mut objects).expect("built");
-        set["spec"]["template"]["spec"]["schedulerName"] = "default-scheduler".into();
-        set["spec"]["template"]["metadata"]["creationTimestamp"] = Value::Null;
-        let set = Object(set.clone());
+        set.edit(|it| it["spec"]["template"]["spec"]["schedulerName"] = "default-scheduler".into());
+        set.edit(|it| it["spec"]["template"]["metadata"]["creationTimestamp"] = Value::Null);
+        let set = set.clone();
         let name = cluster.names.config();
-        let config = objects.iter().find(|one| one["metadata"]["name"] == *name);
+        let config = objects.iter().find(|one| one.name() == name);
         Self {
             set,
-            config: Object(config.expect("built").clone()),
+            config: config.expect("built").clone(),
         }
     }
 
@@ -57,7 +61,9 @@ impl World {
     /// A cluster that an operator before 0.2.0 has left.
     fn unmarked(cluster: &Cluster) -> Self {
         let mut world = Self::started(cluster);
-        world.set.0["metadata"]["annotations"] = json!({});
+        world
+            .set
+            .edit(|it| it["metadata"]["annotations"] = json!({}));
         world
     }
 
@@ -67,7 +73,7 @@ impl World {
         &mut self,
         cluster: &Cluster,
         seen: bool,
-        by: impl Fn(&Cluster) -> Result<Vec<Value>>,
+        by: impl Fn(&Cluster) -> Result<Vec<Object>>,
     ) -> (Option<Update>, bool) {
         let running = Running {
             set: &self.set,
@@ -77,8 +83,9 @@ impl World {
         };
         let (objects, update) = build(cluster, Some(running), by).expect("built");
         let after = Self::new(objects, cluster);
-        let replaced = after.set.0["spec"]["template"] != self.set.0["spec"]["template"];
-        let read_anew = after.config.0["data"] != self.config.0["data"];
+        let replaced =
+            after.set.to_json()["spec"]["template"] != self.set.to_json()["spec"]["template"];
+        let read_anew = after.config.to_json()["data"] != self.config.to_json()["data"];
         assert!(replaced || !read_anew, "the files belong to the template");
         *self = after;
         (update, replaced)
@@ -103,7 +110,9 @@ fn a_route_that_the_owner_adds_takes_effect_at_once_and_one_that_was_there_resta
 
     // Operator 0.2.0 wrote the same hash with a route and without.
     let mut world = World::started(&cluster("browsers"));
-    world.set.0["metadata"]["annotations"][ASKED] = hash(&concerns_pods(&bare.spec)).into();
+    world
+        .set
+        .edit(|it| it["metadata"]["annotations"][ASKED] = hash(&concerns_pods(&bare.spec)).into());
     let (update, replaced) = world.reconcile(&routed, true, otherwise);
     assert!(update.is_some() && !replaced);
 }
@@ -129,7 +138,7 @@ fn a_new_operator_restarts_nothing_until_the_owner_lets_it() {
         let id = update.expect("it waits").id;
         new.annotations.insert(UPDATE.to_owned(), id);
         assert_eq!(world.reconcile(&new, true, otherwise), (None, true));
-        assert_eq!(image(&world.set.0["spec"]["template"]), "xmpp-node:0.3.0");
+        assert_eq!(image(world.set.pod_spec()), "xmpp-node:0.3.0");
         new.annotations.clear();
         assert_eq!(
             world.reconcile(&new, true, otherwise),
@@ -160,8 +169,8 @@ fn what_the_owner_changes_takes_effect_at_once_and_brings_no_other_image() {
         new.spec.resources = serde_json::from_value(json!({ "limits": { "memory": "3Gi" } })).ok();
         let (update, replaced) = world.reconcile(&new, false, objects);
         assert!(replaced && update.is_some(), "unmarked: {unmarked}");
-        let template = world.set.0["spec"]["template"].clone();
-        assert_eq!(image(&template), "xmpp-node:0.2.0");
+        let template = world.set.to_json()["spec"]["template"].clone();
+        assert_eq!(image(world.set.pod_spec()), "xmpp-node:0.2.0");
         let limits = &template["spec"]["containers"][0]["resources"]["limits"];
         assert_eq!(limits["memory"], "3Gi");
         let (update, replaced) = world.reconcile(&new, true, objects);
@@ -169,7 +178,7 @@ fn what_the_owner_changes_takes_effect_at_once_and_brings_no_other_image() {
 
         new.spec.image = Some("xmpp-node:mine".to_owned());
         assert_eq!(world.reconcile(&new, false, objects), (None, true));
-        assert_eq!(image(&world.set.0["spec"]["template"]), "xmpp-node:mine");
+        assert_eq!(image(world.set.pod_spec()), "xmpp-node:mine");
     }
 }
 
@@ -188,7 +197,10 @@ fn fields_that_do_not_count_change_no_pod() {
     assert_eq!(concerns_pods(&before.spec), concerns_pods(&after.spec));
     let template = |cluster: &Cluster| {
         let mut objects = objects(cluster).expect("built");
-        stateful_set(&mut objects).expect("built")["spec"]["template"].clone()
+        stateful_set(&mut objects)
+            .expect("built")
+            .raw_pod_template()
+            .clone()
     };
     assert_eq!(template(&before), template(&after));
 }
@@ -262,7 +274,7 @@ fn there_is_no_way_back_to_a_release_that_lacks_the_level() {
     new.spec.image = Some("other/xmpp-node:0.1.0".to_owned());
     new.spec.resources = serde_json::from_value(json!({ "limits": { "memory": "3Gi" } })).ok();
     let (_, replaced) = world.reconcile(&new, false, objects);
-    let template = &world.set.0["spec"]["template"];
+    let template = world.set.pod_spec();
     assert!(replaced && image(template) == "xmpp-node:0.2.0");
     let running = Running {
         set: &world.set,

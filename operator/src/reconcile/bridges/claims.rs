@@ -26,7 +26,7 @@ impl Namespaces {
     /// The Secret that the operator has written for a claim.
     pub(super) fn binding(&self, claim: &XmppBridge) -> Option<&Object> {
         let found = self.secret(claim, &names::binding(claim.key().1));
-        found.filter(|it| it.0["metadata"]["labels"]["app.kubernetes.io/managed-by"] == MANAGER)
+        found.filter(|it| it.label("app.kubernetes.io/managed-by") == Some(MANAGER))
     }
 
     /// The Secret in a claim's `secretRef`.
@@ -39,7 +39,7 @@ impl Namespaces {
     fn secret(&self, claim: &XmppBridge, name: &str) -> Option<&Object> {
         let (namespace, bridge) = claim.key();
         let mut all = self.secrets.get(namespace)?.iter();
-        all.find(|it| it.name() == name && it.0["metadata"]["labels"][XMPP_BRIDGE] == bridge)
+        all.find(|it| it.name() == name && it.label(XMPP_BRIDGE) == Some(bridge))
     }
 }
 
@@ -118,7 +118,7 @@ impl Reconciler {
         };
         let binding = Binding {
             bridge: claim,
-            found: found.and_then(|it| serde_json::from_value(it.0.clone()).ok()),
+            found,
             given: read.given(claim).map(content),
             moved,
         };

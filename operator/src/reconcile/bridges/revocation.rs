@@ -11,7 +11,7 @@ use super::claims::Namespaces;
 use crate::api::Object;
 use crate::crd::XmppBridge;
 use crate::model::names::REVOKE;
-use crate::observe::is_revoked;
+use crate::observe::{content, is_revoked};
 use crate::reconcile::retention::bridge_of;
 use crate::reconcile::{ReconcileContext, Reconciler};
 use crate::settings::bridges::holders::Holders;
@@ -73,7 +73,7 @@ fn given_by_claim(read: &Namespaces, claim: &XmppBridge) -> Option<String> {
 
     let copy = read.binding(claim).filter(|it| is_revoked(it))?;
     let key = claim.spec.secret_ref.as_ref()?.key.as_deref();
-    let is_same = given.0["data"][key.unwrap_or("secret")] == copy.0["data"]["secret"];
+    let is_same = content(given).get(key.unwrap_or("secret")) == content(copy).get("secret");
     is_same.then(|| {
         format!(
             "Secret {} still has the revoked value: change it",
@@ -90,15 +90,14 @@ impl Reconciler {
     /// *Writes.* Deletes revoked Secrets, whose values the cluster no longer accepts.
     pub(in crate::reconcile) async fn discard(&self, secrets: &[&Object]) -> Result<(), String> {
         for secret in secrets {
-            let meta = &secret.0["metadata"];
             let name = secret.name();
-            if !meta["deletionTimestamp"].is_null() {
+            if secret.is_terminating() {
                 return Err(format!(
                     "Secret {name} is revoked, but still exists: remove its finalizers"
                 ));
             }
 
-            let namespace = meta["namespace"].as_str().unwrap_or_default();
+            let namespace = secret.namespace();
             let deleted = self
                 .access
                 .delete("Secret", namespace, name, secret.uid())

@@ -245,7 +245,7 @@ async fn check_rooms(run: &mut Run<'_>, held: &[ApplicationState]) -> Result<()>
 
 /// Ends the credentials in a Secret, and deletes it. The next reconciliation generates another.
 async fn revoke(run: &mut Run<'_>, secret: &Object, held: Option<&ApplicationState>) -> Result<()> {
-    let marker = (secret.uid(), &secret.0["data"]);
+    let marker = (secret.uid(), secret.secret_data());
     if let Some(held) = held.filter(|it| !run.remembers(&it.application.name, &marker)) {
         // With credentials that nobody knows, its events are still recorded.
         let name = &held.application.name;

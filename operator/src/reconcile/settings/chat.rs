@@ -8,13 +8,13 @@ mod web_client;
 
 use std::collections::BTreeSet;
 
-use serde_json::json;
 use xmpp_node_api::admin::{Call, Chat, ErasureTarget, ErrorCode, Request, Response, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
 use xmpp_node_client::admin::ClientError;
 
 use super::run::refused;
 use super::{Results, Run, Setting, State, hash, level, needs_level, no_leader};
+use crate::api::to_json;
 use crate::crd::{RoomsSpec, XmppClusterSpec};
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::chat::{self, Record, Wanted};
@@ -42,7 +42,7 @@ impl Setting for ChatServices {
     fn inputs(&self, ctx: &ReconcileContext<'_>, leader: &NodeStatus) -> Option<u64> {
         let store = leader.store.as_ref();
         let store = store.map(|it| (it.backend, it.moving.map(|(to, _)| to)));
-        let facts = json!([store, web_client::is_absent(leader)]);
+        let facts = to_json(&(store, web_client::is_absent(leader)));
         Some(hash(&(facts, with_volumes(ctx).volume_size())))
     }
 

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use serde_json::json;
 use xmpp_node_api::admin::{AdminError, Call, ErasureTarget, ErrorCode, Request, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
 use super::hash;
-use crate::api::NewEvent;
+use crate::api::{NewEvent, to_json};
 use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::settings::domains::Fault;
 
@@ -98,7 +97,7 @@ impl<'a> Run<'a> {
         key: &'static str,
         value: Option<&(impl Serialize + Sync)>,
     ) -> Result<()> {
-        let text = value.map(|it| json!(it).to_string());
+        let text = value.map(|it| to_json(it).to_string());
         let observed = || {
             self.ctx
                 .noted::<serde_json::Value>(key)
@@ -133,7 +132,7 @@ impl<'a> Run<'a> {
 
     /// A cluster that starts again from nothing has another id.
     fn hash(&self, value: &impl Serialize) -> u64 {
-        hash(&json!((value, &self.leader.cluster_id)))
+        hash(&to_json(&(value, &self.leader.cluster_id)))
     }
 
     /// Whether the target is a room service without any room.

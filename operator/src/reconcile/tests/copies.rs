@@ -4,7 +4,6 @@ use serde_json::Value;
 
 use super::*;
 use crate::model::names::{COPY_OF, TAKE_OVER};
-use crate::plan::update;
 
 const BOTH: &str = "prod/xmpp:calls/xmpp";
 
@@ -54,7 +53,7 @@ async fn annotate(world: &mut World, key: &str, value: &str) {
 /// The number of pods, and their arguments after the configuration file.
 fn members(world: &World) -> Value {
     let spec = &world.server.get("statefulsets", "xmpp")["spec"];
-    let arguments = update::container(&spec["template"])["args"].as_array();
+    let arguments = node_container(&spec["template"])["args"].as_array();
     json!([spec["replicas"], &arguments.expect("a list")[2..]])
 }
 

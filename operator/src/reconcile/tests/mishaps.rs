@@ -22,7 +22,10 @@ impl World {
 
     fn members_image(&self) -> String {
         let set = self.server.get("statefulsets", "xmpp");
-        crate::plan::update::image(&set["spec"]["template"]).to_owned()
+        node_container(&set["spec"]["template"])["image"]
+            .as_str()
+            .expect("an image")
+            .to_owned()
     }
 
     /// Spoils a certificate, and asserts that the next reconciliation renews it and reports the

@@ -16,7 +16,6 @@ use super::member::Member;
 use super::*;
 use crate::crd::{UpdatePolicy, XmppClusterSpec};
 use crate::model::names::UPDATE;
-use crate::plan::update;
 
 const IMAGE: &str = concat!("xmpp-node:", env!("CARGO_PKG_VERSION"));
 
@@ -146,7 +145,7 @@ impl Upgraded {
     }
 
     fn resources(&self) -> Value {
-        update::container(&self.template())["resources"].clone()
+        node_container(&self.template())["resources"].clone()
     }
 
     /// The memory limit after a change of the spec.
@@ -197,7 +196,7 @@ async fn pods_stay_until_the_owner_approves_the_new_image_and_then_keep_their_re
         });
         cluster.world.reconcile().await;
         assert_eq!(cluster.world.condition("Ready").1, "WaitingForControllers");
-        assert_eq!(update::image(&cluster.template()), IMAGE);
+        assert_eq!(node_container(&cluster.template())["image"], IMAGE);
         assert_eq!(cluster.resources(), before, "{} {spec}", release.image);
 
         cluster.member.state().level = Level::NEWEST.0;

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use crate::api::to_json;
 use crate::crd::XmppClusterSpec;
 
 /// The reserved names of a cluster.
@@ -18,7 +19,7 @@ impl Reserved {
 
         let federated = spec.federation.iter().flat_map(|it| &it.bridges);
         reserved.0.extend(federated.cloned());
-        reserved.add_subdomains(&json!(spec), &format!(".{}", spec.domain));
+        reserved.add_subdomains(&to_json(spec), &format!(".{}", spec.domain));
         reserved
     }
 

@@ -40,7 +40,7 @@ fn upload_of(cluster: &Cluster) -> Option<Upload> {
 fn first_object(cluster: &Cluster) -> Option<Value> {
     integrations(cluster, true, &[])
         .into_iter()
-        .find_map(|it| it.object)
+        .find_map(|it| Some(it.object?.to_json()))
 }
 
 #[test]

@@ -9,7 +9,6 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use serde_json::json;
 use tokio::time::Instant;
 use xmpp_node_api::admin::{
     Directory, DirectoryFault, DomainPart, JitsiLogin, Request, TryDirectory, call,
@@ -17,6 +16,7 @@ use xmpp_node_api::admin::{
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
+use crate::api::to_json;
 use crate::build::port_of;
 use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::settings::domains::{Fault, Kind, Wanted, field_of};
@@ -153,7 +153,7 @@ impl Trial<'_> {
             directory,
         }));
         let mut hasher = DefaultHasher::new();
-        (json!(request.0).to_string(), (!is_new).then_some(pod)).hash(&mut hasher);
+        (to_json(&request.0).to_string(), (!is_new).then_some(pod)).hash(&mut hasher);
         let key = hasher.finish();
         let outcome = match self.known.get(&key) {
             Some(known @ (at, fault)) if at.elapsed() < RETRY || (is_new && fault.is_none()) => {

@@ -14,11 +14,10 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::json;
 use xmpp_node_api::admin::{Jitsi, Request};
 
 use super::{level, record};
-use crate::api::hash;
+use crate::api::{hash, to_json};
 use crate::crd::JitsiSpec;
 use crate::keyring::jitsi_chart::shown;
 use crate::model::names::APPLY_JITSI_CHART;
@@ -71,7 +70,7 @@ impl Reconciler {
         }
 
         // This note comes first, because the other one erases the sign of release 0.3.0.
-        let spec = hash(&json!(asked));
+        let spec = hash(&to_json(asked));
         let first = inherited.as_ref().or_else(|| is_of_0_3.then_some(&spec));
         let first = first.filter(|_| entry.fault.is_some());
         if first != inherited.as_ref() {

@@ -11,11 +11,11 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::json;
 use xmpp_jitsi::feature_variable;
 use xmpp_node_api::admin::{Directory, Jitsi, JitsiFeatures, JitsiLogin, Ldap, TokenKeys, Tokens};
 
 use super::AT;
+use crate::api::to_json;
 use crate::crd::JitsiSpec;
 use crate::keyring::jitsi_chart::Chart;
 use crate::settings::domains::{Fault, field_of};
@@ -221,7 +221,7 @@ impl Merge<'_> {
     }
 
     fn features(&mut self, ours: &mut JitsiFeatures, theirs: &JitsiFeatures) {
-        let asked = json!(self.asked.features);
+        let asked = to_json(&self.asked.features);
         for (name, is_on) in theirs.switches() {
             let key = field_of(name);
             let field = (&*format!("features.{key}"), !asked[&key].is_null());

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use xmpp_node_api::admin::{Directory, TokenKeys};
 
 use super::*;
+use crate::api::Object;
 use crate::keyring::Data;
 use crate::keyring::jitsi_chart::{Contents, Sources};
 
@@ -46,6 +47,7 @@ fn merged_from(
     };
     let set =
         container.map(|it| json!({ "spec": { "template": { "spec": { "containers": [it] } } } }));
+    let set = set.map(|it| Object::of_kind("StatefulSet", it));
     let sources = Sources::new(&asked, set.as_ref(), "xmpp-jitsi").expect("a release");
     let content = |name: &String| secrets.given.get(name).cloned().flatten();
     let contents: Contents = (sources.objects().into_iter())
