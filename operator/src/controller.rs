@@ -11,7 +11,7 @@ pub mod domain;
 mod bridges;
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt as _;
@@ -27,6 +27,7 @@ use kube::runtime::controller::{Action, Config as ControllerConfig, Controller};
 use kube::runtime::reflector::{ObjectRef, Store};
 use kube::runtime::watcher;
 use kube::{Api, Client, Resource, ResourceExt as _};
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
 use xmpp_core::backoff;
@@ -184,7 +185,7 @@ async fn reconcile(
         Arc::make_mut(&mut resource).status = None;
     }
     if resource.meta().deletion_timestamp.is_some() {
-        context.watched().remove(&key);
+        context.watched.lock().remove(&key);
         return Ok(Action::await_change());
     }
     let cluster = Cluster::new(&resource, &context.settings);
@@ -197,7 +198,7 @@ async fn reconcile(
     };
     let result = if outcome.refused { "failed" } else { result };
     context.reconciler.metrics.passed(result);
-    context.watched().insert(
+    context.watched.lock().insert(
         key,
         Watched {
             members: outcome.members,
@@ -228,7 +229,7 @@ fn error_policy(
         return Action::requeue(spread(CHANGING));
     }
     warn!(cluster = %key, %error, "reconciliation failed");
-    let mut watched = context.watched();
+    let mut watched = context.watched.lock();
     let watched = watched.entry(key).or_insert_with(|| Watched {
         members: None,
         fingerprint: 0,
@@ -242,10 +243,6 @@ fn error_policy(
 }
 
 impl Context {
-    fn watched(&self) -> std::sync::MutexGuard<'_, HashMap<ObjectRef<XmppCluster>, Watched>> {
-        self.watched.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The clusters whose last reconciliation has looked for this object of Jitsi's chart.
     fn following<K>(&self, object: &PartialObjectMeta<K>) -> Vec<ObjectRef<XmppCluster>>
     where
@@ -255,7 +252,7 @@ impl Context {
         let name = object.name_any();
         let namespace = object.namespace();
         let follows = |it: &Watched| it.followed.iter().any(|it| kind == it.0 && name == it.1);
-        let watched = self.watched();
+        let watched = self.watched.lock();
         let found = watched
             .iter()
             .filter(|(key, it)| key.namespace == namespace && follows(it));
@@ -276,7 +273,7 @@ async fn ask_members(
         let uids = known.state().iter().filter_map(|one| one.uid()).collect();
         context.reconciler.keep_only(namespace, &uids);
         let due: Vec<_> = {
-            let mut watched = context.watched();
+            let mut watched = context.watched.lock();
             // No reconciliation follows the deletion of a resource, so its cluster is forgotten
             // here.
             watched.retain(|key, _| known.get(key).is_some());

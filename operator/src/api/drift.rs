@@ -1,6 +1,7 @@
 //! Detects drift: whether an object differs from what the operator applied. An unchanged object
 //! must cause no write, and drift must be undone.
 
+use data_encoding::HEXLOWER;
 use kube::api::ObjectMeta;
 use ring::digest::{SHA256, digest};
 use serde_json::Value;
@@ -26,10 +27,7 @@ pub fn hash(wanted: &Value) -> String {
     let mut sorted = wanted.clone();
     sorted.sort_all_objects();
     let digest = digest(&SHA256, sorted.to_string().as_bytes());
-    digest.as_ref()[..16]
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect()
+    HEXLOWER.encode(&digest.as_ref()[..16])
 }
 
 /// Whether `found` was applied with exactly this content, and none of its fields has changed since.

@@ -4,9 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
@@ -61,24 +62,20 @@ impl BackupMetrics {
             uid: cluster.uid.clone(),
             values: GAUGES.map(|(.., value)| value(status)),
         };
-        self.lock().insert(key, series);
+        self.0.lock().insert(key, series);
     }
 
     /// Forgets the clusters of a namespace, or of all, except those with these unique ids.
     pub fn keep_only(&self, namespace: Option<&str>, uids: &BTreeSet<String>) {
-        self.lock().retain(|key, series| {
+        self.0.lock().retain(|key, series| {
             namespace.is_some_and(|it| it != key.0) || uids.contains(&series.uid)
         });
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, String), Series>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Collector for BackupMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let clusters = self.lock();
+        let clusters = self.0.lock();
         for (index, (name, help, _)) in GAUGES.into_iter().enumerate() {
             let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
             for ((namespace, cluster), series) in clusters.iter() {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use data_encoding::HEXLOWER;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{ErasureTarget, Secret};
@@ -84,10 +85,6 @@ impl Record {
         // A separator that no name contains: no two pairs of name and password have the same input.
         context.update(&[0]);
         context.update(password.expose().as_bytes());
-        let tag = context.sign();
-        tag.as_ref()
-            .iter()
-            .map(|byte| format!("{byte:02x}"))
-            .collect()
+        HEXLOWER.encode(context.sign().as_ref())
     }
 }

@@ -4,8 +4,8 @@
 //! depends on it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::conflicts::Writes;
@@ -56,13 +56,13 @@ impl Memory {
 
     /// Reads or changes the memory of a cluster.
     pub(super) fn of<T>(&self, cluster: &Cluster, with: impl FnOnce(&mut Remembered) -> T) -> T {
-        let mut all = self.clusters.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.clusters.lock();
         with(all.entry(cluster.uid.clone()).or_default())
     }
 
     /// Forgets all clusters except those with these unique ids.
     pub(super) fn keep_only(&self, uids: &BTreeSet<String>) {
-        let mut all = self.clusters.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.clusters.lock();
         all.retain(|uid, _| uids.contains(uid));
     }
 }

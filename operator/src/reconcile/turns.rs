@@ -2,9 +2,10 @@
 //! namespaces, so that an update that fails harms only one of them.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::model::cluster::Cluster;
@@ -55,7 +56,7 @@ impl Turns {
     /// # Errors
     /// What it waits for, in words.
     pub(super) fn ask(&self, cluster: &Cluster, progress: Progress) -> Result<(), String> {
-        let mut holder = self.holder.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut holder = self.holder.lock();
         match (holder.as_ref(), progress) {
             (Some(other), _) if other.uid != cluster.uid => {
                 let Holder {
@@ -82,13 +83,13 @@ impl Turns {
 
     /// Gives the turn of a cluster to others: it sleeps, is paused, or no longer updates itself.
     pub(super) fn give_up(&self, cluster: &Cluster) {
-        let mut holder = self.holder.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut holder = self.holder.lock();
         holder.take_if(|holder| holder.uid == cluster.uid);
     }
 
     /// Forgets the clusters of a namespace, or of all, except those with these unique ids.
     pub(super) fn keep_only(&self, namespace: Option<&str>, uids: &BTreeSet<String>) {
-        let mut holder = self.holder.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut holder = self.holder.lock();
         holder.take_if(|holder| {
             let served = namespace.is_none_or(|namespace| namespace == holder.namespace);
             served && !uids.contains(&holder.uid)
