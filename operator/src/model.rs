@@ -20,6 +20,7 @@ use xmpp_node_client::text::loss;
 pub use self::address::ExternalAddress;
 pub(crate) use self::address::network;
 pub use self::condition::{Verdict, is_problem};
+pub(crate) use self::condition::{pod_in_message, pod_message};
 pub use self::failures::Failures;
 pub use self::quantity::quantity;
 pub use self::step::{Plan, Step, Waiting};

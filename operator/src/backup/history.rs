@@ -10,6 +10,8 @@ use super::pod::CONTAINER;
 use crate::api::Object;
 use crate::members::pod_diagnosis;
 
+/// How `xmpp` begins the line with its error. Jobs may run the `xmpp` of an earlier release.
+const ERROR_PREFIX: &str = "Error: ";
 /// Longest output of a command that is passed on, in characters.
 pub(super) const LONGEST: usize = 800;
 /// Annotation of a Job: why its pod did not start. Kubernetes deletes that pod when the Job fails.
@@ -105,7 +107,7 @@ pub(super) fn said(job: &Object, pods: &[Pod]) -> Option<String> {
 
     // Progress, then `Error: ..`, and in the next line `Fix: ..`.
     let lines: Vec<&str> = ended.message.as_deref()?.lines().map(str::trim).collect();
-    let error = lines.iter().rposition(|it| it.starts_with("Error: "));
+    let error = lines.iter().rposition(|it| it.starts_with(ERROR_PREFIX));
     let text = lines[error.unwrap_or(0)..]
         .join(" ")
         .trim()

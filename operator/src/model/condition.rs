@@ -29,3 +29,13 @@ pub fn is_problem(condition: &Condition) -> bool {
     let is_usual = matches!(condition.reason.as_str(), "Hibernated" | "StoreFilling");
     condition.status == bad && !is_usual
 }
+
+/// The message of a condition that concerns one pod. Its event has that pod as its subject.
+pub(crate) fn pod_message(pod: &str, text: &str) -> String {
+    format!("{pod}: {text}")
+}
+
+/// The pod in a [`pod_message`]. For other messages, the result is not the name of a pod.
+pub(crate) fn pod_in_message(message: &str) -> &str {
+    message.split(':').next().unwrap_or_default()
+}

@@ -26,6 +26,7 @@ mod web;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::ErasureTarget;
 use xmpp_node_api::status::NodeStatus;
 
@@ -45,7 +46,7 @@ pub(super) trait Setting: Send {
     /// Its key in the operator's memory.
     const NAME: &str;
     /// The cluster level below which nothing is sent.
-    const LEVEL: u16;
+    const LEVEL: Level;
 
     /// A hash of what else [`Self::apply`] depends on; `None` if it must run each time.
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
@@ -167,7 +168,7 @@ impl<'a> Driver<'a> {
 
         let (state, changed) = match self.ctx.started_leader() {
             None => (State::NoLeader, false),
-            Some(leader) if level(leader) < S::LEVEL => (State::TooEarly(leader), false),
+            Some(leader) if level(leader) < S::LEVEL.0 => (State::TooEarly(leader), false),
             Some(leader) => Box::pin(self.apply(&mut setting, leader)).await?,
         };
 
@@ -266,7 +267,10 @@ pub(super) fn hash(value: &impl Hash) -> u64 {
 }
 
 pub(super) fn level(leader: &NodeStatus) -> u16 {
-    leader.level.as_ref().map_or(0, |level| level.current)
+    leader
+        .level
+        .as_ref()
+        .map_or(Level::OLDEST.0, |level| level.current)
 }
 
 fn no_leader() -> Fault {

@@ -8,7 +8,7 @@ use self::types::{KEPT, ON_REQUEST};
 use super::{Findings, SERVED, UsersState};
 use crate::crd::status::XmppClusterStatus;
 use crate::members::view::Group;
-use crate::model::{Step, Waiting};
+use crate::model::{Step, Waiting, pod_message};
 use crate::plan::disruption::first_obstacle;
 use crate::plan::state_differs;
 use crate::settings::chat::store_trouble;
@@ -244,14 +244,14 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
         .filter_map(|pod| Some((pod, pod.trouble.as_ref()?)))
         .next();
     if let Some((pod, trouble)) = of_pod {
-        let message = format!("{}: {}", pod.name, trouble.message);
+        let message = pod_message(&pod.name, &trouble.message);
         return Some((trouble.reason.clone(), message));
     }
     let mut nodes = found.view.statuses().into_iter();
     if let Some(node) = nodes.find(|node| node.health().hanging().is_some()) {
-        let message = format!(
-            "{}: a write to its volume is stalled; check the volume and the Node",
-            node.name
+        let message = pod_message(
+            &node.name,
+            "a write to its volume is stalled; check the volume and the Node",
         );
         return Some(("DiskHangs".to_owned(), message));
     }

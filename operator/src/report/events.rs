@@ -3,7 +3,7 @@
 use super::Findings;
 use crate::api::{NewEvent, hash};
 use crate::crd::status::XmppClusterStatus;
-use crate::model::is_problem;
+use crate::model::{is_problem, pod_in_message};
 
 /// `Ready` repeats the problem of another condition, and each bridge has its own events.
 const SUMMARIES: [&str; 2] = ["BridgesReady", "Ready"];
@@ -34,7 +34,7 @@ pub fn events(
                 == (new.status.clone(), new.reason.clone(), new.message.clone())
         });
         if !same && !young {
-            let pod = new.message.split(':').next().unwrap_or_default();
+            let pod = pod_in_message(&new.message);
             let pod = found.view.named(pod).map(|pod| pod.name.clone());
             // Events with one subject are merged, and keep the first note. Each list of erasures
             // needs its own.

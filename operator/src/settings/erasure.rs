@@ -5,6 +5,7 @@
 //! what lies beyond a shorter retention, out of service, and keep its data for the grace period.
 //! While their level has no grace period, the operator holds the erasure back.
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureStatus, ErasureTarget, Request};
 
 use crate::crd::XmppClusterSpec;
@@ -13,9 +14,9 @@ use crate::model::grace::{DEFAULT_GRACE_SECONDS, Grace};
 use crate::model::names::Names;
 
 /// The level of a cluster from which it has grace periods.
-pub const LEVEL: u16 = 6;
+pub const LEVEL: u16 = Level::ERASURE.0;
 /// The level of a cluster from which it can disable users.
-pub const DISABLING_LEVEL: u16 = 5;
+pub const DISABLING_LEVEL: u16 = Level::ACCOUNTS.0;
 /// The type of the condition.
 pub const CONDITION: &str = "ErasurePending";
 /// The maximum number of targets that the condition names.

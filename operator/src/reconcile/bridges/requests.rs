@@ -32,7 +32,7 @@ impl<'a> Requests<'a> {
 
 impl Setting for Requests<'_> {
     const NAME: &'static str = "bridges";
-    const LEVEL: u16 = 0;
+    const LEVEL: Level = Level::OLDEST;
 
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
         Some(hash(&self.pass.wanted))
@@ -98,7 +98,7 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
                 *own = new.generation.min(*own);
             }
             run.changed = true;
-            run.events.push(event_of(request.name(), name));
+            run.events.push(event_of(request, name));
             return Ok(());
         }
     };
@@ -151,20 +151,20 @@ fn bridge_of(request: &Request) -> String {
     }
 }
 
-fn event_of(request: &str, bridge: String) -> NewEvent {
+fn event_of(request: &Request, bridge: String) -> NewEvent {
     let reason = match request {
-        "put_bridge" => "BridgeAdded",
-        "rotate_bridge" => "SecretRotated",
-        "retire_secret" => "SecretRetired",
-        "limit_bridge" => "BridgeLimited",
-        "share_bridge" => "BridgeShared",
-        "set_gateway" => "GatewayChanged",
+        Request::PutBridge { .. } => "BridgeAdded",
+        Request::RotateBridge { .. } => "SecretRotated",
+        Request::RetireSecret { .. } => "SecretRetired",
+        Request::LimitBridge { .. } => "BridgeLimited",
+        Request::ShareBridge { .. } => "BridgeShared",
+        Request::SetGateway { .. } => "GatewayChanged",
         _ => "BridgeRemoved",
     };
     NewEvent {
         warning: false,
         reason: reason.to_owned(),
-        note: format!("bridge {bridge}: {request}"),
+        note: format!("bridge {bridge}: {}", request.name()),
         subject: bridge,
     }
 }

@@ -3,6 +3,7 @@
 //! The spec owns all applications, so the operator removes any other. An entry with a fault keeps
 //! its previous settings, and affects only [`CONDITION`].
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, call};
 use xmpp_node_api::status::NodeStatus;
 
@@ -34,7 +35,7 @@ pub(in crate::reconcile) fn applications_wait(condition: &Verdict) -> bool {
 
 impl Setting for Applications {
     const NAME: &str = "applications";
-    const LEVEL: u16 = 7;
+    const LEVEL: Level = Level::APPLICATIONS;
 
     fn inputs(&self, ctx: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
         let asked = ctx.cluster.spec.applications.iter();

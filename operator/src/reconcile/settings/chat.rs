@@ -8,6 +8,7 @@ mod web_client;
 
 use std::collections::BTreeSet;
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Call, Chat, ErasureTarget, ErrorCode, Request, Response, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
 use xmpp_node_client::admin::ClientError;
@@ -23,7 +24,7 @@ use crate::settings::domains::{self, Fault};
 /// Key of the cluster's record: the [`Record`] of chat.
 const RECORD: &str = "chat";
 /// The cluster level that has a push timeout.
-const PUSH_TIMEOUT_LEVEL: u16 = 6;
+const PUSH_TIMEOUT_LEVEL: u16 = Level::SLEEP.0;
 
 /// What the spec asks for; `None` if the field was removed.
 pub(super) struct ChatServices(Result<Option<Wanted>, Fault>);
@@ -37,7 +38,7 @@ impl ChatServices {
 
 impl Setting for ChatServices {
     const NAME: &str = "chat";
-    const LEVEL: u16 = 5;
+    const LEVEL: Level = Level::STORE;
 
     fn inputs(&self, ctx: &ReconcileContext<'_>, leader: &NodeStatus) -> Option<u64> {
         let store = leader.store.as_ref();

@@ -8,6 +8,7 @@ mod removal;
 
 use std::collections::BTreeMap;
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::Rooms;
 use xmpp_node_api::status::NodeStatus;
 
@@ -82,7 +83,7 @@ impl Domains {
 
 impl Setting for Domains {
     const NAME: &str = "domains";
-    const LEVEL: u16 = 5;
+    const LEVEL: Level = Level::DOMAINS;
 
     /// Directories fail and recover without any change of the inputs.
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {

@@ -41,7 +41,7 @@ impl Federating {
 
 impl Setting for Federating {
     const NAME: &str = "federation";
-    const LEVEL: u16 = 6;
+    const LEVEL: Level = Level::FEDERATION;
 
     fn inputs(&self, _: &ReconcileContext<'_>, leader: &NodeStatus) -> Option<u64> {
         let bridges: Vec<_> = leader.bridges.iter().map(|it| &it.name).collect();

@@ -1,6 +1,7 @@
 //! Finds the removed users whom the spec still lists for a room service: see
 //! [`crate::settings::grants`]. The topics that send these lists report them.
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErrorCode, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
@@ -31,7 +32,7 @@ impl Review {
 
 impl Setting for Review {
     const NAME: &str = "grants";
-    const LEVEL: u16 = 6;
+    const LEVEL: Level = Level::INCARNATIONS;
 
     fn inputs(&self, _: &ReconcileContext<'_>, leader: &NodeStatus) -> Option<u64> {
         Some(hash(&(&self.listed, &leader.removed_users_listed)))

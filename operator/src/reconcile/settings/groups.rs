@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Affiliations, Request, RoomSettings, call};
 
 use super::run::refused;
@@ -123,7 +124,7 @@ impl Groups {
 
 impl Setting for Groups {
     const NAME: &str = "groups";
-    const LEVEL: u16 = 7;
+    const LEVEL: Level = Level::GROUP_ROOMS;
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
         self.observe(run).await?;

@@ -1,6 +1,7 @@
 //! The limits and budgets that the spec names: sends the change of [`crate::settings::limits`].
 
 use xmpp_core::modules::sizing::Size;
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Request, call};
 use xmpp_node_api::status::NodeStatus;
 
@@ -27,7 +28,7 @@ impl Limits {
 
 impl Setting for Limits {
     const NAME: &str = "limits";
-    const LEVEL: u16 = 5;
+    const LEVEL: Level = Level::BUDGETS;
 
     fn inputs(&self, ctx: &ReconcileContext<'_>, leader: &NodeStatus) -> Option<u64> {
         let size = leader.size.map(|it| it.expected_users);

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureTarget, Request, Rooms, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
@@ -16,7 +17,7 @@ use crate::settings::erasure::{self, Method, Policy};
 use crate::settings::grants::Grants;
 
 /// The level of a cluster from which there are rooms.
-const LEVEL: u16 = 2;
+const LEVEL: Level = Level::ROOMS;
 /// Key of the cluster's record: the default service that the cluster had before the spec named one.
 const NOTE: &str = "rooms";
 
@@ -44,7 +45,7 @@ impl DefaultRooms {
 
 impl Setting for DefaultRooms {
     const NAME: &str = "rooms";
-    const LEVEL: u16 = LEVEL;
+    const LEVEL: Level = LEVEL;
 
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
         Some(hash(&self.withheld))

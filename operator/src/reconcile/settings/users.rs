@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{
     AdminError, DisabledReason, ErasureTarget, ErrorCode, MAX_PAGE, Only, Request, Search, call,
 };
@@ -57,7 +58,7 @@ impl Users {
 
 impl Setting for Users {
     const NAME: &str = "users";
-    const LEVEL: u16 = 0;
+    const LEVEL: Level = Level::OLDEST;
 
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
         // Time alone ends the grace period of an entry.

@@ -2,6 +2,7 @@
 
 use kube::ResourceExt as _;
 use ring::hmac;
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::call;
 
 use super::{Results, Run, Setting, State, needs_upgrade, no_leader};
@@ -34,7 +35,7 @@ impl WebAccounts {
 
 impl Setting for WebAccounts {
     const NAME: &str = "web";
-    const LEVEL: u16 = 6;
+    const LEVEL: Level = Level::WEB_ACCOUNTS;
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
         let Self { wanted, record } = self;

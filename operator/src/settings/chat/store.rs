@@ -5,8 +5,8 @@
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 
 use crate::members::view::View;
-use crate::model::Verdict;
 use crate::model::names::{Names, REPLACE};
+use crate::model::{Verdict, pod_message};
 
 /// *Pure.* The condition `StoreReady`, if a member has a store.
 #[must_use]
@@ -101,6 +101,7 @@ fn fault(
         };
         let cause = store.cause.as_ref().filter(|_| store.state == StoreState::Failed);
         let cause = cause.map(|it| format!(": {it}")).unwrap_or_default();
-        Some((reason, format!("{pod}: its store {}{cause}; {fix}", store.state.words())))
+        let text = format!("its store {}{cause}; {fix}", store.state.words());
+        Some((reason, pod_message(pod, &text)))
     })
 }

@@ -1,5 +1,6 @@
 //! `spec.chat.webClient` and `spec.chat.organization`.
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::NodeStatus;
 
@@ -8,13 +9,13 @@ use crate::reconcile::settings::{Run, level};
 use crate::settings::domains::Fault;
 
 /// The cluster level that stores these settings.
-const LEVEL: u16 = 7;
+const LEVEL: Level = Level::WEB_CLIENT;
 
 impl Run<'_> {
     /// Sends the values of the spec, or the defaults.
     pub(super) async fn set_web_client(&mut self) -> Result<(), Fault> {
         let spec = &self.ctx.cluster.spec;
-        if level(self.leader) < LEVEL {
+        if level(self.leader) < LEVEL.0 {
             return field(spec).map_or(Ok(()), |field| {
                 let message = format!(
                     "{field}: requires cluster level {LEVEL} (release 0.5.0); see `kubectl xmpp status`"

@@ -14,6 +14,7 @@
 
 use std::collections::BTreeSet;
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Jitsi, Request};
 
 use super::{level, record};
@@ -145,7 +146,7 @@ fn unapproved(ctx: &ReconcileContext<'_>, asked: &JitsiSpec) -> Option<Fault> {
 /// Members of release 0.3.0 would reject the whole request as malformed.
 fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Fault> {
     let feature = jitsi.features.needing_level_6()?;
-    let current = Some(level(ctx.started_leader()?)).filter(|it| *it < 6)?;
+    let current = Some(level(ctx.started_leader()?)).filter(|it| *it < Level::JITSI_RULES.0)?;
     let chart = &ctx.observed.secrets.chart;
     let of_chart = chart
         .read()
