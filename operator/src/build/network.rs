@@ -9,6 +9,9 @@
 //!
 //! The policy has an effect only if the network plugin enforces policies. The two internal ports
 //! require mutual TLS in any case.
+//!
+//! Hosts and ports come from the text of a URL as it was given. A parser would normalise or refuse
+//! some URLs that earlier releases accepted, and an upgrade would then change their rules.
 
 use std::collections::BTreeSet;
 

@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use url::Url;
+
 use super::retention::{IMAGE, LEVEL};
 use super::turns::Progress;
 use super::{ReconcileContext, Reconciler};
@@ -50,7 +52,7 @@ impl Reconciler {
     }
 
     fn try_build(&self, ctx: &ReconcileContext<'_>, plan: &Plan) -> anyhow::Result<Built> {
-        if let Some(fault) = ctx.size_fault() {
+        if let Some(fault) = ctx.size_fault().or_else(|| malformed_key_url(ctx)) {
             anyhow::bail!(fault);
         }
         let (mut built, mut update) = build(ctx, plan, false)?;
@@ -116,6 +118,37 @@ impl Reconciler {
             (.., Ok(())) => Waits::Nothing,
         })
     }
+}
+
+/// Why a new URL in `spec.clients.token` is refused. The leader checks the URLs in requests, but
+/// these reach the members in their configuration files.
+///
+/// Earlier releases accepted malformed URLs, and such a cluster must go on being reconciled.
+fn malformed_key_url(ctx: &ReconcileContext<'_>) -> Option<String> {
+    let token = ctx.cluster.spec.token()?;
+    let mut conditions = ctx.resource.status.iter().flat_map(|it| &it.conditions);
+    let was_invalid = conditions.any(|it| it.type_ == "Reconciled" && it.reason == "InvalidSpec");
+    if ctx.spec_was_seen() && !was_invalid {
+        return None;
+    }
+
+    let names = &ctx.cluster.names;
+    let files = ctx.observed.object("ConfigMap", &names.config());
+    let file = files.and_then(|it| it.text(&format!("{}.toml", names.pod(0))));
+    let is_in_force =
+        |url: &str| file.is_some_and(|it| it.contains(&toml::Value::from(url).to_string()));
+
+    let urls = [
+        ("jwksUrl", &token.jwks_url),
+        ("keyServer", &token.key_server),
+    ];
+    urls.into_iter().find_map(|(field, url)| {
+        let url = url.as_deref().filter(|it| !is_in_force(it))?;
+        let error = Url::parse(url).err()?;
+        Some(format!(
+            "spec.clients.token.{field}: {error}: correct the URL"
+        ))
+    })
 }
 
 /// The level of the cluster, also if no member answers at the moment.

@@ -118,3 +118,32 @@ async fn kubernetes_is_made_to_try_again_while_it_cannot_create_pods() {
     assert!(set["metadata"]["annotations"][crate::model::names::RETRIED].is_string());
     assert_eq!(world.condition("Degraded").1, "FailedCreate");
 }
+
+#[tokio::test]
+async fn a_malformed_key_url_is_refused_only_if_it_is_new() {
+    let mut world = World::started().await;
+    world.resource.spec.image = Some("xmpp-node:0.5.0".to_owned());
+    let accepted = "https://keys.example.test:84433/a";
+
+    // The status has seen generation 1, as if an earlier release had accepted its URL.
+    for (generation, url, is_refused) in [
+        (1, accepted, false),
+        (2, accepted, false),
+        (3, "https://keys.example.test:84433/", true),
+        (4, "https://Keys.example.test:443", false),
+    ] {
+        let clients = world.resource.spec.clients.as_mut().expect("served");
+        clients.anonymous = serde_json::from_value(json!({ "enabled": true })).expect("valid");
+        clients.token = serde_json::from_value(json!({ "jwksUrl": url })).expect("a token");
+        world.resource.metadata.generation = Some(generation);
+        for _ in 0..3 {
+            world.reconcile().await;
+        }
+
+        let (_, _, message) = world.condition("Reconciled");
+        assert_eq!(message.contains("token.jwksUrl"), is_refused, "{message}");
+        let map = world.server.get("configmaps", "xmpp-config");
+        let file = map["data"]["xmpp-0.toml"].as_str().expect("a file");
+        assert_eq!(file.contains(&format!("{url:?}")), !is_refused, "{file}");
+    }
+}
