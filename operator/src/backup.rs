@@ -35,7 +35,7 @@ use crate::keyring::Secrets;
 use crate::model::cluster::Cluster;
 
 pub use self::conditions::{conclude, may_change};
-use self::history::is;
+use self::history::has_component;
 use self::schedule::Schedule;
 
 /// Why an object was not written: a reason in one word, and a message.
@@ -70,7 +70,9 @@ impl BackupJobs {
     /// The CronJob of a component.
     #[must_use]
     pub fn cron_job(&self, component: &str) -> Option<&Object> {
-        self.cron_jobs.iter().find(|it| is(it, component))
+        self.cron_jobs
+            .iter()
+            .find(|it| has_component(it, component))
     }
 
     fn cron_job_of(&self, job: &Object) -> Option<&Object> {
@@ -153,7 +155,7 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<BackupJobs, A
     Ok(found)
 }
 
-/// A fault of what the spec names: a reason in one word, and a message with field, object and
+/// A problem of what the spec names: a reason in one word, and a message with field, object and
 /// remedy.
 fn missing<'a>(named: impl Iterator<Item = Named<'a>>, secrets: &Secrets) -> Option<Refusal> {
     for Named {

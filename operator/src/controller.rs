@@ -51,14 +51,14 @@ const SLOWLY: Duration = Duration::from_secs(60);
 /// Time in which further changes are gathered before a reconciliation.
 const DEBOUNCE: Duration = Duration::from_millis(200);
 /// Most reconciliations at the same time. There is never more than one of the same cluster.
-const AT_ONCE: u16 = 16;
+const MAX_CONCURRENT: u16 = 16;
 /// Time between two questions to the members of a cluster between reconciliations.
-const ASK_EVERY: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Least time between a reconciliation and the next one that is caused by the members' answers.
-const LEAST_BETWEEN: Duration = Duration::from_secs(10);
+const MIN_INTERVAL: Duration = Duration::from_secs(10);
 /// Longest time between reconciliations that fail: a corrected quota or policy causes no
 /// reconciliation by itself.
-const LONGEST: Duration = Duration::from_secs(60);
+const MAX_BACKOFF: Duration = Duration::from_secs(60);
 
 /// The state that all reconciliations share.
 struct Context {
@@ -100,7 +100,7 @@ pub async fn run(
     let (trigger, triggered) = mpsc::channel(64);
     let config = ControllerConfig::default()
         .debounce(DEBOUNCE)
-        .concurrency(AT_ONCE);
+        .concurrency(MAX_CONCURRENT);
     let clusters: Api<XmppCluster> = match namespace {
         Some(namespace) => Api::namespaced(client.clone(), namespace),
         None => Api::all(client.clone()),
@@ -114,26 +114,38 @@ pub async fn run(
     // with it.
     let controller = controller
         .watches(
-            owned::<StatefulSet>(&client, namespace),
+            metadata_api::<StatefulSet>(&client, namespace),
             ours.clone(),
             by_label,
         )
         .watches(
-            owned::<StatefulSet>(&client, namespace),
+            metadata_api::<StatefulSet>(&client, namespace),
             watcher::Config::default().labels("app.kubernetes.io/component=prosody"),
             move |set| of_sets.following(&set),
         )
-        .watches(owned::<Pod>(&client, namespace), ours.clone(), by_label)
         .watches(
-            owned::<PersistentVolumeClaim>(&client, namespace),
+            metadata_api::<Pod>(&client, namespace),
+            ours.clone(),
+            by_label,
+        )
+        .watches(
+            metadata_api::<PersistentVolumeClaim>(&client, namespace),
             // Kubernetes gives the members' claims only the labels of the StatefulSet's selector.
             watcher::Config::default().labels("app.kubernetes.io/name=xmpp-node"),
             by_label,
         )
-        .watches(owned::<CronJob>(&client, namespace), ours.clone(), by_label)
-        .watches(owned::<Job>(&client, namespace), ours.clone(), by_label)
         .watches(
-            owned::<ConfigMap>(&client, namespace),
+            metadata_api::<CronJob>(&client, namespace),
+            ours.clone(),
+            by_label,
+        )
+        .watches(
+            metadata_api::<Job>(&client, namespace),
+            ours.clone(),
+            by_label,
+        )
+        .watches(
+            metadata_api::<ConfigMap>(&client, namespace),
             watcher::Config::default(),
             move |map| {
                 let names =
@@ -141,15 +153,23 @@ pub async fn run(
                 [of_maps.following(&map), by_name(&maps, map, names)].concat()
             },
         )
-        .watches(owned::<Service>(&client, namespace), ours.clone(), by_label)
         .watches(
-            owned::<PodDisruptionBudget>(&client, namespace),
+            metadata_api::<Service>(&client, namespace),
             ours.clone(),
             by_label,
         )
-        .watches(owned::<NetworkPolicy>(&client, namespace), ours, by_label)
         .watches(
-            owned::<Secret>(&client, namespace),
+            metadata_api::<PodDisruptionBudget>(&client, namespace),
+            ours.clone(),
+            by_label,
+        )
+        .watches(
+            metadata_api::<NetworkPolicy>(&client, namespace),
+            ours,
+            by_label,
+        )
+        .watches(
+            metadata_api::<Secret>(&client, namespace),
             watcher::Config::default(),
             move |secret| {
                 [
@@ -172,7 +192,7 @@ pub async fn run(
         () = running => {}
         () = claims.forward(&known, trigger.clone()) => {}
         () = bridges::report_unreached(&context.reconciler, namespace, &known) => {}
-        () = ask_members(&context, namespace, &known, trigger) => {}
+        () = poll_members(&context, namespace, &known, trigger) => {}
     }
 }
 
@@ -208,13 +228,13 @@ async fn reconcile(
             failures: 0,
         },
     );
-    Ok(Action::requeue(spread(wait)))
+    Ok(Action::requeue(with_jitter(wait)))
 }
 
 /// Whether no operator has observed the resource yet.
 fn is_new(resource: &XmppCluster) -> bool {
     let status = resource.status.as_ref();
-    status.is_some_and(XmppClusterStatus::is_made_up)
+    status.is_some_and(XmppClusterStatus::is_placeholder)
 }
 
 fn error_policy(
@@ -226,7 +246,7 @@ fn error_policy(
     context.reconciler.metrics.passed("failed");
     if error.is_race() {
         debug!(cluster = %key, %error, "reconciliation is requeued");
-        return Action::requeue(spread(CHANGING));
+        return Action::requeue(with_jitter(CHANGING));
     }
     warn!(cluster = %key, %error, "reconciliation failed");
     let mut watched = context.watched.lock();
@@ -238,8 +258,8 @@ fn error_policy(
         failures: 0,
     });
     watched.failures = watched.failures.saturating_add(1);
-    let wait = backoff::delay(CHANGING, LONGEST, watched.failures);
-    Action::requeue(spread(wait))
+    let wait = backoff::delay(CHANGING, MAX_BACKOFF, watched.failures);
+    Action::requeue(with_jitter(wait))
 }
 
 impl Context {
@@ -262,14 +282,14 @@ impl Context {
 
 /// Asks the members of all clusters for their status, and triggers a reconciliation of each cluster
 /// whose answers have changed.
-async fn ask_members(
+async fn poll_members(
     context: &Context,
     namespace: Option<&str>,
     known: &Store<XmppCluster>,
     mut trigger: mpsc::Sender<ObjectRef<XmppCluster>>,
 ) {
     loop {
-        sleep(spread(ASK_EVERY)).await;
+        sleep(with_jitter(POLL_INTERVAL)).await;
         let uids = known.state().iter().filter_map(|one| one.uid()).collect();
         context.reconciler.keep_only(namespace, &uids);
         let due: Vec<_> = {
@@ -279,7 +299,7 @@ async fn ask_members(
             watched.retain(|key, _| known.get(key).is_some());
             let due = watched
                 .iter()
-                .filter(|(_, watched)| watched.at.elapsed() >= LEAST_BETWEEN);
+                .filter(|(_, watched)| watched.at.elapsed() >= MIN_INTERVAL);
             due.filter_map(|(key, watched)| {
                 Some((key.clone(), watched.members.clone()?, watched.fingerprint))
             })
@@ -298,7 +318,7 @@ async fn ask_members(
     }
 }
 
-fn owned<K>(client: &Client, namespace: Option<&str>) -> Api<PartialObjectMeta<K>>
+fn metadata_api<K>(client: &Client, namespace: Option<&str>) -> Api<PartialObjectMeta<K>>
 where
     K: Resource<DynamicType = (), Scope = k8s_openapi::NamespaceResourceScope>,
 {
@@ -353,7 +373,7 @@ where
 
 /// The time with up to a tenth more or less, so that reconciliations of many clusters do not
 /// coincide.
-fn spread(wait: Duration) -> Duration {
+fn with_jitter(wait: Duration) -> Duration {
     let mut byte = [128_u8];
     // If the system gives no random number, the time stays as it is, which does no harm.
     let _ = ring::rand::SecureRandom::fill(&ring::rand::SystemRandom::new(), &mut byte);

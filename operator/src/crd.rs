@@ -49,7 +49,7 @@ pub use self::chat::{ChatSpec, PostgresqlSpec, UploadS3Spec, UploadSpec};
 pub use self::clients::{CaKeyRef, CaRef, ClientsSpec, UsersFrom};
 pub use self::directory::{DirectorySpec, HookSpec, LdapSpec, LdapTlsKind, OidcSpec};
 pub use self::domains::{
-    DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyPlace, TokenKeyRef, TokensSpec,
+    DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyRef, TokenKeySource, TokensSpec,
     UserSource,
 };
 pub use self::expose::{ClientService, Expose, ExposeSpec, ExposedMember, NodePort};
@@ -461,7 +461,7 @@ impl XmppClusterSpec {
         places
             .chain(trusted.map(|it| &it.ca))
             .chain(self.webhooks().filter_map(|it| it.ca.as_ref()))
-            .map(CaRef::place)
+            .map(CaRef::source)
             .filter_map(move |(kind, name, _)| (kind == wanted).then_some(name))
     }
 

@@ -297,7 +297,7 @@ fn server_certificate(
 /// A copy of the certificate that the resource names, if that one is good.
 fn given_certificate(cluster: &Cluster, secrets: &Secrets, now: Timestamp) -> Option<Data> {
     let given = secrets.given.get(cluster.spec.tls_secret()?)?.as_ref()?;
-    if certificate_fault(cluster, secrets, now).is_some() {
+    if certificate_problem(cluster, secrets, now).is_some() {
         return None;
     }
     let keys = ["tls.crt", "tls.key", "ca.crt"];
@@ -404,11 +404,11 @@ mod users;
 
 pub(crate) use self::browsers::content;
 pub use self::browsers::{ClientKeys, client_keys, relay_file, token_file};
-pub use self::cas::{Ca, Cas, ca_fault, cas, read_ca};
+pub use self::cas::{Ca, Cas, ca_problem, cas, read_ca};
 pub(crate) use self::given::readings;
 pub use self::given::{
-    NOT_ISSUED, certificate_ends, certificate_fault, domain_certificate, is_other_ca, secret_name,
-    wanted_secret,
+    NOT_ISSUED, certificate_ends, certificate_problem, domain_certificate, is_other_ca,
+    secret_name, wanted_secret,
 };
 pub use self::secrets::Secrets;
 pub use self::users::{WantedUsers, needs_user_record, record_secret, user_record, wanted_users};

@@ -16,7 +16,7 @@ use xmpp_operator::controller::{self, BridgeWatch};
 use xmpp_operator::lease::Election;
 use xmpp_operator::metrics::{self, Metrics};
 use xmpp_operator::model::cluster::Settings;
-use xmpp_operator::reconcile::{Reconciler, Turns};
+use xmpp_operator::reconcile::{Reconciler, UpdateLock};
 use xmpp_operator::report::dns::Dns;
 use xmpp_web::log::with_present_paths;
 
@@ -161,15 +161,19 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     } else {
         arguments.namespaces.into_iter().map(Some).collect()
     };
-    let turns = Turns::default();
+    let update_lock = UpdateLock::default();
     let dns = Dns::of_system().unwrap_or_else(|error| {
         tracing::warn!(%error, "cannot query DNS");
         Dns::default()
     });
     let claims = BridgeWatch::start(&client, &arguments.bridge_namespaces);
     let controllers = spaces.iter().map(|namespace| {
-        let mut reconciler =
-            Reconciler::new(access.clone(), metrics.clone(), dns.clone(), turns.clone());
+        let mut reconciler = Reconciler::new(
+            access.clone(),
+            metrics.clone(),
+            dns.clone(),
+            update_lock.clone(),
+        );
         reconciler.bridges = claims.cache.clone();
         controller::run(
             client.clone(),

@@ -25,9 +25,9 @@ pub type Answers = BTreeMap<String, Result<NodeStatus, String>>;
 const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time after which members without a leader count as leaderless: several times the length of an
 /// election.
-const ELECTION: Duration = Duration::from_secs(2);
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time between two questions to members that elect a leader.
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The members that run, and the operator's identity towards them.
 #[derive(Clone, Debug)]
@@ -50,9 +50,9 @@ impl Members {
     /// first answers would look like an outage.
     pub async fn statuses(&self) -> Answers {
         let mut answers = self.ask(&self.addresses).await;
-        let until = Instant::now() + ELECTION;
-        while elects(&answers) && Instant::now() < until {
-            sleep(LOOK).await;
+        let until = Instant::now() + ELECTION_TIMEOUT;
+        while is_electing(&answers) && Instant::now() < until {
+            sleep(POLL_INTERVAL).await;
             let answered =
                 |(pod, _): &&(String, String)| answers.get(pod).is_some_and(Result::is_ok);
             let again: Vec<_> = self.addresses.iter().filter(answered).cloned().collect();
@@ -117,7 +117,7 @@ impl Members {
 }
 
 /// Whether members of a group have answered, and none of them is the leader.
-fn elects(answers: &Answers) -> bool {
+fn is_electing(answers: &Answers) -> bool {
     let mut roles = answers.values().flatten().map(|node| node.role);
     let grouped = |role| role != NodeRole::Uninitialized;
     roles.clone().any(grouped) && !roles.any(|role| role == NodeRole::Leader)
@@ -145,7 +145,7 @@ mod tests {
                 (name.clone(), Ok(node(&name, 1, *member, *leads, &[])))
             });
             let answers = said.chain([silent]).collect();
-            assert_eq!(elects(&answers), expected, "{members:?}");
+            assert_eq!(is_electing(&answers), expected, "{members:?}");
         }
     }
 }

@@ -74,12 +74,12 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, Api
             .insert(secret.name().to_owned(), content(secret));
     }
     for name in cluster.spec.given_secrets() {
-        if let Entry::Vacant(place) = observed.secrets.given.entry(name) {
-            let found = access.find("Secret", namespace, place.key()).await?;
+        if let Entry::Vacant(entry) = observed.secrets.given.entry(name) {
+            let found = access.find("Secret", namespace, entry.key()).await?;
             if found.as_ref().is_some_and(is_revoked) {
-                observed.revoked.insert(place.key().clone());
+                observed.revoked.insert(entry.key().clone());
             }
-            place.insert(found.as_ref().map(content));
+            entry.insert(found.as_ref().map(content));
         }
     }
     for name in cluster.spec.given_maps() {
@@ -214,7 +214,7 @@ impl Observed {
     /// Why data that an earlier resource of the same name has left cannot be served by this one: a
     /// message that says what to do.
     #[must_use]
-    pub fn misfit(&self, cluster: &Cluster) -> Option<String> {
+    pub fn domain_mismatch(&self, cluster: &Cluster) -> Option<String> {
         let id = self.recorded(cluster, Record::ID_KEY)?;
         let domain = self.recorded(cluster, Record::DOMAIN_KEY)?;
         let started = self.recorded(cluster, Record::STARTED_KEY) == Some("true");

@@ -100,8 +100,8 @@ fn next(names: &Names, view: &View) -> Next {
             "spec.paused is true: set it to false to resume reconciliation",
         );
     }
-    let last_use = |pod: &Pod| pod.claim_deleted && !pod.terminating;
-    if view.hibernated && !view.pods.iter().any(last_use) {
+    let would_lose_volume = |pod: &Pod| pod.claim_deleted && !pod.terminating;
+    if view.hibernated && !view.pods.iter().any(would_lose_volume) {
         return wait(
             Waiting::Hibernated,
             "spec.hibernated is true: all pods are stopped and the data is kept; set it to false to start \
@@ -111,11 +111,11 @@ fn next(names: &Names, view: &View) -> Next {
     if let Some((what, why)) = &view.copy_waits {
         return wait(*what, why);
     }
-    if let Some(broken) = broken(view) {
-        return broken;
+    if let Some(next) = restart_broken(view) {
+        return next;
     }
-    if let Some(foreign) = foreign(view) {
-        return foreign;
+    if let Some(next) = foreign_volume(view) {
+        return next;
     }
     let id = match &view.record {
         Record::Started(id) => id,
@@ -130,7 +130,7 @@ fn next(names: &Names, view: &View) -> Next {
         return next.unwrap_or_else(|| leaderless(names, view, id));
     };
     let steps = [
-        group::remove_ghost,
+        group::remove_orphan,
         repair::before_join,
         group::join,
         group::scale_down,
@@ -168,28 +168,28 @@ fn wait(what: Waiting, why: impl Into<String>) -> Next {
 
 /// Restarts an outdated pod that does not run. Its deletion disrupts nothing, whatever state the
 /// other members are in, and a corrected image or resource request can take effect.
-fn broken(view: &View) -> Option<Next> {
+fn restart_broken(view: &View) -> Option<Next> {
     let dead = |pod: &&Pod| pod.outdated && !pod.running && !pod.terminating && pod.node.is_none();
     let mut lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
     let pod = lasting.find(dead)?;
-    let trouble = pod
-        .trouble
+    let diagnosis = pod
+        .diagnosis
         .as_ref()
-        .map_or("it is not running", |trouble| &trouble.reason);
+        .map_or("it is not running", |diagnosis| &diagnosis.reason);
     Some((
         Step::Restart {
             pod: pod.name.clone(),
             uid: pod.uid.clone(),
             ask: false,
         },
-        format!("{} is outdated and is not running ({trouble})", pod.name),
+        format!("{} is outdated and is not running ({diagnosis})", pod.name),
     ))
 }
 
-fn foreign(view: &View) -> Option<Next> {
+fn foreign_volume(view: &View) -> Option<Next> {
     let id = view.record.id()?;
-    let stranger = |pod: &&Pod| pod.cluster_id().is_some_and(|found| found != id);
-    let pod = view.pods.iter().find(stranger)?;
+    let is_foreign = |pod: &&Pod| pod.cluster_id().is_some_and(|found| found != id);
+    let pod = view.pods.iter().find(is_foreign)?;
     let found = pod.cluster_id().unwrap_or_default();
     Some(wait(
         Waiting::ForeignVolume,
@@ -223,7 +223,10 @@ fn first_start(view: &View, id: &str) -> Next {
                 ),
             ),
         },
-        Some(pod) => wait(Waiting::Pods, format!("{} {}", pod.name, trouble(pod))),
+        Some(pod) => wait(
+            Waiting::Pods,
+            format!("{} {}", pod.name, why_unavailable(pod)),
+        ),
         None => wait(Waiting::Pods, "the first pod does not exist yet"),
     }
 }
@@ -285,7 +288,7 @@ fn leaderless(names: &Names, view: &View, id: &str) -> Next {
         .pods
         .iter()
         .filter(|pod| pod.node.is_none())
-        .map(|pod| format!("{} {}", pod.name, trouble(pod)))
+        .map(|pod| format!("{} {}", pod.name, why_unavailable(pod)))
         .collect();
     if silent.is_empty() {
         wait(Waiting::Quorum, "the cluster has no leader at the moment")
@@ -294,9 +297,12 @@ fn leaderless(names: &Names, view: &View, id: &str) -> Next {
     }
 }
 
-fn trouble(pod: &Pod) -> String {
-    match (&pod.trouble, &pod.silence) {
-        (Some(trouble), _) => format!("is not running: {}: {}", trouble.reason, trouble.message),
+fn why_unavailable(pod: &Pod) -> String {
+    match (&pod.diagnosis, &pod.silence) {
+        (Some(diagnosis), _) => format!(
+            "is not running: {}: {}",
+            diagnosis.reason, diagnosis.message
+        ),
         (None, Some(silence)) => format!("does not answer: {silence}"),
         (None, None) => "does not answer".to_owned(),
     }

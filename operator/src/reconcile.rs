@@ -85,21 +85,21 @@ mod templates;
 mod tests;
 mod timeline;
 mod trust;
-mod turns;
 mod unused;
+mod update_lock;
 mod volumes;
 
 use self::apply::Applied;
 use self::bridges::BridgesResult;
 use self::conclude::conclude;
-use self::conflicts::stands_back;
+use self::conflicts::defers_to_other_operator;
 pub use self::error::ReconcileError;
 pub use self::fingerprint::fingerprint;
 use self::integrations::IntegrationsResult;
 use self::memory::Memory;
 use self::requeue::requeue;
-pub use self::turns::Turns;
-use self::volumes::VolumeFault;
+pub use self::update_lock::UpdateLock;
+use self::volumes::VolumeProblem;
 
 /// The result of a step.
 type Result<T, E = ReconcileError> = std::result::Result<T, E>;
@@ -114,7 +114,7 @@ pub struct Reconciler {
     pub bridges: BridgeCache,
     dns: Dns,
     memory: Memory,
-    turns: Turns,
+    update_lock: UpdateLock,
 }
 
 /// Everything that one reconciliation has read, for all its later steps. No step changes it.
@@ -137,7 +137,7 @@ struct Done {
     /// The first thing that was refused: a reason in one word, and a message.
     refused: Option<(String, String)>,
     /// A claim that the API server does not let grow.
-    volumes: Option<VolumeFault>,
+    volumes: Option<VolumeProblem>,
     bridges: BridgesResult,
     settings: settings::Results,
     integrations: IntegrationsResult,
@@ -181,22 +181,22 @@ pub enum Requeue {
 }
 
 impl Reconciler {
-    /// A reconciler that remembers nothing yet. All of a process share `turns`.
+    /// A reconciler that remembers nothing yet. All of a process share `update_lock`.
     #[must_use]
-    pub const fn new(access: Access, metrics: Metrics, dns: Dns, turns: Turns) -> Self {
+    pub const fn new(access: Access, metrics: Metrics, dns: Dns, update_lock: UpdateLock) -> Self {
         Self {
             access,
             metrics,
             bridges: BridgeCache(Vec::new()),
             dns,
             memory: Memory::new(),
-            turns,
+            update_lock,
         }
     }
 
     /// Forgets the clusters of a namespace, or of all, except those with these unique ids.
     pub fn keep_only(&self, namespace: Option<&str>, uids: &BTreeSet<String>) {
-        self.turns.keep_only(namespace, uids);
+        self.update_lock.keep_only(namespace, uids);
         self.memory.keep_only(uids);
         self.metrics.backups.keep_only(namespace, uids);
     }
@@ -218,8 +218,8 @@ impl Reconciler {
     async fn try_run(&self, resource: &XmppCluster, cluster: &Cluster) -> Result<Outcome> {
         let now = Timestamp::now();
         let observed = observe(&self.access, cluster).await?;
-        if let Some(misfit) = observed.misfit(cluster) {
-            return Err(ReconcileError::Misfit(misfit));
+        if let Some(message) = observed.domain_mismatch(cluster) {
+            return Err(ReconcileError::DomainMismatch(message));
         }
 
         let cluster = &cluster.with_origin(origin(resource, cluster, &observed));
@@ -287,7 +287,7 @@ impl Reconciler {
         let mut secrets = ctx.keyring.renewed(cluster, secrets, ctx.now)?;
         crate::build::metadata::decorate(cluster, &mut secrets);
         if cluster.spec.paused {
-            self.turns.give_up(cluster);
+            self.update_lock.release(cluster);
             done.note(self.renew_certificates(ctx, &secrets).await)?;
             done.note(self.correct_trust(ctx).await)?;
             return Ok(plan);
@@ -337,7 +337,7 @@ impl Reconciler {
             });
         }
         // Of two operators, one has to stand back.
-        if stands_back(cluster, &done.applied.conflicts) {
+        if defers_to_other_operator(cluster, &done.applied.conflicts) {
             return Ok(plan);
         }
         let taken = done.note(self.take_step(ctx, plan.clone()).await)?;

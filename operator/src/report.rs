@@ -17,7 +17,7 @@ use crate::model::ExternalAddress;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
 use crate::model::{Conflict, Plan};
-use crate::plan::update::{Update, Waits};
+use crate::plan::update::{Update, WaitsFor};
 use crate::report::dns::DnsFinding;
 use crate::report::refusals::Refused;
 
@@ -56,7 +56,7 @@ pub(crate) fn is_tolerated(reason: &str, jitsi_predates_chart: bool) -> bool {
     TOLERATED.contains(&reason) || (jitsi_predates_chart && OF_CHART.contains(&reason))
 }
 
-/// The findings of a reconciliation. A fault is a pair of a reason in one word and a message.
+/// The findings of a reconciliation. A problem is a pair of a reason in one word and a message.
 #[derive(Clone, Debug)]
 pub struct Findings<'a> {
     /// The cluster.
@@ -69,19 +69,19 @@ pub struct Findings<'a> {
     pub refused_object: Option<(String, String)>,
     /// Objects that other programs keep changing.
     pub conflicts: Vec<Conflict>,
-    /// The fault of a certificate or CA that the resource names.
+    /// The problem of a certificate or CA that the resource names.
     pub certificate: Option<(&'static str, String)>,
     /// A warning that the certificate of the resource ends soon.
     pub certificate_ends: Option<String>,
     /// Why the cluster cannot accept a bridge, by the bridge's name.
-    pub bridge_faults: BTreeMap<String, String>,
+    pub bridge_problems: BTreeMap<String, String>,
     /// The state of the `XmppBridge`s.
     pub claims: claims::ClaimFindings,
     /// The state of the users.
     pub users: UsersState,
     /// Bridges that members refuse, by name.
     pub refused: BTreeMap<String, Refused>,
-    /// The fault of a volume.
+    /// The problem of a volume.
     pub volumes: Option<(&'static str, String)>,
     /// The state of the SRV records, if they were looked up.
     pub dns: Option<DnsFinding>,
@@ -106,17 +106,17 @@ impl Findings<'_> {
     #[must_use]
     pub fn waits_for_time(&self) -> bool {
         let update = self.update.as_ref().and_then(Option::as_ref);
-        update.is_some_and(|update| matches!(update.waits, Waits::Time(_)))
+        update.is_some_and(|update| matches!(update.waits, WaitsFor::Time(_)))
     }
 
     /// The first condition by which a domain, a room service, chat, a limit or Jitsi is not as the
     /// spec says.
     #[must_use]
     pub fn unserved(&self) -> Option<&Verdict> {
-        self.backup_findings.told.iter().find(|told| {
-            SERVED.contains(&told.kind)
-                && told.holds == Some(false)
-                && !is_tolerated(&told.reason, self.jitsi_predates_chart)
+        self.backup_findings.conditions.iter().find(|verdict| {
+            SERVED.contains(&verdict.kind)
+                && verdict.holds == Some(false)
+                && !is_tolerated(&verdict.reason, self.jitsi_predates_chart)
         })
     }
 
@@ -137,7 +137,7 @@ pub struct BackupFindings {
     /// A Job is unfinished, or a backup is nearly overdue.
     pub may_change: bool,
     /// Conditions about what the spec asks for.
-    pub told: Vec<Verdict>,
+    pub conditions: Vec<Verdict>,
 }
 
 /// The state of the users in the Secrets that the fields `usersFrom` name.
@@ -168,7 +168,7 @@ pub enum UsersState {
     Faulty {
         /// The reason in one word.
         reason: &'static str,
-        /// The message, with Secret, key, fault and remedy.
+        /// The message, with Secret, key, problem and remedy.
         message: String,
     },
 }
@@ -297,8 +297,8 @@ fn why_not_ready(pod: Option<&Pod>) -> Option<String> {
     let Some(pod) = pod else {
         return Some("its pod does not exist".to_owned());
     };
-    if let Some(trouble) = &pod.trouble {
-        return Some(format!("{}: {}", trouble.reason, trouble.message));
+    if let Some(diagnosis) = &pod.diagnosis {
+        return Some(format!("{}: {}", diagnosis.reason, diagnosis.message));
     }
     match &pod.node {
         Some(node) if node.ready.ok => None,

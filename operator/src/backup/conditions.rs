@@ -5,10 +5,10 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::history::{End, end, is, said, words};
+use super::history::{End, end, failure_message, has_component, termination_message};
 use super::objects::{BACKUP, VERIFY};
 use super::schedule::Schedule;
-use super::stuck::{obstacle, stable};
+use super::stuck::{obstacle, without_object_name};
 use super::{BackupJobs, Refusal, Refusals, missing};
 use crate::api::Object;
 use crate::crd::status::BackupStatus;
@@ -64,11 +64,11 @@ pub fn conclude(
     let before = before.cloned().unwrap_or_default();
 
     let runs = Runs::new(&BACKING_UP, cluster, found, before.last_success_time, now);
-    let fault = refused
+    let problem = refused
         .backup
         .clone()
         .or_else(|| missing(backup.named(), secrets));
-    let mut verdicts = vec![runs.verdict(fault, &backup.schedule)];
+    let mut verdicts = vec![runs.verdict(problem, &backup.schedule)];
     let last = runs.last.as_ref().map(|it| &it.1);
     let mut status = BackupStatus {
         last_time: last.map(|it| it.at.clone()),
@@ -80,11 +80,11 @@ pub fn conclude(
 
     if let Some(verify) = &backup.verify {
         let runs = Runs::new(&VERIFYING, cluster, found, before.last_verified_time, now);
-        let fault = refused
+        let problem = refused
             .verify
             .clone()
             .or_else(|| missing(backup.identity().into_iter(), secrets));
-        verdicts.push(runs.verdict(fault, &verify.schedule));
+        verdicts.push(runs.verdict(problem, &verify.schedule));
         status.last_verified_time = runs.success;
     }
     Some((status, verdicts))
@@ -119,7 +119,10 @@ impl<'a> Runs<'a> {
         before: Option<String>,
         now: Timestamp,
     ) -> Self {
-        let jobs = found.jobs.iter().filter(|it| is(it, task.component));
+        let jobs = found
+            .jobs
+            .iter()
+            .filter(|it| has_component(it, task.component));
         let mut ended: Vec<_> = jobs.filter_map(|it| Some((it, end(it)?))).collect();
         ended.sort_by(|(_, a), (_, b)| a.at.cmp(&b.at));
 
@@ -155,14 +158,14 @@ impl<'a> Runs<'a> {
         Schedule::of(cron_job)?.deadline(since)
     }
 
-    fn verdict(&self, fault: Option<Refusal>, schedule: &str) -> Verdict {
+    fn verdict(&self, problem: Option<Refusal>, schedule: &str) -> Verdict {
         let verdict = |holds, reason: &str, message| Verdict {
             kind: self.task.condition,
             holds,
             reason: reason.to_owned(),
             message,
         };
-        if let Some((reason, message)) = fault {
+        if let Some((reason, message)) = problem {
             return verdict(Some(false), reason, message);
         }
 
@@ -193,7 +196,7 @@ impl<'a> Runs<'a> {
         let report = self
             .last
             .as_ref()
-            .and_then(|it| said(it.0, &self.found.pods));
+            .and_then(|it| termination_message(it.0, &self.found.pods));
         message.extend(report.map(|it| format!(": {it}")));
         verdict(Some(true), self.task.succeeded, message + &waiting)
     }
@@ -204,7 +207,7 @@ impl<'a> Runs<'a> {
             return Some(("JobNotStarted", problem));
         }
         if let Some((job, _)) = self.last.as_ref().filter(|it| !it.1.succeeded) {
-            let why = words(job, &self.found.pods, self.now);
+            let why = failure_message(job, &self.found.pods, self.now);
             return Some((
                 self.task.failed,
                 format!("Job {} failed: {why}", job.name()),
@@ -218,7 +221,7 @@ impl<'a> Runs<'a> {
                 "JobNotStarted",
                 format!(
                     "CronJob {name} cannot create a Job: {}",
-                    stable(&event.note)
+                    without_object_name(&event.note)
                 ),
             ));
         }
@@ -249,11 +252,11 @@ impl<'a> Runs<'a> {
         ))
     }
 
-    /// Why a Job has no running pod, either as a fault or as a delay that is still usual.
-    fn waiting(&self, is_fault: bool) -> Option<String> {
+    /// Why a Job has no running pod, either as a problem or as a delay that is still usual.
+    fn waiting(&self, is_problem: bool) -> Option<String> {
         self.unfinished().find_map(|job| {
             let obstacle =
-                obstacle(job, self.found, self.now).filter(|it| it.is_fault == is_fault)?;
+                obstacle(job, self.found, self.now).filter(|it| it.is_problem == is_problem)?;
             Some(format!(
                 "Job {} has not started: {}",
                 job.name(),
@@ -267,6 +270,6 @@ impl<'a> Runs<'a> {
         self.found
             .jobs
             .iter()
-            .filter(move |it| is(it, component) && end(it).is_none())
+            .filter(move |it| has_component(it, component) && end(it).is_none())
     }
 }

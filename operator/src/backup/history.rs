@@ -30,7 +30,7 @@ pub(super) struct End {
 }
 
 /// Whether a Job is for this.
-pub(super) fn is(job: &Object, component: &str) -> bool {
+pub(super) fn has_component(job: &Object, component: &str) -> bool {
     job.label("app.kubernetes.io/component") == Some(component)
 }
 
@@ -70,7 +70,7 @@ pub(super) fn end(job: &Object) -> Option<End> {
 
 /// Why a Job failed, or does not get on: the last words of its newest pod, or the trouble of that
 /// pod, or what Kubernetes says.
-pub(super) fn words(job: &Object, pods: &[Pod], now: Timestamp) -> String {
+pub(super) fn failure_message(job: &Object, pods: &[Pod], now: Timestamp) -> String {
     if let Some(cause) = job.annotation(NOT_STARTED) {
         return cause.to_owned();
     }
@@ -79,21 +79,21 @@ pub(super) fn words(job: &Object, pods: &[Pod], now: Timestamp) -> String {
         let failed = conditions.iter().find(|one| one.type_ == "Failed")?;
         failed.message.clone()
     };
-    said(job, pods)
-        .or_else(|| trouble(job, pods, now))
+    termination_message(job, pods)
+        .or_else(|| diagnose_pod(job, pods, now))
         .or_else(kubernetes)
         .unwrap_or_else(|| "its pod has not reported an error yet".to_owned())
 }
 
 /// What the status of the newest pod of a Job says is wrong.
-pub(super) fn trouble(job: &Object, pods: &[Pod], now: Timestamp) -> Option<String> {
-    let trouble = pod_diagnosis::of_pod(newest(job, pods)?, None, &[], true, now)?;
-    Some(format!("{}: {}", trouble.reason, trouble.message))
+pub(super) fn diagnose_pod(job: &Object, pods: &[Pod], now: Timestamp) -> Option<String> {
+    let diagnose_pod = pod_diagnosis::of_pod(newest(job, pods)?, None, &[], true, now)?;
+    Some(format!("{}: {}", diagnose_pod.reason, diagnose_pod.message))
 }
 
 /// The termination message of the newest pod of a Job, in one line: the error of its command, or
 /// its report about the backup.
-pub(super) fn said(job: &Object, pods: &[Pod]) -> Option<String> {
+pub(super) fn termination_message(job: &Object, pods: &[Pod]) -> Option<String> {
     if let Some(result) = job.annotation(RESULT) {
         return Some(result.to_owned());
     }

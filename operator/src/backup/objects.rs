@@ -13,7 +13,7 @@ use kube::api::ObjectMeta;
 use serde_json::from_value;
 use xmpp_backup::age::Recipient;
 
-use super::pod::Pod;
+use super::pod::PodBuilder;
 use super::template::add_metadata;
 use crate::api::{Object, hash};
 use crate::build::parts::{self, string_map};
@@ -47,17 +47,17 @@ const DATABASE_CA_DIR: &str = "/etc/xmpp/database-ca";
 /// A recipient or `spec.jobTemplate` is refused. The message names the field.
 pub fn schedule(cluster: &Cluster, backup: &BackupSpec) -> anyhow::Result<Object> {
     for (index, recipient) in backup.recipients.iter().enumerate() {
-        if let Err(fault) = recipient.parse::<Recipient>() {
-            bail!("spec.backup.recipients[{index}] {fault}");
+        if let Err(problem) = recipient.parse::<Recipient>() {
+            bail!("spec.backup.recipients[{index}] {problem}");
         }
     }
 
-    let mut pod = Pod::asking(cluster, &cluster.names.service_host());
+    let mut pod = PodBuilder::connecting_to(cluster, &cluster.names.service_host());
     // The operator knows the schedule, so it judges the age, and the members need not.
     pod.variable("XMPP_BACKUP_MAX_AGE", "off");
-    pod.words(["backup"]);
-    pod.place(backup.s3.as_ref(), backup_claim(cluster, backup), None);
-    pod.words(["--keep", &backup.keep.unwrap_or(14).to_string()]);
+    pod.args(["backup"]);
+    pod.location(backup.s3.as_ref(), backup_claim(cluster, backup), None);
+    pod.args(["--keep", &backup.keep.unwrap_or(14).to_string()]);
     if backup.incremental == Some(true) {
         pod.variable("XMPP_BACKUP_INCREMENTAL", "true");
     }
@@ -65,10 +65,10 @@ pub fn schedule(cluster: &Cluster, backup: &BackupSpec) -> anyhow::Result<Object
         pod.variable("XMPP_BACKUP_FULL_EVERY", &days.to_string());
     }
     for recipient in &backup.recipients {
-        pod.words(["--recipient", recipient]);
+        pod.args(["--recipient", recipient]);
     }
     if let Some(given) = &backup.passphrase_ref {
-        pod.seal("--passphrase-file", Named::secret("", given));
+        pod.encryption_option("--passphrase-file", Named::secret("", given));
     }
     if cluster.spec.tls_secret().is_none() {
         pod.authority();
@@ -93,18 +93,18 @@ pub fn verification(
     schedule: &str,
     id: &str,
 ) -> anyhow::Result<Object> {
-    let mut pod = Pod::new(cluster);
-    pod.words(["backup", "verify"]);
+    let mut pod = PodBuilder::new(cluster);
+    pod.args(["backup", "verify"]);
     pod.variable("XMPP_BACKUP_VERIFY_NEWEST", "true");
     // A volume that is attached read-only could not be shared with a backup on the same Node.
-    pod.place(backup.s3.as_ref(), backup_claim(cluster, backup), None);
-    pod.words(["--cluster", id]);
+    pod.location(backup.s3.as_ref(), backup_claim(cluster, backup), None);
+    pod.args(["--cluster", id]);
 
     if let Some(given) = &backup.passphrase_ref {
-        pod.seal("--passphrase-file", Named::secret("", given));
+        pod.encryption_option("--passphrase-file", Named::secret("", given));
     }
     if let Some(identity) = backup.identity() {
-        pod.seal("--identity", identity);
+        pod.encryption_option("--identity", identity);
     }
 
     cron_job(cluster, &cluster.names.verify(), VERIFY, schedule, pod)
@@ -115,7 +115,7 @@ fn cron_job(
     name: &str,
     component: &str,
     schedule: &str,
-    pod: Pod<'_>,
+    pod: PodBuilder<'_>,
 ) -> anyhow::Result<Object> {
     let labels = cluster.names.backup_labels(component);
     let template = pod.template(component)?;
@@ -172,17 +172,17 @@ fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<Ob
 /// `spec.jobTemplate` is refused.
 pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Result<Object> {
     let names = &cluster.names;
-    let mut pod = Pod::asking(cluster, &names.host(&names.pod(0)));
-    pod.words(["restore"]);
+    let mut pod = PodBuilder::connecting_to(cluster, &names.host(&names.pod(0)));
+    pod.args(["restore"]);
     let claim = restore.volume.as_ref().map(|volume| &*volume.claim_name);
     let claim = claim.map(|claim| (claim.to_owned(), true));
-    pod.place(restore.s3.as_ref(), claim, restore.name.as_deref());
-    pod.words(["--id", id]);
+    pod.location(restore.s3.as_ref(), claim, restore.name.as_deref());
+    pod.args(["--id", id]);
     if let Some(given) = &restore.identity_ref {
-        pod.seal("--identity", Named::secret("", given));
+        pod.encryption_option("--identity", Named::secret("", given));
     }
     if let Some(given) = &restore.passphrase_ref {
-        pod.seal("--passphrase-file", Named::secret("", given));
+        pod.encryption_option("--passphrase-file", Named::secret("", given));
     }
     if let Some((url, ca)) = cluster.spec.postgresql().map(PostgresqlSpec::named) {
         let file = pod.file("database", url, DATABASE_DIR);

@@ -26,7 +26,7 @@ const CA_DIR: &str = "/etc/xmpp/store-ca";
 const BACKUPS_DIR: &str = "/backups";
 
 /// The pod of a Job, whose one container runs `xmpp`.
-pub(super) struct Pod<'a> {
+pub(super) struct PodBuilder<'a> {
     cluster: &'a Cluster,
     arguments: Vec<String>,
     env: Vec<EnvVar>,
@@ -34,7 +34,7 @@ pub(super) struct Pod<'a> {
     mounts: Vec<VolumeMount>,
 }
 
-impl<'a> Pod<'a> {
+impl<'a> PodBuilder<'a> {
     pub(super) fn new(cluster: &'a Cluster) -> Self {
         Self {
             cluster,
@@ -57,7 +57,7 @@ impl<'a> Pod<'a> {
     }
 
     /// A pod whose command connects to the members at this host name.
-    pub(super) fn asking(cluster: &'a Cluster, host: &str) -> Self {
+    pub(super) fn connecting_to(cluster: &'a Cluster, host: &str) -> Self {
         let mut pod = Self::new(cluster);
 
         // A copy of the Job in another namespace must not reach this cluster.
@@ -68,19 +68,19 @@ impl<'a> Pod<'a> {
 
         let secret = cluster.names.backup_certificate();
         pod.mount(secret_volume("certificate", &secret, None), CERTIFICATE_DIR);
-        pod.words(["--admin", &format!("{member}:{ADMIN_PORT}")]);
+        pod.args(["--admin", &format!("{member}:{ADMIN_PORT}")]);
         for (option, file) in [
             ("--certificate", "tls.crt"),
             ("--key", "tls.key"),
             ("--ca", "ca.crt"),
         ] {
-            pod.words([option, &format!("{CERTIFICATE_DIR}/{file}")]);
+            pod.args([option, &format!("{CERTIFICATE_DIR}/{file}")]);
         }
         pod
     }
 
-    pub(super) fn words<const N: usize>(&mut self, words: [&str; N]) {
-        self.arguments.extend(words.map(str::to_owned));
+    pub(super) fn args<const N: usize>(&mut self, args: [&str; N]) {
+        self.arguments.extend(args.map(str::to_owned));
     }
 
     pub(super) fn variable(&mut self, name: &str, value: &str) {
@@ -121,21 +121,21 @@ impl<'a> Pod<'a> {
     }
 
     /// The option for what seals or opens a backup.
-    pub(super) fn seal(&mut self, option: &str, named: Named<'_>) {
+    pub(super) fn encryption_option(&mut self, option: &str, named: Named<'_>) {
         let file = self.file("seal", named, SEAL_DIR);
-        self.words([option, &file]);
+        self.args([option, &file]);
     }
 
     /// The place of backups, or of the one with this name: a bucket, or a claim and whether it is
     /// only read.
-    pub(super) fn place(
+    pub(super) fn location(
         &mut self,
         s3: Option<&S3Spec>,
         claim: Option<(String, bool)>,
         name: Option<&str>,
     ) {
         let folder = match (s3, claim) {
-            (Some(s3), _) => self.store(s3),
+            (Some(s3), _) => self.bucket(s3),
             (None, Some((claim, read_only))) => {
                 self.volumes.push(Volume {
                     name: "backups".to_owned(),
@@ -155,13 +155,13 @@ impl<'a> Pod<'a> {
             (None, None) => BACKUPS_DIR.to_owned(),
         };
         match name {
-            Some(name) => self.words([&format!("{folder}/{name}")]),
-            None => self.words([&folder]),
+            Some(name) => self.args([&format!("{folder}/{name}")]),
+            None => self.args([&folder]),
         }
     }
 
     /// The options and variables for a bucket. Returns the place in it.
-    fn store(&mut self, s3: &S3Spec) -> String {
+    fn bucket(&mut self, s3: &S3Spec) -> String {
         let secret = |key: &str, optional: bool| EnvVar {
             name: key.to_owned(),
             value: None,
@@ -189,10 +189,10 @@ impl<'a> Pod<'a> {
             self.variable(name, value);
         }
         if let Some(endpoint) = &s3.endpoint {
-            self.words(["--endpoint", endpoint]);
+            self.args(["--endpoint", endpoint]);
         }
         if let Some(region) = &s3.region {
-            self.words(["--region", region]);
+            self.args(["--region", region]);
         }
         match &s3.prefix {
             Some(prefix) => format!("s3://{}/{prefix}", s3.bucket),

@@ -7,7 +7,7 @@
 
 use jiff::Timestamp;
 
-use super::history::{end, is, said, words};
+use super::history::{end, failure_message, has_component, termination_message};
 use super::objects::{self, RESTORE};
 use super::stuck::obstacle;
 use super::{BackupJobs, missing};
@@ -58,7 +58,7 @@ pub fn progress(
     let name = job.name();
     if let Some(obstacle) = obstacle(job, found, now) {
         let message = format!("Job {name} has not started: {}", obstacle.cause);
-        return Some(match obstacle.is_fault {
+        return Some(match obstacle.is_problem {
             true => Restoring::Failed(format!("spec.restoreFrom: {message}")),
             false => Restoring::Running(message),
         });
@@ -74,7 +74,7 @@ pub fn progress(
                 0 => String::new(),
                 _ => format!(
                     "; the last attempt failed: {}",
-                    words(job, &found.pods, now)
+                    failure_message(job, &found.pods, now)
                 ),
             };
             Restoring::Running(format!("Job {name} is restoring the backup{last}"))
@@ -83,7 +83,7 @@ pub fn progress(
             Restoring::Running(format!("Job {name} has restored the backup"))
         }
         Some(_) => {
-            let why = words(job, &found.pods, now);
+            let why = failure_message(job, &found.pods, now);
             Restoring::Failed(format!(
                 "spec.restoreFrom: Job {name} failed: {why}; spec.restoreFrom.name selects a \
                  specific backup; the Job is retried after five minutes, or immediately when the \
@@ -104,7 +104,7 @@ pub fn outdated<'a>(cluster: &Cluster, found: &'a BackupJobs, record: &Record) -
         return Vec::new();
     };
     let wanted = wanted.as_ref().map(Object::name);
-    let jobs = found.jobs.iter().filter(|job| is(job, RESTORE));
+    let jobs = found.jobs.iter().filter(|job| has_component(job, RESTORE));
     jobs.filter(|job| wanted.is_none_or(|wanted| wanted != job.name()))
         .collect()
 }
@@ -114,8 +114,10 @@ pub fn outdated<'a>(cluster: &Cluster, found: &'a BackupJobs, record: &Record) -
 #[must_use]
 pub fn report(found: &BackupJobs, before: Option<&str>) -> Option<String> {
     let succeeded = |job: &&Object| end(job).is_some_and(|end| end.succeeded);
-    let mut jobs = found.jobs.iter().filter(|job| is(job, RESTORE));
-    let fresh = jobs.find(succeeded).and_then(|job| said(job, &found.pods));
+    let mut jobs = found.jobs.iter().filter(|job| has_component(job, RESTORE));
+    let fresh = jobs
+        .find(succeeded)
+        .and_then(|job| termination_message(job, &found.pods));
     fresh.or_else(|| {
         let report = before?.strip_prefix(BEGAN)?.strip_suffix(NO_EFFECT)?;
         report.strip_prefix(": ").map(str::to_owned)
@@ -125,7 +127,7 @@ pub fn report(found: &BackupJobs, before: Option<&str>) -> Option<String> {
 /// *Pure.* The condition `Restored`, if the spec names a backup. `restored` tells whether the
 /// cluster's record says that it began with one, and `report` with which.
 #[must_use]
-pub fn told(
+pub fn condition(
     cluster: &Cluster,
     record: &Record,
     restored: bool,

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::BackupJobs;
 use super::history::{
-    LONGEST, NOT_STARTED, RESULT, SUCCEEDED, condition, end, exit, newest, said, start_time,
-    trouble, words,
+    LONGEST, NOT_STARTED, RESULT, SUCCEEDED, condition, diagnose_pod, end, exit, failure_message,
+    newest, start_time, termination_message,
 };
 use super::objects::REVISION;
 use super::schedule::Schedule;
@@ -39,7 +39,7 @@ pub enum Remedy {
 pub(super) struct Obstacle {
     pub(super) cause: String,
     /// It is more than the usual delay of a new pod.
-    pub(super) is_fault: bool,
+    pub(super) is_problem: bool,
 }
 
 /// *Pure.* What to do about a Job, if it is stuck.
@@ -103,22 +103,23 @@ pub(super) fn obstacle(job: &Object, found: &BackupJobs, now: Timestamp) -> Opti
 
     if newest(job, &found.pods).and_then(phase) == Some("Pending") {
         return Some(Obstacle {
-            cause: trouble(job, &found.pods, now).or_else(|| Some(stable(&event?.note)))?,
-            is_fault: now.duration_since(since) >= USUAL_DELAY,
+            cause: diagnose_pod(job, &found.pods, now)
+                .or_else(|| Some(without_object_name(&event?.note)))?,
+            is_problem: now.duration_since(since) >= USUAL_DELAY,
         });
     }
 
-    let refusal = stable(&event.filter(|it| it.reason == "FailedCreate")?.note);
+    let refusal = without_object_name(&event.filter(|it| it.reason == "FailedCreate")?.note);
     Some(Obstacle {
         cause: format!(
             "its pod is refused: {refusal}: adapt spec.jobTemplate, or the quota or policy"
         ),
-        is_fault: true,
+        is_problem: true,
     })
 }
 
 /// The text of an event without the name of the refused object, which differs in each attempt.
-pub(super) fn stable(note: &str) -> String {
+pub(super) fn without_object_name(note: &str) -> String {
     let note = note.trim_start_matches("(combined from similar events): ");
     let mut causes = ["\" is forbidden: ", "\" is invalid: "]
         .into_iter()
@@ -168,12 +169,12 @@ fn outlived(job: &Object, pods: &[Pod], now: Timestamp) -> Option<StringMap> {
     let warning = "warning: the Job was stopped, because a sidecar kept running: turn its \
                    injection off in spec.jobTemplate.metadata, or use native sidecars";
     if exit(pod)?.exit_code != 0 {
-        let result = format!("{}; {warning}", words(job, pods, now));
+        let result = format!("{}; {warning}", failure_message(job, pods, now));
         return Some(string_map(&[(RESULT, &result)]));
     }
 
-    let result =
-        said(job, pods).map_or_else(|| warning.to_owned(), |it| format!("{it}; {warning}"));
+    let result = termination_message(job, pods)
+        .map_or_else(|| warning.to_owned(), |it| format!("{it}; {warning}"));
     Some(string_map(&[
         (RESULT, &result),
         (SUCCEEDED, &ended.to_string()),

@@ -230,7 +230,7 @@ fn a_cluster_with_data_is_never_restored_and_says_so() {
         None::<Restoring>
     );
     let told = |restored| {
-        restoring::told(&cluster, &started, restored, None, "").expect("it is asked for")
+        restoring::condition(&cluster, &started, restored, None, "").expect("it is asked for")
     };
     assert_eq!(
         (told(false).holds, &*told(false).reason),
@@ -257,7 +257,7 @@ fn the_restored_backup_is_still_named_when_its_job_is_gone() {
     let (cluster, started) = (restored(), Record::Started("c1".to_owned()));
     let message = |found: &BackupJobs, before: Option<&str>| {
         let report = restoring::report(found, before);
-        let told = restoring::told(&cluster, &started, true, report.as_deref(), "");
+        let told = restoring::condition(&cluster, &started, true, report.as_deref(), "");
         told.expect("it is asked for").message
     };
     let of = |end| BackupJobs {

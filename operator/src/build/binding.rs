@@ -36,7 +36,7 @@ impl Binding<'_> {
     /// The Secret, and the readings of the bridge's secret.
     ///
     /// # Errors
-    /// A message that names the field, its fault and the remedy.
+    /// A message that names the field, its problem and the remedy.
     pub fn build(
         &self,
         cluster: &Cluster,

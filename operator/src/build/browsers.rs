@@ -95,8 +95,8 @@ pub(super) fn written(
 
 fn token(asked: &TokenSpec) -> Token {
     let file = |is_set| {
-        let place = asked.key_place().filter(|it| it.is_set == is_set);
-        place.map(|_| format!("{CLIENT_KEYS_DIR}/{}", token_file(is_set)).into())
+        let source = asked.key_source().filter(|it| it.is_set == is_set);
+        source.map(|_| format!("{CLIENT_KEYS_DIR}/{}", token_file(is_set)).into())
     };
     Token {
         key: file(false),

@@ -120,7 +120,7 @@ fn template_for(cluster: &Cluster, object: &Object) -> Option<TemplateMetadata> 
     }
 }
 
-/// Kubernetes would notice a fault in a claim's template only when a member needs a new volume.
+/// Kubernetes would notice a problem in a claim's template only when a member needs a new volume.
 fn checked(
     cluster: &Cluster,
     template: Option<&ObjectTemplate>,

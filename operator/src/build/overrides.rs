@@ -55,7 +55,7 @@ pub(super) fn applied(cluster: &Cluster, text: String) -> anyhow::Result<String>
     let config: File = serde_path_to_error::deserialize(all)
         .map_err(|error| anyhow!("spec.config.{}: {}", error.path(), error.inner().message()))?;
     match config.faults().first() {
-        Some(fault) => bail!("spec.config.{}: {}", fault.key, fault.reason),
+        Some(problem) => bail!("spec.config.{}: {}", problem.key, problem.reason),
         None => Ok(text),
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! jicofo and the videobridge do not notice that the host of their member has gone silent. HAProxy
 //! does, and closes their connections, so that they resume their sessions at another member. A
-//! proxy on a third host would bring the same fault back when that host dies. So the proxy is a
+//! proxy on a third host would bring the same problem back when that host dies. So the proxy is a
 //! DaemonSet, and its Service leads each pod only to the proxy on its own Node.
 //!
 //! The configuration names all members that there can be, so that scaling restarts no proxy.
@@ -46,7 +46,7 @@ const CONFIG_DIR: &str = "/etc/xmpp-proxy";
 const FIELD: &str = "spec.jitsi";
 
 /// *Pure.* The objects of the proxy in the order in which they are applied, also if the spec does
-/// not ask for them, and what is wrong with the additions to its pods. With such a fault, the
+/// not ask for them, and what is wrong with the additions to its pods. With such a problem, the
 /// DaemonSet stays as it is.
 #[must_use]
 pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
@@ -57,9 +57,9 @@ pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
         .as_ref()
         .map(|it| it.proxy.clone().unwrap_or_default());
     let config = configuration(cluster);
-    let mut fault = None;
+    let mut problem = None;
     let mut checked = |built: anyhow::Result<Object>| {
-        let refused = |error| fault = Some(format!("{error:#}"));
+        let refused = |error| problem = Some(format!("{error:#}"));
         built.map_err(refused).ok()
     };
     let pods = checked(daemon_set(
@@ -103,7 +103,7 @@ pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
             object,
         }
     });
-    (all.into(), fault.filter(|_| asked.is_some()))
+    (all.into(), problem.filter(|_| asked.is_some()))
 }
 
 /// The labels are not those of the members, so that the other steps leave these objects alone.

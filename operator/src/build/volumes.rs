@@ -10,8 +10,8 @@ use crate::api::{Object, quantity};
 use crate::build::ClaimTemplate;
 use crate::crd::XmppClusterSpec;
 
-/// The fault of a volume: a reason in one word, and a message that names the claim and the fix.
-pub type VolumeFault = (&'static str, String);
+/// The problem of a volume: a reason in one word, and a message that names the claim and the fix.
+pub type VolumeProblem = (&'static str, String);
 
 /// What the spec asks of a claim.
 #[derive(Clone, Copy, Debug)]
@@ -67,18 +67,18 @@ impl<'a> Wanted<'a> {
 
     /// Why the volume of a claim does not have this size.
     #[must_use]
-    pub fn size_fault(&self, claim: &Object) -> Option<VolumeFault> {
+    pub fn size_problem(&self, claim: &Object) -> Option<VolumeProblem> {
         let Self { field, size, .. } = self;
         let name = claim.name();
         let has = capacity(claim)?;
         let asked = request(claim);
         if quantity(has) < quantity(size) {
             let conditions = claim.claim_status().and_then(|it| it.conditions.as_ref());
-            let mut said = conditions.into_iter().flatten();
-            let said = said.find_map(|it| it.message.as_deref().filter(|it| !it.is_empty()));
-            let said = said.unwrap_or("its volume is being expanded");
+            let mut detail = conditions.into_iter().flatten();
+            let detail = detail.find_map(|it| it.message.as_deref().filter(|it| !it.is_empty()));
+            let detail = detail.unwrap_or("its volume is being expanded");
             let message =
-                format!("claim {name} has a capacity of {has}, but {size} is requested: {said}");
+                format!("claim {name} has a capacity of {has}, but {size} is requested: {detail}");
             return Some(("VolumeGrowing", message));
         }
         if quantity(asked) > quantity(has) {
@@ -210,9 +210,9 @@ mod tests {
 
     #[test]
     fn a_size_is_compared_with_the_capacity() {
-        // The spec, the request and the capacity; then whether the request changes, the fault, and
-        // the size of a new claim.
-        for (size, asked, has, resizes, fault, new) in [
+        // The spec, the request and the capacity; then whether the request changes, the problem,
+        // and the size of a new claim.
+        for (size, asked, has, resizes, problem, new) in [
             (Some("2Gi"), "2Gi", "2048Mi", false, "", "2Gi"),
             (Some("2Gi"), "1Gi", "1Gi", true, "VolumeGrowing", "2Gi"),
             (Some("2Gi"), "2Gi", "1Gi", false, "VolumeGrowing", "2Gi"),
@@ -226,10 +226,10 @@ mod tests {
             let wanted = Wanted::of_members(&spec);
             let found = (
                 wanted.resizes(&claim),
-                wanted.size_fault(&claim).unwrap_or_default().0,
+                wanted.size_problem(&claim).unwrap_or_default().0,
                 &*template(&spec, &[claim]).size,
             );
-            assert_eq!(found, (resizes, fault, new), "{size:?} {asked} {has}");
+            assert_eq!(found, (resizes, problem, new), "{size:?} {asked} {has}");
         }
     }
 
@@ -240,7 +240,7 @@ mod tests {
         assert_eq!(template(&sized, &[]).size, "394Gi");
         for has in ["10Gi", "394Gi", "1Ti"] {
             let (claim, wanted) = (claim(has, has), Wanted::of_members(&sized));
-            assert!(!wanted.resizes(&claim) && wanted.size_fault(&claim).is_none());
+            assert!(!wanted.resizes(&claim) && wanted.size_problem(&claim).is_none());
             assert_eq!(template(&sized, &[claim]).size, has);
         }
         sized.storage = spec(Some("2Gi")).storage;

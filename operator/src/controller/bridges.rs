@@ -21,7 +21,7 @@ use tokio::time::sleep;
 use tracing::{debug, warn};
 use xmpp_core::backoff;
 
-use super::{ASK_EVERY, CHANGING, LONGEST, owned};
+use super::{CHANGING, MAX_BACKOFF, POLL_INTERVAL, metadata_api};
 use crate::api::BridgeCache;
 use crate::crd::{XmppBridge, XmppCluster};
 use crate::model::names::XMPP_BRIDGE;
@@ -53,7 +53,7 @@ impl BridgeWatch {
                 true => Api::all(client.clone()),
                 false => Api::namespaced(client.clone(), namespace),
             };
-            let secrets = owned::<Secret>(client, (!all).then_some(namespace));
+            let secrets = metadata_api::<Secret>(client, (!all).then_some(namespace));
 
             let writer = Writer::<XmppBridge>::default();
             cache.0.push((namespace.to_owned(), writer.as_reader()));
@@ -137,7 +137,7 @@ fn paced<K, E>(
     events.then(move |event| {
         let wait = event
             .is_err()
-            .then(|| backoff::delay(CHANGING, LONGEST, failures));
+            .then(|| backoff::delay(CHANGING, MAX_BACKOFF, failures));
         failures = match &event {
             Ok(Event::Init) => failures,
             Ok(_) => 0,
@@ -161,7 +161,7 @@ pub(super) async fn report_unreached(
     known: &Store<XmppCluster>,
 ) {
     loop {
-        sleep(ASK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
         for claim in reconciler.bridges.all() {
             let (of, name) = claim.cluster();
             let cluster = known.get(&cluster_of(&claim));

@@ -254,7 +254,7 @@ impl<'a> Named<'a> {
     /// The key that a [`CaRef`] names.
     #[must_use]
     pub fn ca(field: &'static str, given: &'a CaRef) -> Self {
-        let (kind, name, key) = given.place();
+        let (kind, name, key) = given.source();
         Self {
             field,
             kind,

@@ -290,7 +290,7 @@ impl XmppClusterSpec {
         let relays = relays.filter_map(|relay| relay.secret_name.as_deref());
         let token = self
             .token()
-            .and_then(|token| Some(token.key_place()?.secret));
+            .and_then(|token| Some(token.key_source()?.secret));
         relays.chain(token)
     }
 }

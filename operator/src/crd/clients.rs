@@ -106,7 +106,7 @@ pub struct CaKeyRef {
 impl CaRef {
     /// Kind and name of the object, and the key in it.
     #[must_use]
-    pub fn place(&self) -> (&'static str, &str, &str) {
+    pub fn source(&self) -> (&'static str, &str, &str) {
         let (kind, given) = match (&self.secret_ref, &self.config_map_ref) {
             (Some(given), _) => ("Secret", given),
             (None, Some(given)) => ("ConfigMap", given),

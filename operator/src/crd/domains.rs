@@ -131,7 +131,7 @@ pub struct TokensSpec {
 
 /// The key of a Secret that holds what tokens are checked with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct TokenKeyPlace<'a> {
+pub struct TokenKeySource<'a> {
     /// The field that names the Secret.
     pub field: &'static str,
     /// Name of the Secret.
@@ -147,7 +147,7 @@ impl TokensSpec {
     #[must_use]
     pub fn first_release(&self) -> Release {
         let has_lists = !self.issuers.is_empty() || !self.audiences.is_empty();
-        match self.key_place().is_none()
+        match self.key_source().is_none()
             || self.algorithm.is_some()
             || self.room_optional
             || has_lists
@@ -159,10 +159,10 @@ impl TokensSpec {
 
     /// Where the keys are, unless they come from a URL.
     #[must_use]
-    pub fn key_place(&self) -> Option<TokenKeyPlace<'_>> {
+    pub fn key_source(&self) -> Option<TokenKeySource<'_>> {
         let (field, secret, key) = match (&self.key_ref, &self.jwks_ref) {
-            (Some(place), _) => ("keyRef", &place.name, &place.key),
-            (None, Some(place)) => ("jwksRef", &place.name, &place.key),
+            (Some(source), _) => ("keyRef", &source.name, &source.key),
+            (None, Some(source)) => ("jwksRef", &source.name, &source.key),
             (None, None) => (
                 "secretName",
                 &self.secret_name,
@@ -170,7 +170,7 @@ impl TokensSpec {
             ),
         };
         let is_set = self.jwks_ref.is_some() || self.jwks.is_some();
-        Some(TokenKeyPlace {
+        Some(TokenKeySource {
             field,
             secret,
             key,
@@ -333,7 +333,7 @@ impl XmppClusterSpec {
     pub(super) fn given_for_domains(&self) -> impl Iterator<Item = &str> {
         let of_tokens = self
             .all_tokens()
-            .filter_map(|it| Some(it.key_place()?.secret));
+            .filter_map(|it| Some(it.key_source()?.secret));
         let keys = self.all_directories().flat_map(DirectorySpec::references);
         let certificates = self.domains.iter().filter_map(|it| it.tls.as_ref());
         let users = self.user_sources().into_iter().map(|it| it.secret);

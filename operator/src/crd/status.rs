@@ -73,7 +73,7 @@ impl XmppClusterStatus {
     /// Whether no operator wrote it: the API server shows [`not_served`] for a resource without a
     /// status.
     #[must_use]
-    pub fn is_made_up(&self) -> bool {
+    pub fn is_placeholder(&self) -> bool {
         self.conditions.iter().any(|one| one.reason == NOT_SERVED)
     }
 }

@@ -31,8 +31,8 @@ fn the_status_that_the_api_server_makes_up_is_valid_and_is_known_as_such() {
     assert_eq!(faults, Vec::<String>::new());
     let status: XmppClusterStatus =
         serde_json::from_value(schema["default"].clone()).expect("a status");
-    assert!(status.is_made_up());
-    assert!(!XmppClusterStatus::default().is_made_up());
+    assert!(status.is_placeholder());
+    assert!(!XmppClusterStatus::default().is_placeholder());
 }
 
 /// Everything wrong with a resource: bounds and patterns first, then rules.

@@ -21,7 +21,7 @@ pub struct ClientKeys {
     pub lacking: bool,
     /// What is wrong with a Secret that the resource names: a reason in one word, and a message
     /// with field, Secret and remedy.
-    pub fault: Option<(&'static str, String)>,
+    pub problem: Option<(&'static str, String)>,
 }
 
 /// Name of the file with the key of tokens, or with the key set.
@@ -44,13 +44,13 @@ pub fn relay_file(secret: &str) -> String {
 #[must_use]
 pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
     let token = cluster.spec.token().and_then(|token| {
-        let place = token.key_place()?;
-        let field = format!("spec.clients.token.{}", place.field);
+        let source = token.key_source()?;
+        let field = format!("spec.clients.token.{}", source.field);
         Some((
             field,
-            place.secret,
-            place.key,
-            token_file(place.is_set).to_owned(),
+            source.secret,
+            source.key,
+            token_file(source.is_set).to_owned(),
         ))
     });
     let relays = cluster.spec.relays().iter().filter_map(|relay| {
@@ -71,7 +71,7 @@ pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
                     None => "members are not updated until this is fixed",
                 };
                 let message = format!("{field}: Secret {name} {what}; {after}");
-                found.fault.get_or_insert((reason, message));
+                found.problem.get_or_insert((reason, message));
                 kept
             }
         };
@@ -131,7 +131,7 @@ mod tests {
         .ok();
         let mut secrets = Secrets::default();
         let found = client_keys(&cluster, &secrets);
-        let (reason, message) = found.fault.expect("it is missing");
+        let (reason, message) = found.problem.expect("it is missing");
         assert!(found.lacking && reason == "SecretMissing");
         for word in [
             "spec.clients.token",
@@ -148,7 +148,7 @@ mod tests {
         give("jwt", holding("public.pem", "a key"));
         give("turn", holding("secret", "a secret"));
         let found = client_keys(&cluster, &secrets);
-        assert!(!found.lacking && found.fault.is_none());
+        assert!(!found.lacking && found.problem.is_none());
         let made = client_keys_secret(&cluster, &secrets).expect("it is new");
         assert_eq!(made.name(), "xmpp-client-keys");
         secrets
@@ -162,7 +162,7 @@ mod tests {
         secrets.given.insert("turn".to_owned(), None);
         let after = client_keys(&cluster, &secrets);
         assert!(!after.lacking && after.data == found.data);
-        let (reason, message) = after.fault.expect("it is empty");
+        let (reason, message) = after.problem.expect("it is empty");
         assert!(reason == "SecretIncomplete" && message.contains("last valid"));
     }
 }

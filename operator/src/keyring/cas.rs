@@ -80,10 +80,14 @@ pub fn cas(cluster: &Cluster, secrets: &Secrets, kept: [Option<&str>; 2]) -> Cas
     }
 }
 
-/// The fault of a CA that the resource names: a reason in one word, and a message with field,
-/// object, fault and remedy.
+/// The problem of a CA that the resource names: a reason in one word, and a message with field,
+/// object, problem and remedy.
 #[must_use]
-pub fn ca_fault(cluster: &Cluster, secrets: &Secrets, cas: &Cas) -> Option<(&'static str, String)> {
+pub fn ca_problem(
+    cluster: &Cluster,
+    secrets: &Secrets,
+    cas: &Cas,
+) -> Option<(&'static str, String)> {
     let asked = [
         ("spec.tls.bridgeCA", cluster.spec.bridge_ca(), &cas.bridges),
         (
@@ -99,7 +103,7 @@ pub fn ca_fault(cluster: &Cluster, secrets: &Secrets, cas: &Cas) -> Option<(&'st
             Ca::Known(_) => "members keep using the last valid CA",
             Ca::NotAsked | Ca::Unknown => "members are not updated until this is fixed",
         };
-        let (kind, name, _) = asked.place();
+        let (kind, name, _) = asked.source();
         Some((reason, format!("{field}: {kind} {name}: {what}; {after}")))
     })
 }
@@ -109,7 +113,7 @@ pub fn ca_fault(cluster: &Cluster, secrets: &Secrets, cas: &Cas) -> Option<(&'st
 /// # Errors
 /// A reason in one word, and what is wrong.
 pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str, String)> {
-    let (kind, name, key) = asked.place();
+    let (kind, name, key) = asked.source();
     let of_secret = kind == "Secret";
     let found = match of_secret {
         true => &secrets.given,
@@ -147,7 +151,7 @@ pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str
         let mut roots = RootCertStore::empty();
         let all = match reading.certificates(bytes) {
             Ok(all) => all,
-            Err(fault) => return unreadable(&fault.to_string()),
+            Err(problem) => return unreadable(&problem.to_string()),
         };
         match all.into_iter().all(|one| roots.add(one).is_ok()) {
             true => Ok(pem.clone()),
@@ -196,7 +200,7 @@ mod tests {
         let mut secrets = Secrets::default();
         let said = |secrets: &Secrets, kept: Option<&str>| {
             let cas = cas(&cluster, secrets, [kept, kept]);
-            let (reason, message) = ca_fault(&cluster, secrets, &cas).unwrap_or_default();
+            let (reason, message) = ca_problem(&cluster, secrets, &cas).unwrap_or_default();
             (cas.are_known(), reason, message)
         };
         let (known, reason, message) = said(&secrets, None);
@@ -256,7 +260,7 @@ mod tests {
         let latin = read([b"M\xfcller\n", ca.as_bytes()].concat());
         assert!(latin.is_ok_and(|text| text.ends_with(&ca)));
         let der = pem::certificates(ca.as_bytes()).expect("one")[0].to_vec();
-        let (_, fault) = read(der).expect_err("no PEM");
-        assert!(fault.contains("openssl x509 -inform der"), "{fault}");
+        let (_, problem) = read(der).expect_err("no PEM");
+        assert!(problem.contains("openssl x509 -inform der"), "{problem}");
     }
 }

@@ -1,7 +1,7 @@
 //! Checks the Secrets that the resource names for the certificate (`tls.secretRef`) and for bridges
 //! (`secretRef`).
 //!
-//! Messages name the Secret, its fault and the remedy, and never the content.
+//! Messages name the Secret, its problem and the remedy, and never the content.
 
 use jiff::Timestamp;
 use rustls::CertificateError::{BadSignature, UnknownIssuer};
@@ -23,10 +23,10 @@ use crate::model::cluster::Cluster;
 /// Reason of a certificate that cert-manager has not issued yet.
 pub const NOT_ISSUED: &str = "NotIssued";
 
-/// The fault of the certificate that the resource names: a reason in one word, and a message with
-/// field, Secret, fault and remedy.
+/// The problem of the certificate that the resource names: a reason in one word, and a message with
+/// field, Secret, problem and remedy.
 #[must_use]
-pub fn certificate_fault(
+pub fn certificate_problem(
     cluster: &Cluster,
     secrets: &Secrets,
     now: Timestamp,
@@ -41,7 +41,7 @@ pub fn certificate_fault(
         );
         return Some((NOT_ISSUED, message));
     }
-    let (reason, what) = fault(given, &cluster.spec.domain, now)?;
+    let (reason, what) = problem(given, &cluster.spec.domain, now)?;
     let after = match secrets.own.contains_key(&cluster.names.certificate()) {
         true => "members keep using the last valid certificate",
         false => "members cannot start until this is fixed",
@@ -59,8 +59,8 @@ pub fn domain_certificate(
     domain: &str,
     now: Timestamp,
 ) -> Result<Certificate, (&'static str, String)> {
-    if let Some(fault) = fault(given, domain, now) {
-        return Err(fault);
+    if let Some(problem) = problem(given, domain, now) {
+        return Err(problem);
     }
     let text = |key: &str| {
         given
@@ -82,7 +82,7 @@ fn field(cluster: &Cluster) -> &'static str {
     }
 }
 
-fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static str, String)> {
+fn problem(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static str, String)> {
     let Some(data) = given else {
         let what = "does not exist: create it with type kubernetes.io/tls";
         return Some(("SecretMissing", what.to_owned()));
@@ -94,12 +94,12 @@ fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static
         }
     }
     let all = |key: &str| data.get(key).map_or(&[][..], Vec::as_slice);
-    if let Err(fault) = pem::certificates(all("tls.crt")) {
-        let what = format!("tls.crt: {fault}");
+    if let Err(problem) = pem::certificates(all("tls.crt")) {
+        let what = format!("tls.crt: {problem}");
         return Some(("CertificateUnreadable", what));
     }
-    if let Err(fault) = pem::key(all("tls.key")) {
-        return Some(("KeyUnreadable", format!("tls.key: {fault}")));
+    if let Err(problem) = pem::key(all("tls.key")) {
+        return Some(("KeyUnreadable", format!("tls.key: {problem}")));
     }
     let reading = reading(data);
     let Some(facts) = Facts::read_as(reading, all("tls.crt")) else {
@@ -108,20 +108,23 @@ fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static
     };
     match pair(reading, data) {
         Ok(()) => {}
-        Err(PairFault::Chain) => {
+        Err(KeyPairError::Chain) => {
             let what = "tls.crt contains something other than certificates in PEM format: provide only the server \
              certificate, followed by any intermediates";
             return Some(("CertificateUnreadable", what.to_owned()));
         }
-        Err(PairFault::Key) => {
+        Err(KeyPairError::Key) => {
             let what = "tls.key is not a usable private key in PEM format: provide the RSA, ECDSA or Ed25519 key that \
              matches tls.crt";
             return Some(("KeyUnreadable", what.to_owned()));
         }
-        Err(PairFault::Misplaced(place)) => {
-            return Some(("KeyMismatch", format!("tls.crt: {}", misplaced_text(place))));
+        Err(KeyPairError::Misplaced(position)) => {
+            return Some((
+                "KeyMismatch",
+                format!("tls.crt: {}", misplaced_text(position)),
+            ));
         }
-        Err(PairFault::Mismatch) => {
+        Err(KeyPairError::Mismatch) => {
             let what = format!(
                 "tls.key does not match tls.crt (serial {}): use a key and a certificate that were issued together",
                 facts.serial
@@ -155,11 +158,11 @@ fn fault(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static
     None
 }
 
-enum PairFault {
+enum KeyPairError {
     Chain,
     Key,
     Mismatch,
-    /// The certificate of the key is at this place, and not the first.
+    /// The certificate of the key is at this position, and not the first.
     Misplaced(usize),
 }
 
@@ -168,21 +171,21 @@ fn reading(data: &Data) -> Reading {
     pem::either(|reading| pair(reading, data).map(|()| reading)).unwrap_or(Reading::Tolerant)
 }
 
-fn pair(reading: Reading, data: &Data) -> Result<(), PairFault> {
+fn pair(reading: Reading, data: &Data) -> Result<(), KeyPairError> {
     let all = |key: &str| data.get(key).map_or(&[][..], Vec::as_slice);
     let chain = reading
         .certificates(all("tls.crt"))
-        .map_err(|_| PairFault::Chain)?;
-    let key = reading.key(all("tls.key")).map_err(|_| PairFault::Key)?;
-    if let Some(place) = misplaced(&chain, &key) {
-        return Err(PairFault::Misplaced(place));
+        .map_err(|_| KeyPairError::Chain)?;
+    let key = reading.key(all("tls.key")).map_err(|_| KeyPairError::Key)?;
+    if let Some(position) = misplaced(&chain, &key) {
+        return Err(KeyPairError::Misplaced(position));
     }
     let provider = xmpp_node_client::tls::provider();
     match CertifiedKey::from_der(chain, key, &provider) {
         Ok(_) => Ok(()),
-        Err(rustls::Error::InconsistentKeys(_)) => Err(PairFault::Mismatch),
-        Err(rustls::Error::InvalidCertificate(_)) => Err(PairFault::Chain),
-        Err(_) => Err(PairFault::Key),
+        Err(rustls::Error::InconsistentKeys(_)) => Err(KeyPairError::Mismatch),
+        Err(rustls::Error::InvalidCertificate(_)) => Err(KeyPairError::Chain),
+        Err(_) => Err(KeyPairError::Key),
     }
 }
 
@@ -233,7 +236,7 @@ pub fn certificate_ends(cluster: &Cluster, secrets: &Secrets, now: Timestamp) ->
 /// value. Its operator took the value as it is, with a line end.
 ///
 /// # Errors
-/// The fault, as a message with Secret, key and remedy.
+/// The problem, as a message with Secret, key and remedy.
 pub fn wanted_secret(
     cluster: &Cluster,
     secrets: &Secrets,
@@ -271,7 +274,7 @@ pub(crate) fn readings(at: &str, data: &Data, key: &str) -> Result<Vec<String>, 
             Ok(all.map(str::to_owned).collect())
         }
         Ok(_) | Err(TextFault::Empty) => Err(format!("{at}: {key} must have 1 to 1024 bytes")),
-        Err(fault) => Err(format!("{at}: {key} {fault}")),
+        Err(problem) => Err(format!("{at}: {key} {problem}")),
     }
 }
 

@@ -110,9 +110,10 @@ fn a_damaged_authority_is_an_error_and_is_not_replaced() {
 fn what_a_user_gave_is_judged_in_words() {
     let cluster = cluster("full");
     let mut secrets = made(&cluster);
-    let fault =
-        |secrets: &Secrets, at| certificate_fault(&cluster, secrets, at).map(|(reason, _)| reason);
-    assert_eq!(fault(&secrets, now()), Some("SecretMissing"));
+    let problem = |secrets: &Secrets, at| {
+        certificate_problem(&cluster, secrets, at).map(|(reason, _)| reason)
+    };
+    assert_eq!(problem(&secrets, now()), Some("SecretMissing"));
     let pair = Authority::create("a CA", now(), 30).expect("made");
     let authority = Authority::load(&pair).expect("loads");
     let mut give = |names: &[&str]| {
@@ -125,13 +126,13 @@ fn what_a_user_gave_is_judged_in_words() {
         secrets.clone()
     };
     assert_eq!(
-        fault(&give(&["other.test"]), now()),
+        problem(&give(&["other.test"]), now()),
         Some("CertificateWrongName")
     );
     let good = give(&["calls.example.test"]);
-    assert_eq!(fault(&good, now()), None);
-    assert_eq!(fault(&good, later(40)), Some("CertificateExpired"));
-    assert_eq!(fault(&good, later(-10)), Some("CertificateNotYetValid"));
+    assert_eq!(problem(&good, now()), None);
+    assert_eq!(problem(&good, later(40)), Some("CertificateExpired"));
+    assert_eq!(problem(&good, later(-10)), Some("CertificateNotYetValid"));
     let change = |key: &str, value: Option<&[u8]>| {
         let mut secrets = good.clone();
         let data = secrets.given.get_mut("calls-tls").expect("given");
@@ -140,7 +141,7 @@ fn what_a_user_gave_is_judged_in_words() {
             Some(value) => data.insert(key.to_owned(), value.to_vec()),
             None => data.remove(key),
         };
-        certificate_fault(&cluster, &secrets, now()).expect("it is no good")
+        certificate_problem(&cluster, &secrets, now()).expect("it is no good")
     };
     let (reason, message) = change("tls.key", None);
     assert_eq!(reason, "SecretIncomplete");
@@ -224,7 +225,7 @@ fn members_have_a_copy_of_the_last_good_certificate_of_a_user() {
         secrets.given.insert("calls-tls".to_owned(), given);
         assert!(!copied(&mut secrets, now()));
         assert_eq!(secrets.own["xmpp-certificate"], good);
-        let (_, message) = certificate_fault(&cluster, &secrets, now()).expect("a fault");
+        let (_, message) = certificate_problem(&cluster, &secrets, now()).expect("a fault");
         assert!(message.contains("members keep using"), "{message}");
     }
     let ends = |days| certificate_ends(&cluster, &secrets, later(days));
@@ -267,9 +268,9 @@ fn users_are_judged_one_by_one_and_no_password_is_said() {
             ("tybalt", false)
         ]
     );
-    let faulty: Vec<&str> = wanted.faults.keys().map(String::as_str).collect();
+    let faulty: Vec<&str> = wanted.problems.keys().map(String::as_str).collect();
     assert_eq!(faulty, ["paris", "romeo", "tybalt"]);
-    assert!(!format!("{:?}", wanted.faults).contains("ppp"));
+    assert!(!format!("{:?}", wanted.problems).contains("ppp"));
 }
 
 #[test]
@@ -278,7 +279,7 @@ fn two_keys_for_one_user_leave_the_user_alone() {
     let wanted = wanted_users(&cluster, &secrets);
     assert_eq!(wanted.users.keys().collect::<Vec<_>>(), ["juliet"]);
     assert!(wanted.users["juliet"].is_none());
-    assert!(wanted.faults["juliet"].contains("another key"));
+    assert!(wanted.problems["juliet"].contains("another key"));
 }
 
 #[test]

@@ -38,7 +38,7 @@ pub struct WantedUsers {
     pub users: BTreeMap<String, Option<Secret>>,
     /// Faulty entries by the user's name, with the capitals of the key, each with the rule that it
     /// breaks.
-    pub faults: BTreeMap<String, String>,
+    pub problems: BTreeMap<String, String>,
     /// The domains of Secrets that cannot be used at all (`None` is the first one), each with a
     /// reason in one word and a message.
     pub unusable: Vec<(Option<String>, (&'static str, String))>,
@@ -49,10 +49,10 @@ pub struct WantedUsers {
 pub fn wanted_users(cluster: &Cluster, secrets: &Secrets) -> WantedUsers {
     let mut wanted = WantedUsers::default();
     for source in cluster.spec.user_sources() {
-        if let Err(fault) = wanted.add(&source, secrets) {
+        if let Err(problem) = wanted.add(&source, secrets) {
             wanted
                 .unusable
-                .push((source.domain.map(str::to_owned), fault));
+                .push((source.domain.map(str::to_owned), problem));
         }
     }
     wanted
@@ -87,11 +87,11 @@ impl WantedUsers {
                 true => Err(format!("another key also defines the user {name}")),
                 false => password_of(password),
             };
-            // A user is not removed because of a fault, and keeps the present password.
+            // A user is not removed because of a problem, and keeps the present password.
             let known = password.as_ref().ok().cloned();
             self.users.insert(name, known);
             if let Err(rule) = password {
-                self.faults.insert(key, rule);
+                self.problems.insert(key, rule);
             }
         }
         Ok(())
@@ -109,7 +109,7 @@ fn password_of(value: &[u8]) -> Result<Secret, String> {
     match read {
         Ok(text) if text.len() <= MAX_SECRET_BYTES => Ok(Secret::new(text.to_string())),
         Ok(_) | Err(TextFault::Empty) => Err("the password must have 1 to 1024 bytes".to_owned()),
-        Err(fault) => Err(format!("the password {fault}")),
+        Err(problem) => Err(format!("the password {problem}")),
     }
 }
 

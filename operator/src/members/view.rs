@@ -39,7 +39,7 @@ pub struct View {
     /// The volumes of present and former members, by ordinal.
     pub volumes: Vec<Volume>,
     /// Why the StatefulSet's controller cannot create a missing pod, according to its events.
-    pub creation_trouble: Option<Diagnosis>,
+    pub creation_diagnosis: Option<Diagnosis>,
     /// How far the backup is restored with which the cluster is to begin.
     pub restoring: Option<Restoring>,
     /// What is left of a cluster that cannot get its majority back.
@@ -95,7 +95,7 @@ pub struct Pod {
     /// Its claim was deleted, so its volume lasts only as long as this pod.
     pub claim_deleted: bool,
     /// Why it does not run or is not ready, according to the API server.
-    pub trouble: Option<Diagnosis>,
+    pub diagnosis: Option<Diagnosis>,
     /// The status that its node reported, if it answered.
     pub node: Option<NodeStatus>,
     /// Why its node did not answer.
@@ -117,20 +117,20 @@ pub struct Member {
     pub caught_up: bool,
     /// Why it counts as missing although it is reachable, as words that follow its name: its disk
     /// hangs, or it is not ready.
-    pub unwell: Option<&'static str>,
+    pub impairment: Option<&'static str>,
 }
 
 impl Member {
     /// It counts towards a majority if another member stops.
     #[must_use]
-    pub const fn is_good(&self) -> bool {
-        self.votes && self.reachable && self.caught_up && self.unwell.is_none()
+    pub const fn is_healthy(&self) -> bool {
+        self.votes && self.reachable && self.caught_up && self.impairment.is_none()
     }
 
     /// Why it is not good, as words that follow its name.
     #[must_use]
-    pub fn weakness(&self) -> &'static str {
-        self.unwell
+    pub fn health_problem(&self) -> &'static str {
+        self.impairment
             .unwrap_or("is not reachable or has not caught up")
     }
 }
@@ -170,15 +170,15 @@ impl Group {
 
     /// Every voter except this one is good.
     #[must_use]
-    pub fn others_are_good(&self, name: &str) -> bool {
-        self.weak_beside(name).is_none()
+    pub fn others_are_healthy(&self, name: &str) -> bool {
+        self.unhealthy_voter_except(name).is_none()
     }
 
     /// A voter other than this one that is not good.
     #[must_use]
-    pub fn weak_beside(&self, name: &str) -> Option<&Member> {
+    pub fn unhealthy_voter_except(&self, name: &str) -> Option<&Member> {
         self.voters()
-            .find(|member| member.name != name && !member.is_good())
+            .find(|member| member.name != name && !member.is_healthy())
     }
 }
 
@@ -227,7 +227,7 @@ impl View {
             votes: true,
             reachable: true,
             caught_up: true,
-            unwell: unwell(&node.health()),
+            impairment: impairment(&node.health()),
         };
         let others = node.peers.iter().map(|peer| Member {
             name: peer.name.clone(),
@@ -235,11 +235,11 @@ impl View {
             votes: peer.role == MemberRole::Voter,
             reachable: peer.reachable,
             caught_up: peer.caught_up == Some(true),
-            unwell: {
+            impairment: {
                 // The member's own answer is newer than what it told the leader.
                 let own = self.statuses().into_iter().find(|node| node.id == peer.id);
                 let health = own.map(NodeStatus::health).or_else(|| peer.health.clone());
-                health.as_ref().and_then(unwell)
+                health.as_ref().and_then(impairment)
             },
         });
         let mut members: Vec<Member> = std::iter::once(own).chain(others).collect();
@@ -269,7 +269,7 @@ impl View {
 
 /// The words stay the same while the fault lasts, since every difference would be another write of
 /// the status.
-fn unwell(health: &Health) -> Option<&'static str> {
+fn impairment(health: &Health) -> Option<&'static str> {
     match health.hanging() {
         Some(_) => Some("has a stalled disk"),
         None => (!health.ready.ok).then_some("is not ready"),

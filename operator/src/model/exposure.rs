@@ -55,7 +55,7 @@ impl Cluster {
 
     /// Why a Service that the spec asks for is not created.
     #[must_use]
-    pub fn exposure_fault(&self) -> Option<String> {
+    pub fn exposure_problem(&self) -> Option<String> {
         let field = if self.spec.exposed() != Expose::None && self.member_service_ports().is_empty()
         {
             "spec.expose"

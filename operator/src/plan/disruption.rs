@@ -62,8 +62,8 @@ fn obstacle(view: &View, group: Option<&Group>, pod: &Pod) -> Option<Obstacle> {
     let Some(member) = members.find(|member| member.id == node.id && member.votes) else {
         return unready("is not a voter");
     };
-    if !member.is_good() {
-        return unready(member.weakness());
+    if !member.is_healthy() {
+        return unready(member.health_problem());
     }
     if !view.has_embedded_store() {
         return None;
@@ -85,7 +85,7 @@ fn is_broken(pod: &Pod) -> bool {
         .as_ref()
         .is_some_and(|node| node.health().hanging().is_some());
     let store = pod.store().map(|it| it.state);
-    pod.trouble.is_some()
+    pod.diagnosis.is_some()
         || hangs
         || matches!(
             store,
@@ -114,7 +114,7 @@ mod tests {
 
     fn crash(view: &mut View, ordinal: usize) {
         view.pods[ordinal].node = None;
-        view.pods[ordinal].trouble = Some(Diagnosis {
+        view.pods[ordinal].diagnosis = Some(Diagnosis {
             reason: "CrashLoopBackOff".to_owned(),
             message: String::new(),
         });

@@ -1,24 +1,24 @@
 //! Steps of a cluster that has a leader: members join, leave or are replaced.
 
-use super::{Next, Step, Waiting, trouble, wait};
+use super::{Next, Step, Waiting, wait, why_unavailable};
 use crate::members::view::{Group, Member, Pod, View};
 use crate::model::names::Names;
 
 /// Removes a member that is unreachable, and whose name no pod of the StatefulSet can have.
-pub(super) fn remove_ghost(names: &Names, view: &View, group: &Group) -> Option<Next> {
+pub(super) fn remove_orphan(names: &Names, view: &View, group: &Group) -> Option<Next> {
     let last = view.wanted.max(view.replicas);
-    let ghost = group.members.iter().find(|member| {
+    let orphan = group.members.iter().find(|member| {
         let ordinal = names.ordinal(&member.name);
         ordinal.is_none_or(|ordinal| ordinal >= last) && !member.reachable
     })?;
     Some((
         Step::Remove {
-            name: ghost.name.clone(),
-            id: ghost.id,
+            name: orphan.name.clone(),
+            id: orphan.id,
         },
         format!(
             "member {} is unreachable, and its name does not match any pod of this cluster",
-            ghost.name
+            orphan.name
         ),
     ))
 }
@@ -37,7 +37,7 @@ pub(super) fn join(_: &Names, view: &View, group: &Group) -> Option<Next> {
         let Some(node) = pod.node.as_ref().filter(|_| !pod.terminating) else {
             // A voter is expected to come back by itself; any other member is waited for.
             if group.member(&pod.name).is_none_or(|member| !member.votes) {
-                absent = absent.or_else(|| Some(format!("{} {}", pod.name, trouble(pod))));
+                absent = absent.or_else(|| Some(format!("{} {}", pod.name, why_unavailable(pod))));
             }
             continue;
         };
@@ -70,21 +70,24 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
     if view.replicas <= view.wanted {
         return None;
     }
-    let goes = |member: &Member| {
+    let is_leaving = |member: &Member| {
         names
             .ordinal(&member.name)
             .is_none_or(|ordinal| ordinal >= view.wanted)
     };
-    let stay: Vec<&Member> = group.voters().filter(|member| !goes(member)).collect();
-    if group.voters().any(goes) {
+    let stay: Vec<&Member> = group
+        .voters()
+        .filter(|member| !is_leaving(member))
+        .collect();
+    if group.voters().any(is_leaving) {
         let enough = i32::try_from(stay.len()).is_ok_and(|count| count == view.wanted);
-        if let Some(weak) = stay.iter().find(|member| !member.is_good()) {
+        if let Some(unhealthy) = stay.iter().find(|member| !member.is_healthy()) {
             return Some(wait(
                 Waiting::Members,
                 format!(
                     "scaling down is waiting for {}, which {}",
-                    weak.name,
-                    weak.weakness()
+                    unhealthy.name,
+                    unhealthy.health_problem()
                 ),
             ));
         }
@@ -110,7 +113,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         if let Some(drain) = drain(view, &surplus) {
             return Some(drain);
         }
-        if group.member(&group.leader).is_some_and(goes) {
+        if group.member(&group.leader).is_some_and(is_leaving) {
             let to = stay.first()?.name.clone();
             let why = format!(
                 "{} must transfer leadership before it is removed",
@@ -125,7 +128,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
             format!("the desired number of members is {}", view.wanted),
         ));
     }
-    if let Some(member) = group.members.iter().find(|member| goes(member)) {
+    if let Some(member) = group.members.iter().find(|member| is_leaving(member)) {
         return Some((
             Step::Remove {
                 name: member.name.clone(),
@@ -149,7 +152,7 @@ pub(super) fn delete_volume(names: &Names, view: &View, group: &Group) -> Option
         volume.ordinal >= last && view.pod(volume.ordinal).is_none() && !is_member
     })?;
     let pod = names.pod(volume.ordinal);
-    group.others_are_good(&group.leader).then(|| {
+    group.others_are_healthy(&group.leader).then(|| {
         let why = format!(
             "{pod} has left the cluster, and {} is no longer in use",
             volume.claim
@@ -173,17 +176,17 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
     // A pod whose volume belongs to no member comes first, whatever state the others are in. The
     // group does not need it, and no other pod may go before it is back as a voter.
     let is_member = |id| group.members.iter().any(|member| member.id == id);
-    let stranger = asked().find(|pod| pod.node.as_ref().is_some_and(|node| !is_member(node.id)));
-    let pod = match stranger {
+    let non_member = asked().find(|pod| pod.node.as_ref().is_some_and(|node| !is_member(node.id)));
+    let pod = match non_member {
         Some(pod) => pod,
         None => asked().min_by_key(|pod| {
             (
-                group.member(&pod.name).is_some_and(Member::is_good),
+                group.member(&pod.name).is_some_and(Member::is_healthy),
                 pod.has_complete_store(),
             )
         })?,
     };
-    let member = group.member(&pod.name).filter(|_| stranger.is_none());
+    let member = group.member(&pod.name).filter(|_| non_member.is_none());
     let Some(member) = member else {
         return Some((
             Step::Replace {
@@ -203,14 +206,21 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
             format!("{asked}, but it is the only voter"),
         ));
     }
-    if let Some(weak) = group.weak_beside(&pod.name).filter(|_| member.votes) {
+    if let Some(unhealthy) = group
+        .unhealthy_voter_except(&pod.name)
+        .filter(|_| member.votes)
+    {
         return Some(wait(
             Waiting::Members,
-            format!("{asked}, but {} {}", weak.name, weak.weakness()),
+            format!(
+                "{asked}, but {} {}",
+                unhealthy.name,
+                unhealthy.health_problem()
+            ),
         ));
     }
     // Otherwise a cluster whose members are all to be replaced would shrink to one voter.
-    if member.is_good() && !all_vote(names, view, group) {
+    if member.is_healthy() && !all_vote(names, view, group) {
         return Some(wait(
             Waiting::Members,
             format!("{asked}, but another member must join first"),
@@ -242,8 +252,9 @@ pub(super) fn all_vote(names: &Names, view: &View, group: &Group) -> bool {
 /// Lets a drained pod serve again if it is to stay.
 pub(super) fn serve(_: &Names, view: &View, _: &Group) -> Option<Next> {
     let stays = |pod: &&Pod| {
-        let goes = pod.outdated || pod.replace || pod.terminating || pod.ordinal >= view.wanted;
-        !pod.serving && !goes
+        let is_leaving =
+            pod.outdated || pod.replace || pod.terminating || pod.ordinal >= view.wanted;
+        !pod.serving && !is_leaving
     };
     let pod = view.pods.iter().find(stays)?;
     Some((
@@ -260,13 +271,13 @@ pub(super) fn serve(_: &Names, view: &View, _: &Group) -> Option<Next> {
 
 /// Drains running pods before they are deleted. `None` if they are drained already, or if no other
 /// pod serves.
-pub(super) fn drain(view: &View, going: &[&Pod]) -> Option<Next> {
-    let goes = |pod: &Pod| going.iter().any(|going| going.name == pod.name);
+pub(super) fn drain(view: &View, leaving: &[&Pod]) -> Option<Next> {
+    let is_leaving = |pod: &Pod| leaving.iter().any(|leaving| leaving.name == pod.name);
     let serves = |pod: &Pod| pod.serving && pod.node.as_ref().is_some_and(|node| node.ready.ok);
-    if !view.pods.iter().any(|pod| !goes(pod) && serves(pod)) {
+    if !view.pods.iter().any(|pod| !is_leaving(pod) && serves(pod)) {
         return None;
     }
-    if let Some(pod) = going.iter().find(|pod| serves(pod)) {
+    if let Some(pod) = leaving.iter().find(|pod| serves(pod)) {
         return Some((
             Step::Drain {
                 pod: pod.name.clone(),
@@ -279,7 +290,7 @@ pub(super) fn drain(view: &View, going: &[&Pod]) -> Option<Next> {
         ));
     }
     let fresh = |pod: &&&Pod| !pod.serving && !pod.drained && pod.node.is_some();
-    let pod = going.iter().find(fresh)?;
+    let pod = leaving.iter().find(fresh)?;
     let why = format!(
         "{} is about to be stopped, and its address may still be in DNS caches",
         pod.name
@@ -290,7 +301,7 @@ pub(super) fn drain(view: &View, going: &[&Pod]) -> Option<Next> {
 pub(super) fn transfer_from(group: &Group, why: &str) -> Next {
     let other = group
         .voters()
-        .find(|member| member.name != group.leader && member.is_good());
+        .find(|member| member.name != group.leader && member.is_healthy());
     match other {
         Some(to) => (
             Step::Transfer {

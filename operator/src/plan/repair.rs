@@ -1,7 +1,7 @@
 //! Restarts outdated pods that the cluster gains nothing from, so that a corrected template reaches
 //! them even while a rolling update is impossible.
 
-use super::{Next, Step, trouble};
+use super::{Next, Step, why_unavailable};
 use crate::members::view::{Group, Pod, View};
 use crate::model::names::Names;
 use crate::model::{Record, Restoring};
@@ -40,7 +40,7 @@ pub(super) fn before_join(_: &Names, view: &View, group: &Group) -> Option<Next>
 
     Some(match pod.node {
         Some(_) => restart(pod, "has not joined yet"),
-        None => restart(pod, &trouble(pod)),
+        None => restart(pod, &why_unavailable(pod)),
     })
 }
 

@@ -22,10 +22,12 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
     // down.
     outdated.sort_by_key(|pod| {
         let leads = pod.name == group.leader;
-        let well = group.member(&pod.name).is_none_or(|it| it.unwell.is_none());
+        let is_healthy = group
+            .member(&pod.name)
+            .is_none_or(|it| it.impairment.is_none());
         (
             pod.node.is_some(),
-            pod.ready && well,
+            pod.ready && is_healthy,
             pod.has_complete_store(),
             leads,
             -pod.ordinal,
@@ -49,14 +51,14 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             ),
         ));
     }
-    if let Some(weak) = group.weak_beside(&pod.name) {
+    if let Some(unhealthy) = group.unhealthy_voter_except(&pod.name) {
         return Some(wait(
             Waiting::Members,
             format!(
                 "{} needs a restart, but {} {}",
                 pod.name,
-                weak.name,
-                weak.weakness()
+                unhealthy.name,
+                unhealthy.health_problem()
             ),
         ));
     }

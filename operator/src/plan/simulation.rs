@@ -13,7 +13,7 @@ use crate::members::view::Volume;
 
 /// A pod of the model. Its volume outlives it.
 #[derive(Clone, Debug, Default)]
-struct Place {
+struct Slot {
     exists: bool,
     up: bool,
     /// Ticks until it is up again.
@@ -36,7 +36,7 @@ struct Model {
     wanted: i32,
     replicas: i32,
     record: Record,
-    places: Vec<Place>,
+    slots: Vec<Slot>,
     /// Members: id to (ordinal, votes).
     group: BTreeMap<u64, (usize, bool)>,
     leader: Option<u64>,
@@ -50,7 +50,7 @@ impl Model {
             wanted,
             replicas: 0,
             record: Record::New("c1".to_owned()),
-            places: vec![Place::default(); 7],
+            slots: vec![Slot::default(); 7],
             group: BTreeMap::new(),
             leader: None,
             next_id: 1,
@@ -58,10 +58,10 @@ impl Model {
         }
     }
 
-    fn holder(&self, id: u64) -> Option<&Place> {
+    fn holder(&self, id: u64) -> Option<&Slot> {
         let (ordinal, _) = self.group.get(&id)?;
-        let place = &self.places[*ordinal];
-        (place.up && place.id == Some(id)).then_some(place)
+        let slot = &self.slots[*ordinal];
+        (slot.up && slot.id == Some(id)).then_some(slot)
     }
 
     fn voters(&self) -> Vec<u64> {
@@ -84,37 +84,37 @@ impl Model {
 
     /// Kubernetes and Raft do their part.
     fn tick(&mut self) {
-        for ordinal in 0..self.places.len() {
+        for ordinal in 0..self.slots.len() {
             let wanted = i32::try_from(ordinal).expect("below 7") < self.replicas;
-            let place = &mut self.places[ordinal];
+            let slot = &mut self.slots[ordinal];
             if !wanted {
-                *place = Place {
-                    id: place.id,
-                    ..Place::default()
+                *slot = Slot {
+                    id: slot.id,
+                    ..Slot::default()
                 };
                 continue;
             }
-            if !place.exists {
-                *place = Place {
+            if !slot.exists {
+                *slot = Slot {
                     exists: true,
                     away: 1,
-                    id: place.id,
-                    ours: place.ours,
-                    ..Place::default()
+                    id: slot.id,
+                    ours: slot.ours,
+                    ..Slot::default()
                 };
             }
-            place.found = place.found.saturating_sub(1);
-            if place.away > 0 {
-                place.away -= 1;
-            } else if !place.up {
-                place.up = true;
-                place.ours = false;
-                if place.id.is_none() {
-                    place.id = Some(self.next_id);
+            slot.found = slot.found.saturating_sub(1);
+            if slot.away > 0 {
+                slot.away -= 1;
+            } else if !slot.up {
+                slot.up = true;
+                slot.ours = false;
+                if slot.id.is_none() {
+                    slot.id = Some(self.next_id);
                     self.next_id += 1;
                 }
             } else {
-                place.caught_up = true;
+                slot.caught_up = true;
             }
         }
         if !self.quorum() {
@@ -123,7 +123,7 @@ impl Model {
             .leader
             .is_none_or(|leader| self.holder(leader).is_none())
         {
-            let able = |id: &u64| self.holder(*id).is_some_and(|place| place.caught_up);
+            let able = |id: &u64| self.holder(*id).is_some_and(|slot| slot.caught_up);
             self.leader = self.voters().into_iter().find(able);
         }
     }
@@ -135,25 +135,25 @@ impl Model {
             record: self.record.clone(),
             ..View::default()
         };
-        for (ordinal, place) in self.places.iter().enumerate() {
+        for (ordinal, slot) in self.slots.iter().enumerate() {
             let ordinal = i32::try_from(ordinal).expect("below 7");
-            if let Some(id) = place.id {
+            if let Some(id) = slot.id {
                 view.volumes.push(Volume {
                     ordinal,
                     claim: names().claim(ordinal),
                     uid: id.to_string(),
                 });
             }
-            if !place.exists {
+            if !slot.exists {
                 continue;
             }
             let mut pod = pod(ordinal);
-            pod.outdated = place.outdated;
-            pod.replace = place.replace;
-            pod.running = place.up;
-            pod.serving = !place.hidden;
-            pod.drained = place.hidden && place.found == 0;
-            if let Some(id) = place.id.filter(|_| place.up) {
+            pod.outdated = slot.outdated;
+            pod.replace = slot.replace;
+            pod.running = slot.up;
+            pod.serving = !slot.hidden;
+            pod.drained = slot.hidden && slot.found == 0;
+            if let Some(id) = slot.id.filter(|_| slot.up) {
                 let member = self.group.get(&id);
                 let leads = self.leader == Some(id);
                 let peers = self
@@ -163,7 +163,7 @@ impl Model {
                 let peers: Vec<_> = peers
                     .map(|(other, (ordinal, votes))| {
                         let holder = self.holder(*other);
-                        let caught_up = holder.is_some_and(|place| place.caught_up);
+                        let caught_up = holder.is_some_and(|slot| slot.caught_up);
                         (
                             names().pod(*ordinal as i32),
                             *other,
@@ -195,9 +195,9 @@ impl Model {
             Step::Initialize { pod } => {
                 let ordinal = Self::ordinal(pod);
                 assert!(self.group.is_empty(), "initialised twice");
-                let id = self.places[ordinal].id.expect("it answered");
+                let id = self.slots[ordinal].id.expect("it answered");
                 self.group.insert(id, (ordinal, true));
-                self.places[ordinal].caught_up = true;
+                self.slots[ordinal].caught_up = true;
                 self.leader = Some(id);
             }
             Step::Record { id } => self.record = Record::Started(id.clone()),
@@ -207,7 +207,7 @@ impl Model {
             Step::StartAnew => panic!("the model never loses everything at once"),
             Step::Join { pod, .. } => {
                 let ordinal = Self::ordinal(pod);
-                let id = self.places[ordinal].id.expect("it answered");
+                let id = self.slots[ordinal].id.expect("it answered");
                 let old = self
                     .group
                     .iter()
@@ -216,7 +216,7 @@ impl Model {
                     assert!(self.holder(old).is_none(), "the old member lives");
                     self.group.remove(&old);
                 }
-                self.places[ordinal].caught_up = true;
+                self.slots[ordinal].caught_up = true;
                 self.group.insert(id, (ordinal, true));
             }
             Step::Remove { id, .. } => {
@@ -229,32 +229,32 @@ impl Model {
             }
             Step::Transfer { to } => {
                 let ordinal = Self::ordinal(to);
-                let id = self.places[ordinal].id.expect("it is a voter");
-                assert!(self.holder(id).is_some_and(|place| place.caught_up));
+                let id = self.slots[ordinal].id.expect("it is a voter");
+                assert!(self.holder(id).is_some_and(|slot| slot.caught_up));
                 self.leader = Some(id);
             }
             Step::Drain { pod, .. } => {
-                let place = &mut self.places[Self::ordinal(pod)];
-                (place.hidden, place.found) = (true, 2);
+                let slot = &mut self.slots[Self::ordinal(pod)];
+                (slot.hidden, slot.found) = (true, 2);
             }
-            Step::Serve { pod, .. } => self.places[Self::ordinal(pod)].hidden = false,
+            Step::Serve { pod, .. } => self.slots[Self::ordinal(pod)].hidden = false,
             Step::DeleteVolume { pod, uid, .. } => {
                 let ordinal = Self::ordinal(pod);
-                let place = &mut self.places[ordinal];
-                assert!(!place.exists, "a pod uses the volume");
-                let id = place.id.take().expect("it has a volume");
+                let slot = &mut self.slots[ordinal];
+                assert!(!slot.exists, "a pod uses the volume");
+                let id = slot.id.take().expect("it has a volume");
                 assert_eq!(id.to_string(), *uid);
                 let is_member = self.group.values().any(|(at, _)| *at == ordinal);
                 assert!(!is_member, "a member lost its volume: {self:#?}");
             }
             Step::Restart { pod, .. } | Step::Replace { pod, .. } => {
-                let place = &mut self.places[Self::ordinal(pod)];
+                let slot = &mut self.slots[Self::ordinal(pod)];
                 let wiped = matches!(plan.step, Step::Replace { .. });
-                self.stopped_by_us += u32::from(place.up);
-                *place = Place {
-                    id: place.id.filter(|_| !wiped),
+                self.stopped_by_us += u32::from(slot.up);
+                *slot = Slot {
+                    id: slot.id.filter(|_| !wiped),
                     ours: true,
-                    ..Place::default()
+                    ..Slot::default()
                 };
             }
         }
@@ -274,25 +274,25 @@ impl Model {
         if let Step::Restart { pod, ask: true, .. } = &plan.step {
             let stopped = Self::ordinal(pod);
             let is_member = |id: Option<u64>| id.is_some_and(|id| self.group.contains_key(&id));
-            let serves = |place: &Place| place.up && !place.hidden && is_member(place.id);
-            let place = &self.places[stopped];
-            let mut others = self.places.iter().enumerate();
-            let others = others.any(|(at, place)| at != stopped && serves(place));
+            let serves = |slot: &Slot| slot.up && !slot.hidden && is_member(slot.id);
+            let slot = &self.slots[stopped];
+            let mut others = self.slots.iter().enumerate();
+            let others = others.any(|(at, slot)| at != stopped && serves(slot));
             assert!(
-                !others || (!serves(place) && place.found == 0),
+                !others || (!serves(slot) && slot.found == 0),
                 "bridges still find it: {plan:?}\n{self:#?}"
             );
         }
         let votes_at = |stopped: &usize| {
-            let id = self.places[*stopped].id;
+            let id = self.slots[*stopped].id;
             id.is_some_and(|id| self.group.get(&id).is_some_and(|(_, votes)| *votes))
         };
         if let Some(stopped) = stops.filter(votes_at) {
-            let down = self.places.iter().enumerate().filter(|(at, place)| {
-                let votes = place
+            let down = self.slots.iter().enumerate().filter(|(at, slot)| {
+                let votes = slot
                     .id
                     .is_some_and(|id| self.group.get(&id).is_some_and(|(_, votes)| *votes));
-                *at != stopped && votes && !place.up
+                *at != stopped && votes && !slot.up
             });
             assert_eq!(
                 down.count(),
@@ -320,9 +320,9 @@ impl Model {
             self.tick();
             let step = self.reconcile();
             let still = self
-                .places
+                .slots
                 .iter()
-                .all(|place| !place.exists || (place.up && place.caught_up));
+                .all(|slot| !slot.exists || (slot.up && slot.caught_up));
             if step == Step::Rest && still {
                 let voters: BTreeSet<usize> = self
                     .group
@@ -336,12 +336,12 @@ impl Model {
                 );
                 assert_eq!(self.group.len(), voters.len(), "somebody is left over");
                 assert_eq!(self.replicas, self.wanted);
-                let volumes = self.places.iter().filter(|place| place.id.is_some());
+                let volumes = self.slots.iter().filter(|slot| slot.id.is_some());
                 assert_eq!(volumes.count(), voters.len(), "a volume is left over");
                 assert!(
-                    self.places
+                    self.slots
                         .iter()
-                        .all(|place| !place.outdated && !place.replace && !place.hidden)
+                        .all(|slot| !slot.outdated && !slot.replace && !slot.hidden)
                 );
                 return;
             }
@@ -366,8 +366,8 @@ fn from_nothing_to_any_size_and_back() {
 fn a_rolling_restart_stops_each_member_once_and_the_leader_last() {
     let mut model = Model::new(5);
     model.settle();
-    for place in &mut model.places[..5] {
-        place.outdated = true;
+    for slot in &mut model.slots[..5] {
+        slot.outdated = true;
     }
     let leader = model.leader;
     let mut order = Vec::new();
@@ -406,14 +406,14 @@ fn no_state_of_up_to_five_members_leads_to_a_step_that_loses_the_majority() {
                     // Down, up and behind, up and good, a learner, empty with its old self still a
                     // member.
                     model.group.insert(id, (at, *digit != 3));
-                    model.places[at] = Place {
+                    model.slots[at] = Slot {
                         exists: true,
                         up: *digit != 0,
                         outdated,
                         hidden,
                         id: Some(if *digit == 4 { id + 100 } else { id }),
                         caught_up: *digit >= 2,
-                        ..Place::default()
+                        ..Slot::default()
                     };
                 }
                 model.leader = Some(leader as u64 + 1);
@@ -477,30 +477,30 @@ proptest! {
         for event in events {
             match event {
                 Event::Nothing => {}
-                Event::Crash(at) if model.places[at].up => {
-                    model.places[at].up = false;
-                    model.places[at].caught_up = false;
-                    model.places[at].away = 3;
+                Event::Crash(at) if model.slots[at].up => {
+                    model.slots[at].up = false;
+                    model.slots[at].caught_up = false;
+                    model.slots[at].away = 3;
                 }
                 // A volume may be lost where the others can do without; else all would be lost,
                 // which is no plan's fault.
-                Event::Wipe(at) if model.places[at].up => {
+                Event::Wipe(at) if model.slots[at].up => {
                     let old = model.clone();
-                    model.places[at].up = false;
-                    model.places[at].caught_up = false;
-                    model.places[at].away = 2;
-                    model.places[at].id = None;
+                    model.slots[at].up = false;
+                    model.slots[at].caught_up = false;
+                    model.slots[at].away = 2;
+                    model.slots[at].id = None;
                     let lost = model.voters().iter().filter(|id| {
-                        let place = &model.places[model.group[*id].0];
-                        place.id != Some(**id)
+                        let slot = &model.slots[model.group[*id].0];
+                        slot.id != Some(**id)
                     }).count();
                     if lost > (model.voters().len() - 1) / 2 {
                         model = old;
                     }
                 }
                 Event::Want(wanted) => model.wanted = wanted,
-                Event::Outdate => model.places.iter_mut().for_each(|place| place.outdated = place.exists),
-                Event::AskToReplace(at) => model.places[at].replace = model.places[at].exists,
+                Event::Outdate => model.slots.iter_mut().for_each(|slot| slot.outdated = slot.exists),
+                Event::AskToReplace(at) => model.slots[at].replace = model.slots[at].exists,
                 Event::Scale(replicas) => model.replicas = replicas,
                 Event::Crash(_) | Event::Wipe(_) => {}
             }
@@ -508,7 +508,7 @@ proptest! {
             model.reconcile();
         }
         // One voter cannot be replaced; nobody may ask for ever.
-        model.places.iter_mut().for_each(|place| place.replace &= model.wanted > 1);
+        model.slots.iter_mut().for_each(|slot| slot.replace &= model.wanted > 1);
         model.settle();
     }
 }

@@ -14,18 +14,20 @@ pub(super) fn guard(view: &View, group: &Group, next: Next) -> Next {
     let stores = Stores { view, group };
     let is_surplus = |pod: &Pod| pod.ordinal >= view.wanted;
     let obstacle = match (&next.0, next.0.pod().and_then(|name| view.named(name))) {
-        (Step::ChangeVoters { .. }, _) => stores.against_loss(is_surplus),
-        (Step::Drain { .. }, Some(pod)) if is_surplus(pod) => stores.against_loss(is_surplus),
+        (Step::ChangeVoters { .. }, _) => stores.deletion_obstacle(is_surplus),
+        (Step::Drain { .. }, Some(pod)) if is_surplus(pod) => stores.deletion_obstacle(is_surplus),
         (Step::Drain { .. } | Step::Restart { .. }, Some(pod)) if !pod.replace => {
-            stores.against_restart(pod)
+            stores.restart_obstacle(pod)
         }
         (Step::Drain { .. } | Step::Remove { .. } | Step::Replace { .. }, Some(pod)) => {
-            stores.against_loss(|it| it.name == pod.name)
+            stores.deletion_obstacle(|it| it.name == pod.name)
         }
         (Step::DeleteVolume { claim, .. }, _) => {
-            let lack = stores.lacks(|_| false).into_iter().next();
-            lack.map(|lack| {
-                format!("PersistentVolumeClaim {claim} of a removed member is kept because {lack}")
+            let incomplete = stores.incomplete_stores(|_| false).into_iter().next();
+            incomplete.map(|incomplete| {
+                format!(
+                    "PersistentVolumeClaim {claim} of a removed member is kept because {incomplete}"
+                )
             })
         }
         _ => None,
@@ -41,49 +43,55 @@ struct Stores<'a> {
 impl Stores<'_> {
     /// The journal needs a majority of complete stores. A store that is not complete takes nothing
     /// with it.
-    fn against_restart(&self, pod: &Pod) -> Option<String> {
-        let lacks = self.lacks(|it| it.name == pod.name);
-        let lack = lacks.first().filter(|_| pod.has_complete_store())?;
-        let has_majority = lacks.len() + 1 < self.group.voters().count().div_ceil(2);
-        (!has_majority).then(|| format!("{} needs a restart, but {lack}", pod.name))
+    fn restart_obstacle(&self, pod: &Pod) -> Option<String> {
+        let incomplete_stores = self.incomplete_stores(|it| it.name == pod.name);
+        let incomplete = incomplete_stores
+            .first()
+            .filter(|_| pod.has_complete_store())?;
+        let has_majority = incomplete_stores.len() + 1 < self.group.voters().count().div_ceil(2);
+        (!has_majority).then(|| format!("{} needs a restart, but {incomplete}", pod.name))
     }
 
-    /// Why the pods that `goes` chooses must keep their volumes.
-    fn against_loss(&self, goes: impl Fn(&Pod) -> bool) -> Option<String> {
+    /// Why the pods that `is_leaving` chooses must keep their volumes.
+    fn deletion_obstacle(&self, is_leaving: impl Fn(&Pod) -> bool) -> Option<String> {
         let is_ours = |pod: &&Pod| pod.node.is_none() || pod.cluster_id() == self.view.record.id();
-        let going = self
+        let leaving = self
             .view
             .pods
             .iter()
-            .filter(|pod| goes(pod))
+            .filter(|pod| is_leaving(pod))
             .filter(is_ours);
-        let going = going.max_by_key(|pod| pod.has_complete_store())?;
-        let lacks = self.lacks(&goes);
+        let leaving = leaving.max_by_key(|pod| pod.has_complete_store())?;
+        let incomplete_stores = self.incomplete_stores(&is_leaving);
         // A store that is full, has failed or does not answer may still be the best one.
-        let is_best = !going.claim_deleted && lacks.len() == self.staying(&goes).count();
-        let is_needed = !lacks.is_empty() && (going.has_complete_store() || is_best);
+        let is_best =
+            !leaving.claim_deleted && incomplete_stores.len() == self.staying(&is_leaving).count();
+        let is_needed = !incomplete_stores.is_empty() && (leaving.has_complete_store() || is_best);
         is_needed.then(|| {
             format!(
                 "the volume of {} is due for deletion, but {}",
-                going.name,
-                lacks.join(", and ")
+                leaving.name,
+                incomplete_stores.join(", and ")
             )
         })
     }
 
-    /// The voters without those that `goes` chooses, each with its pod.
-    fn staying(&self, goes: impl Fn(&Pod) -> bool) -> impl Iterator<Item = (&str, Option<&Pod>)> {
+    /// The voters without those that `is_leaving` chooses, each with its pod.
+    fn staying(
+        &self,
+        is_leaving: impl Fn(&Pod) -> bool,
+    ) -> impl Iterator<Item = (&str, Option<&Pod>)> {
         let voters = self
             .group
             .voters()
             .map(|it| (it.name.as_str(), self.view.named(&it.name)));
-        voters.filter(move |(_, pod)| !pod.is_some_and(&goes))
+        voters.filter(move |(_, pod)| !pod.is_some_and(&is_leaving))
     }
 
     /// A sentence for each of those voters whose store is not complete.
-    fn lacks(&self, goes: impl Fn(&Pod) -> bool) -> Vec<String> {
+    fn incomplete_stores(&self, is_leaving: impl Fn(&Pod) -> bool) -> Vec<String> {
         let lacking = self
-            .staying(goes)
+            .staying(is_leaving)
             .filter(|(_, pod)| !pod.is_some_and(Pod::has_complete_store));
         let words = |pod: Option<&Pod>| {
             pod.and_then(Pod::store)

@@ -38,7 +38,7 @@ pub(crate) fn pod(ordinal: i32) -> Pod {
         rescued: false,
         claim_deleted: false,
         machine: None,
-        trouble: None,
+        diagnosis: None,
         node: None,
         silence: None,
     }

@@ -49,12 +49,12 @@ pub struct Update {
     /// It is not made without the owner, whatever `spec.updatePolicy` says.
     pub needs_consent: bool,
     /// What it waits for.
-    pub waits: Waits,
+    pub waits: WaitsFor,
 }
 
 /// What an update waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Waits {
+pub enum WaitsFor {
     /// It may be made now.
     Nothing,
     /// The owner lets it.
@@ -94,7 +94,7 @@ pub fn build(
     }
     let cluster = &possible;
 
-    let mut spec = concerns_pods(&cluster.spec);
+    let mut spec = pod_fields(&cluster.spec);
     // A copy cannot keep the template of its original.
     if let Some(origin) = &cluster.origin {
         spec[ORIGIN] = to_json(&(cluster.names.resource(), origin.arguments()));
@@ -165,11 +165,11 @@ impl Running<'_> {
         let old = self.image();
         let new = image(wanted.pod_spec());
         let impossible = self.lacks_level(new);
-        let doubt = impossible.clone().or_else(|| doubt(old, new));
+        let risk = impossible.clone().or_else(|| risk(old, new));
         let automatic = cluster.spec.update_policy == Some(UpdatePolicy::Automatic);
         let given = cluster.annotations.get(UPDATE);
         let consented = given.is_some_and(|given| given == id) && impossible.is_none();
-        if same || consented || (automatic && doubt.is_none()) {
+        if same || consented || (automatic && risk.is_none()) {
             return None;
         }
         let mut change = match old == new {
@@ -178,16 +178,16 @@ impl Running<'_> {
                 format!("the members run the image {old}, and the operator's default is {new}")
             }
         };
-        if let Some(doubt) = &doubt {
-            change = format!("{change}, {doubt}");
+        if let Some(risk) = &risk {
+            change = format!("{change}, {risk}");
         }
         Some(Update {
             id: id.to_owned(),
             change,
-            needs_consent: doubt.is_some(),
+            needs_consent: risk.is_some(),
             waits: match impossible {
-                Some(_) => Waits::Release,
-                None => Waits::Owner,
+                Some(_) => WaitsFor::Release,
+                None => WaitsFor::Owner,
             },
         })
     }
@@ -216,7 +216,7 @@ impl Running<'_> {
     /// Whether the present template was built for what the spec says about pods.
     fn was_built_for(&self, asked: &str, cluster: &Cluster) -> bool {
         // The hash of operator 0.2.0 does not say whether a proxy is in front.
-        let mut former = concerns_pods(&cluster.spec);
+        let mut former = pod_fields(&cluster.spec);
         former.as_object_mut().map(|it| it.remove(PROXIED));
         match self.set.annotation(ASKED) {
             Some(before) if before == asked => true,
@@ -270,7 +270,7 @@ pub fn has_same_pods(built: &Object, found: &Object) -> bool {
 }
 
 /// Why an update to another image can hardly be meant.
-fn doubt(old: &str, new: &str) -> Option<String> {
+fn risk(old: &str, new: &str) -> Option<String> {
     let old = Release::of_image(old)?;
     let new = Release::of_image(new)?;
     if new < old {
@@ -308,7 +308,7 @@ pub fn container(pod: Option<&PodSpec>) -> Option<&Container> {
 }
 
 /// The spec without the fields that never change a pod or its configuration file.
-fn concerns_pods(spec: &XmppClusterSpec) -> Value {
+fn pod_fields(spec: &XmppClusterSpec) -> Value {
     let is_proxied = spec.web_socket().is_some_and(WebSocketSpec::is_proxied);
     let mut spec = to_json(spec);
     if is_proxied {

@@ -120,18 +120,18 @@ impl Access {
         Api::namespaced(self.client.clone(), &self.namespace)
     }
 
-    fn place(&self, verb: &str, what: &str) -> String {
+    fn describe_request(&self, verb: &str, what: &str) -> String {
         format!("{verb} {what} in namespace {}", self.namespace)
     }
 
     /// The `XmppCluster` of that name. The name may be left out if the namespace has only one.
     pub(super) async fn cluster(&self, name: Option<&str>) -> Result<XmppCluster, Failure> {
         if let Some(name) = name.or(self.default_cluster.as_deref()) {
-            let what = self.place("get", &format!("XmppCluster {name}"));
+            let what = self.describe_request("get", &format!("XmppCluster {name}"));
             let found = self.api::<XmppCluster>().get(name).await;
             return found.map_err(|error| Failure::of(&what, &error));
         }
-        let what = self.place("list", "XmppClusters");
+        let what = self.describe_request("list", "XmppClusters");
         let params = ListParams::default().limit(LIST);
         let found = self.api::<XmppCluster>().list(&params).await;
         let mut found = found.map_err(|error| Failure::of(&what, &error))?.items;
@@ -191,7 +191,7 @@ impl Access {
 
     /// Opens one connection to a port on the loopback address of a pod.
     pub(super) async fn forward(&self, pod: &str, port: u16) -> Result<Portforwarder, Failure> {
-        let what = self.place("forward", &format!("port {port} of pod {pod}"));
+        let what = self.describe_request("forward", &format!("port {port} of pod {pod}"));
         let opened =
             match tokio::time::timeout(ANSWER_TIMEOUT, self.api::<Pod>().portforward(pod, &[port]))
                 .await
@@ -251,7 +251,7 @@ impl Access {
         pod: &str,
         arguments: &[&str],
     ) -> Result<CommandOutput, Failure> {
-        let what = self.place("run", &format!("xmpp in pod {pod}"));
+        let what = self.describe_request("run", &format!("xmpp in pod {pod}"));
         let run = self.exec(pod, arguments);
         match tokio::time::timeout(ANSWER_TIMEOUT, run).await {
             Ok(output) => output.map_err(|error| Failure::of(&what, &error).of_pod(pod)),
@@ -311,7 +311,7 @@ impl Access {
     }
 
     fn result<T>(&self, verb: &str, what: &str, found: kube::Result<T>) -> Result<T, Failure> {
-        found.map_err(|error| Failure::of(&self.place(verb, what), &error))
+        found.map_err(|error| Failure::of(&self.describe_request(verb, what), &error))
     }
 
     fn objects(&self, kind: &str) -> Api<DynamicObject> {

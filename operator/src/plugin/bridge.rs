@@ -28,9 +28,9 @@ pub(super) enum BridgeCommand {
     },
 }
 
-/// The place of a bridge's secret.
+/// The location of a bridge's secret.
 #[derive(Debug, Serialize)]
-struct Place {
+struct SecretLocation {
     bridge: String,
     /// The XMPP address of the bridge.
     address: String,
@@ -68,14 +68,14 @@ impl BridgeCommand {
             ));
         }
 
-        let mut place = place(&Cluster::new(&resource, &unknown_settings()), &bridge)?;
-        place.srv = resource.status.map(|status| status.dns.srv);
+        let mut location = location(&Cluster::new(&resource, &unknown_settings()), &bridge)?;
+        location.srv = resource.status.map(|status| status.dns.srv);
         if reveal {
-            let found = access.secret(&place.secret_name).await?;
-            let value = found.data.as_ref().and_then(|data| data.get(&place.key));
-            let at = format!("Secret {}", place.secret_name);
+            let found = access.secret(&location.secret_name).await?;
+            let value = found.data.as_ref().and_then(|data| data.get(&location.key));
+            let at = format!("Secret {}", location.secret_name);
             let value = value.ok_or_else(|| {
-                let message = format!("{at}: has no key {}", place.key);
+                let message = format!("{at}: has no key {}", location.key);
                 Failure::refused(
                     message,
                     "run `kubectl xmpp status` to see what the operator is waiting for",
@@ -83,12 +83,12 @@ impl BridgeCommand {
             })?;
             let text = String::from_utf8(value.0.clone());
             let text = text.map_err(|_| {
-                let message = format!("{at}: {} is not UTF-8", place.key);
+                let message = format!("{at}: {} is not UTF-8", location.key);
                 Failure::refused(message, "set the key to 1 to 1024 bytes of UTF-8 text")
             })?;
-            place.secret = Some(text);
+            location.secret = Some(text);
         }
-        Ok(Answer::of(output, &place, || render(&place)))
+        Ok(Answer::of(output, &location, || render(&location)))
     }
 }
 
@@ -117,7 +117,7 @@ pub(super) fn findings(status: &XmppClusterStatus) -> Vec<Finding<String>> {
         .collect()
 }
 
-fn place(cluster: &Cluster, bridge: &str) -> Result<Place, Failure> {
+fn location(cluster: &Cluster, bridge: &str) -> Result<SecretLocation, Failure> {
     let mut bridges = cluster.spec.bridges.iter();
     let spec = bridges.find(|spec| spec.name == bridge).ok_or_else(|| {
         let names = cluster.spec.bridges.iter().map(|spec| spec.name.as_str());
@@ -139,7 +139,7 @@ fn place(cluster: &Cluster, bridge: &str) -> Result<Place, Failure> {
     })?;
     let given = spec.secret_ref.as_ref();
     let key = given.and_then(|given| given.key.as_deref());
-    Ok(Place {
+    Ok(SecretLocation {
         bridge: bridge.to_owned(),
         address: format!("{bridge}.{}", cluster.spec.domain),
         secret_name: keyring::secret_name(cluster, spec),
@@ -150,19 +150,19 @@ fn place(cluster: &Cluster, bridge: &str) -> Result<Place, Failure> {
     })
 }
 
-fn render(place: &Place) -> String {
-    let shown = place
+fn render(location: &SecretLocation) -> String {
+    let shown = location
         .secret
         .as_deref()
         .unwrap_or("******** (--reveal shows it)");
     let mut text = format!(
         "Bridge  : {}\nAddress : {}\nSecret  : {} in key {} of Secret {}\n",
-        place.bridge, place.address, shown, place.key, place.secret_name
+        location.bridge, location.address, shown, location.key, location.secret_name
     );
-    if let Some(srv) = &place.srv {
+    if let Some(srv) = &location.srv {
         text += &format!("Members : SRV {srv}\n");
     }
-    if !place.whole {
+    if !location.whole {
         return text
             + "You manage this Secret. It contains only the bridge's shared secret, so configure \
                  the bridge's name and domain separately.\n";
@@ -171,7 +171,7 @@ fn render(place: &Place) -> String {
     text += "  volumeMounts:\n  - {name: binding, mountPath: /bindings/xmpp, readOnly: true}\n";
     text += &format!(
         "  volumes:\n  - {{name: binding, secret: {{secretName: {}, defaultMode: 0440}}}}\n",
-        place.secret_name
+        location.secret_name
     );
     text
 }
@@ -203,28 +203,28 @@ mod tests {
 
     #[test]
     fn a_secret_is_shown_only_where_it_was_asked_for() {
-        let mut place = place(&cluster("full"), "cb1").expect("it is there");
+        let mut location = location(&cluster("full"), "cb1").expect("it is there");
         assert_eq!(
-            (place.secret_name.as_str(), place.whole),
+            (location.secret_name.as_str(), location.whole),
             ("xmpp-bridge-cb1", true)
         );
         assert!(
-            render(&place).contains("********")
-                && render(&place).contains("secretName: xmpp-bridge-cb1")
+            render(&location).contains("********")
+                && render(&location).contains("secretName: xmpp-bridge-cb1")
         );
-        place.secret = Some("s3cr3t".to_owned());
-        assert!(render(&place).contains("s3cr3t"));
+        location.secret = Some("s3cr3t".to_owned());
+        assert!(render(&location).contains("s3cr3t"));
     }
 
     #[test]
     fn a_secret_of_its_owner_and_a_bridge_that_is_not_there_are_told() {
-        let own = place(&cluster("full"), "cb2").expect("it is there");
+        let own = location(&cluster("full"), "cb2").expect("it is there");
         assert_eq!(
             (own.secret_name.as_str(), own.key.as_str()),
             ("legacy-bridge", "password")
         );
         assert!(render(&own).contains("You manage this Secret"));
-        let failure = place(&cluster("full"), "cb9").expect_err("not there");
+        let failure = location(&cluster("full"), "cb9").expect_err("not there");
         assert!(failure.message.contains("spec.bridges has no bridge cb9"));
         assert!(failure.fix.contains("cb1, cb2"));
     }

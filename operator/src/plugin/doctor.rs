@@ -103,11 +103,11 @@ fn pods(view: &View) -> impl Iterator<Item = Finding> {
     let wrong = view
         .pods
         .iter()
-        .filter_map(|pod| Some((pod, pod.trouble.as_ref()?)));
-    let of_pods = wrong.map(|(pod, trouble)| Finding {
-        code: format!("pod_{}", snake(&trouble.reason)),
+        .filter_map(|pod| Some((pod, pod.diagnosis.as_ref()?)));
+    let of_pods = wrong.map(|(pod, diagnosis)| Finding {
+        code: format!("pod_{}", snake(&diagnosis.reason)),
         severity: Severity::Fault,
-        what: format!("{}: {}", trouble.reason, trouble.message),
+        what: format!("{}: {}", diagnosis.reason, diagnosis.message),
         object: format!("pod {}", pod.name),
         evidence: Vec::new(),
         fix: format!(
@@ -116,10 +116,10 @@ fn pods(view: &View) -> impl Iterator<Item = Finding> {
         ),
         since: None,
     });
-    let unmade = view.creation_trouble.iter().map(|trouble| Finding {
-        code: format!("pod_{}", snake(&trouble.reason)),
+    let unmade = view.creation_diagnosis.iter().map(|diagnosis| Finding {
+        code: format!("pod_{}", snake(&diagnosis.reason)),
         severity: Severity::Fault,
-        what: format!("pods cannot be created: {}", trouble.message),
+        what: format!("pods cannot be created: {}", diagnosis.message),
         object: "StatefulSet".to_owned(),
         evidence: Vec::new(),
         fix: "fix the cause given in the message, such as an exceeded quota".to_owned(),

@@ -39,7 +39,7 @@ impl Picture {
     /// cluster.
     pub(super) async fn look(access: &Access, name: Option<&str>) -> Result<Self, Failure> {
         let mut resource = access.cluster(name).await?;
-        resource.status = resource.status.filter(|status| !status.is_made_up());
+        resource.status = resource.status.filter(|status| !status.is_placeholder());
         let cluster = Cluster::new(&resource, &unknown_settings());
         let names = &cluster.names;
         let labels = names.selector_text();
@@ -114,12 +114,12 @@ impl Picture {
         view.copy_waits = copies::obstacle(&self.cluster, &self.observed);
         for pod in &mut view.pods {
             let silent = pod
-                .trouble
+                .diagnosis
                 .as_ref()
-                .is_some_and(|trouble| trouble.reason == "NotAnswering");
+                .is_some_and(|diagnosis| diagnosis.reason == "NotAnswering");
             let not_asked = self.members.get(&pod.name).and_then(closed).is_some();
             if silent && not_asked {
-                pod.trouble = None;
+                pod.diagnosis = None;
             }
         }
         view

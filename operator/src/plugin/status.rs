@@ -66,7 +66,7 @@ pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
 fn members<'a>(picture: &'a Picture, view: &'a View) -> Vec<Member<'a>> {
     let member = |pod: &'a crate::members::view::Pod| {
         let said = picture.members.get(&pod.name);
-        let trouble = pod.trouble.as_ref();
+        let trouble = pod.diagnosis.as_ref();
         Member {
             name: &pod.name,
             running: pod.running,

@@ -6,7 +6,7 @@
 
 use tokio::time::Instant;
 
-use super::conflicts::stands_back;
+use super::conflicts::defers_to_other_operator;
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{ApiError, Object, is_applied};
 use crate::model::Conflict;
@@ -39,12 +39,12 @@ impl Reconciler {
                 memory.writes.conflicts(Instant::now())
             })
         };
-        let back = stands_back(ctx.cluster, &conflicts());
+        let defers = defers_to_other_operator(ctx.cluster, &conflicts());
         let mut incomplete = false;
         for object in objects {
             let kind = object.kind();
             // Pods mount ConfigMaps and Secrets, which must be the right ones.
-            if (kind == "StatefulSet" && incomplete) || (kind != "StatefulSet" && back) {
+            if (kind == "StatefulSet" && incomplete) || (kind != "StatefulSet" && defers) {
                 continue;
             }
             let name = object.name();

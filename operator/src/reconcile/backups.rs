@@ -132,11 +132,11 @@ pub(super) fn backup_findings(
         previous(ctx),
         ctx.now,
     );
-    let (last, told) = backup.unzip();
+    let (last, verdicts) = backup.unzip();
     let mut before = ctx.resource.status.iter().flat_map(|it| &it.conditions);
     let before = before.find(|condition| condition.type_ == "Restored");
     let report = restoring::report(&ctx.backup_jobs, before.map(|it| &*it.message));
-    let restored = restoring::told(
+    let restored = restoring::condition(
         cluster,
         &ctx.view.record,
         is_restored(ctx),
@@ -146,6 +146,6 @@ pub(super) fn backup_findings(
     BackupFindings {
         may_change: may_change(&ctx.backup_jobs, last.as_ref(), ctx.now),
         last: last.filter(|last| *last != BackupStatus::default()),
-        told: told.into_iter().flatten().chain(restored).collect(),
+        conditions: verdicts.into_iter().flatten().chain(restored).collect(),
     }
 }

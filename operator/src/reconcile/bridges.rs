@@ -28,14 +28,15 @@ use crate::settings::bridges::holders::{Holder, Holders, Refusal};
 
 /// Key of the cluster's record: the [`Holders`].
 const NOTE: &str = "bridges";
-/// Most characters of a claim's fault. It may quote the claim, and goes into the cluster's status.
-const LONGEST_FAULT: usize = 400;
+/// Most characters of a claim's problem. It may quote the claim, and goes into the cluster's
+/// status.
+const MAX_PROBLEM_CHARS: usize = 400;
 
 /// The state of the cluster's bridges after this step.
 #[derive(Default)]
 pub(super) struct BridgesResult {
     /// Why the cluster cannot accept a bridge of the spec, by the bridge's name.
-    pub(super) faults: BTreeMap<String, String>,
+    pub(super) problems: BTreeMap<String, String>,
     /// Bridges with two accepted secrets, each with the time since when.
     pub(super) rotating: BTreeMap<String, Timestamp>,
     /// The state of the `XmppBridge`s.
@@ -51,8 +52,8 @@ struct Pass {
     /// The holders as the record has them.
     recorded: Holders,
     wanted: BTreeMap<String, Wanted>,
-    /// The faults of the bridges that namespaces hold.
-    faults: BTreeMap<String, Refusal>,
+    /// The problems of the bridges that namespaces hold.
+    problems: BTreeMap<String, Refusal>,
     /// The leader has been sent all changes.
     is_applied: bool,
     result: BridgesResult,
@@ -149,7 +150,7 @@ impl Reconciler {
             let secrets = match secrets {
                 Ok(secrets) => secrets,
                 Err(advice) => {
-                    pass.fault(name, ("SecretInvalid", advice.clone()));
+                    pass.problem(name, ("SecretInvalid", advice.clone()));
                     continue;
                 }
             };
@@ -157,10 +158,11 @@ impl Reconciler {
             match self.discard(secrets).await {
                 Ok(()) => {
                     let message = "the secret was revoked, and is being replaced".to_owned();
-                    pass.faults.insert(name.clone(), ("SecretRevoked", message));
+                    pass.problems
+                        .insert(name.clone(), ("SecretRevoked", message));
                     pass.result.changed = true;
                 }
-                Err(message) => pass.fault(name, (NOT_WRITTEN, message)),
+                Err(message) => pass.problem(name, (NOT_WRITTEN, message)),
             }
         }
     }
@@ -205,7 +207,7 @@ impl Pass {
                          remove it from spec.bridges, or take it over by assigning it to any other \
                          namespace in spec.bridgeResources.assignments"
                     );
-                    self.result.faults.insert(name.clone(), message);
+                    self.result.problems.insert(name.clone(), message);
                 }
             }
         }
@@ -232,7 +234,7 @@ impl Pass {
         limits: Option<&BridgeLimitsSpec>,
         shared: bool,
     ) -> &mut Wanted {
-        let readings = readings.map_err(|fault| self.fault(name, fault));
+        let readings = readings.map_err(|problem| self.problem(name, problem));
         let mut readings = readings.unwrap_or_default().into_iter();
         let wanted = Wanted {
             secret: readings.next(),
@@ -248,13 +250,19 @@ impl Pass {
         entry
     }
 
-    /// Notes the first fault of a bridge, for whoever holds its name.
-    fn fault(&mut self, name: &str, fault: Refusal) {
+    /// Notes the first problem of a bridge, for whoever holds its name.
+    fn problem(&mut self, name: &str, problem: Refusal) {
         if self.is_of_namespace(name) {
-            let fault = (fault.0, fault.1.chars().take(LONGEST_FAULT).collect());
-            self.faults.entry(name.to_owned()).or_insert(fault);
+            let problem = (
+                problem.0,
+                problem.1.chars().take(MAX_PROBLEM_CHARS).collect(),
+            );
+            self.problems.entry(name.to_owned()).or_insert(problem);
         } else {
-            self.result.faults.entry(name.to_owned()).or_insert(fault.1);
+            self.result
+                .problems
+                .entry(name.to_owned())
+                .or_insert(problem.1);
         }
     }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use url::Url;
 
 use super::retention::{IMAGE, LEVEL};
-use super::turns::Progress;
+use super::update_lock::Progress;
 use super::{ReconcileContext, Reconciler};
 use crate::api::Object;
 use crate::build::{self, Inputs};
@@ -17,7 +17,7 @@ use crate::model::cluster::Cluster;
 use crate::model::names::{CONTAINER, KEEPS_MEMORY_LIMIT, OPERATOR, RETRIED};
 use crate::model::release::Release;
 use crate::model::{Plan, Record, Step};
-use crate::plan::update::{self, Running, Update, Waits, window};
+use crate::plan::update::{self, Running, Update, WaitsFor, window};
 
 /// The objects that the cluster should have.
 pub(super) struct Built {
@@ -25,7 +25,7 @@ pub(super) struct Built {
     pub(super) objects: Vec<Object>,
     /// These are all objects. Otherwise the spec is not valid, and they are only the Secrets.
     pub(super) complete: bool,
-    /// The update of the pods that waits for the owner or for its turn.
+    /// The update of the pods that waits for the owner or for the update lock.
     pub(super) update: Option<Update>,
     /// Why a field of the spec has no effect: a reason in one word, and a message.
     pub(super) refused: Option<(String, String)>,
@@ -40,11 +40,11 @@ impl Reconciler {
         plan: &Plan,
         mut secrets: Vec<Object>,
     ) -> Built {
-        let mut built = self.try_build(ctx, plan).unwrap_or_else(|fault| Built {
+        let mut built = self.try_build(ctx, plan).unwrap_or_else(|problem| Built {
             objects: Vec::new(),
             complete: false,
             update: None,
-            refused: Some(("InvalidSpec".to_owned(), format!("{fault:#}"))),
+            refused: Some(("InvalidSpec".to_owned(), format!("{problem:#}"))),
         });
         secrets.append(&mut built.objects);
         built.objects = secrets;
@@ -52,28 +52,28 @@ impl Reconciler {
     }
 
     fn try_build(&self, ctx: &ReconcileContext<'_>, plan: &Plan) -> anyhow::Result<Built> {
-        if let Some(fault) = ctx.size_fault().or_else(|| malformed_key_url(ctx)) {
-            anyhow::bail!(fault);
+        if let Some(problem) = ctx.size_problem().or_else(|| malformed_key_url(ctx)) {
+            anyhow::bail!(problem);
         }
         let (mut built, mut update) = build(ctx, plan, false)?;
         let mut refused = None;
         if ctx.cluster.spec.update_policy != Some(UpdatePolicy::Automatic)
             || ctx.cluster.spec.hibernated
         {
-            self.turns.give_up(ctx.cluster);
+            self.update_lock.release(ctx.cluster);
         } else {
             let waits = self.may_update(ctx, plan, update.as_ref());
             match (waits, &mut update) {
-                (Ok(Waits::Nothing), Some(_)) => (built, update) = build(ctx, plan, true)?,
+                (Ok(WaitsFor::Nothing), Some(_)) => (built, update) = build(ctx, plan, true)?,
                 (Ok(waits), Some(update)) if !update.needs_consent => update.waits = waits,
                 (Ok(_), _) => {}
-                (Err(fault), _) => refused = Some(("InvalidSpec".to_owned(), fault)),
+                (Err(problem), _) => refused = Some(("InvalidSpec".to_owned(), problem)),
             }
         }
         let refused = refused
             .or_else(|| too_old(ctx))
             .or_else(|| too_new(ctx.cluster, &built, &releases(ctx)))
-            .or_else(|| Some(("InvalidSpec".to_owned(), ctx.cluster.exposure_fault()?)));
+            .or_else(|| Some(("InvalidSpec".to_owned(), ctx.cluster.exposure_problem()?)));
         Ok(Built {
             objects: built,
             complete: true,
@@ -93,29 +93,29 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         plan: &Plan,
         update: Option<&Update>,
-    ) -> Result<Waits, String> {
-        let whole = plan.step == Step::Rest && ctx.view.pods.iter().all(|pod| pod.ready);
-        let by_itself = update.filter(|update| !update.needs_consent);
+    ) -> Result<WaitsFor, String> {
+        let is_healthy = plan.step == Step::Rest && ctx.view.pods.iter().all(|pod| pod.ready);
+        let automatic = update.filter(|update| !update.needs_consent);
         let window = ctx.cluster.spec.update_window.as_ref();
-        let closed = match window.filter(|_| by_itself.is_some()) {
+        let closed = match window.filter(|_| automatic.is_some()) {
             Some(window) if !window::is_open(window, ctx.now)? => Some(window),
             _ => None,
         };
-        let progress = match by_itself {
-            Some(_) if closed.is_none() => Progress::Waits,
-            _ if ctx.view.pods.iter().any(|pod| pod.outdated) => Progress::Rolls,
-            _ if !whole => Progress::Recovers,
-            _ => Progress::Rests,
+        let progress = match automatic {
+            Some(_) if closed.is_none() => Progress::Pending,
+            _ if ctx.view.pods.iter().any(|pod| pod.outdated) => Progress::Rolling,
+            _ if !is_healthy => Progress::Recovering,
+            _ => Progress::Idle,
         };
-        let turn = self.turns.ask(ctx.cluster, progress);
-        Ok(match (by_itself, closed, turn) {
-            (None, ..) => Waits::Owner,
-            (_, Some(window), _) => Waits::Time(format!(
+        let lock = self.update_lock.try_acquire(ctx.cluster, progress);
+        Ok(match (automatic, closed, lock) {
+            (None, ..) => WaitsFor::Owner,
+            (_, Some(window), _) => WaitsFor::Time(format!(
                 "during the update window ({})",
                 window::describe(window)
             )),
-            (.., Err(other)) => Waits::Time(other),
-            (.., Ok(())) => Waits::Nothing,
+            (.., Err(other)) => WaitsFor::Time(other),
+            (.., Ok(())) => WaitsFor::Nothing,
         })
     }
 }
@@ -153,11 +153,11 @@ fn malformed_key_url(ctx: &ReconcileContext<'_>) -> Option<String> {
 
 /// The level of the cluster, also if no member answers at the moment.
 fn level(ctx: &ReconcileContext<'_>) -> Option<i32> {
-    let said = ctx.view.statuses().into_iter();
-    let said = said.filter_map(|node| Some(node.level.as_ref()?.current.into()));
+    let reported = ctx.view.statuses().into_iter();
+    let reported = reported.filter_map(|node| Some(node.level.as_ref()?.current.into()));
     let last = ctx.resource.status.as_ref();
-    let said = said.chain(last.and_then(|status| status.level)).max();
-    said.or_else(|| ctx.observed.recorded(ctx.cluster, LEVEL)?.parse().ok())
+    let reported = reported.chain(last.and_then(|status| status.level)).max();
+    reported.or_else(|| ctx.observed.recorded(ctx.cluster, LEVEL)?.parse().ok())
 }
 
 /// The StatefulSet of a cluster that has been started, or what the record knows of it if it was
@@ -282,7 +282,7 @@ fn build(
         let keeps_limit = inputs.memory == MemoryDefaults::V0_3;
         set.annotate(OPERATOR, &cluster.settings.operator);
         set.annotate(KEEPS_MEMORY_LIMIT, &keeps_limit.to_string());
-        if ctx.view.creation_trouble.is_some() {
+        if ctx.view.creation_diagnosis.is_some() {
             // Kubernetes tries again after ever longer pauses, up to a quarter of an hour, but at
             // once if the StatefulSet changes.
             set.annotate(RETRIED, &(ctx.now.as_second() / 60).to_string());

@@ -30,30 +30,32 @@ pub(super) fn conclude<'a>(
     let now = ctx.now;
     let cas = ctx.observed.cas(cluster);
     let mut backup_findings = backups::backup_findings(ctx, plan, &done.backups);
-    backup_findings.told.extend(erasure::condition(ctx, &done));
-    // `Ready` names the first fault, and limits that do not fit may be the cause of the others.
+    backup_findings
+        .conditions
+        .extend(erasure::condition(ctx, &done));
+    // `Ready` names the first problem, and limits that do not fit may be the cause of the others.
     let mut settings = done.settings.conditions;
     settings.sort_by_key(|it| it.kind != "LimitsReady");
-    backup_findings.told.extend(settings);
+    backup_findings.conditions.extend(settings);
     backup_findings
-        .told
+        .conditions
         .extend(store_condition(&cluster.names, &ctx.view));
-    backup_findings.told.extend(copies::conditions(ctx));
-    backup_findings.told.extend(done.proxy);
-    backup_findings.told.extend(done.integrations.route);
+    backup_findings.conditions.extend(copies::conditions(ctx));
+    backup_findings.conditions.extend(done.proxy);
+    backup_findings.conditions.extend(done.integrations.route);
     Findings {
         cluster,
         view: &ctx.view,
         plan,
         refused_object: done.refused.or(done.integrations.refused),
         conflicts: done.applied.conflicts,
-        certificate: keyring::certificate_fault(cluster, secrets, now)
-            .map(|fault| with_reason(fault, done.integrations.certificate.as_deref()))
-            .or_else(|| keyring::ca_fault(cluster, secrets, &cas))
-            .or_else(|| keyring::client_keys(cluster, secrets).fault),
+        certificate: keyring::certificate_problem(cluster, secrets, now)
+            .map(|problem| with_reason(problem, done.integrations.certificate.as_deref()))
+            .or_else(|| keyring::ca_problem(cluster, secrets, &cas))
+            .or_else(|| keyring::client_keys(cluster, secrets).problem),
         certificate_ends: keyring::certificate_ends(cluster, secrets, now)
             .or_else(|| member_certificate_ends(&ctx.view, now)),
-        bridge_faults: done.bridges.faults,
+        bridge_problems: done.bridges.problems,
         users: match cluster.spec.manages_users() && cluster.spec.paused {
             true => UsersState::Paused,
             false => done.settings.users,
@@ -62,8 +64,8 @@ pub(super) fn conclude<'a>(
         claims: done.bridges.claims,
         volumes: done
             .volumes
-            .or_else(|| volumes::fault(cluster, &ctx.observed, &ctx.view))
-            .or_else(|| volumes::backup_fault(ctx)),
+            .or_else(|| volumes::problem(cluster, &ctx.observed, &ctx.view))
+            .or_else(|| volumes::backup_problem(ctx)),
         dns,
         update: done.update,
         rotating: done.bridges.rotating,
@@ -75,10 +77,10 @@ pub(super) fn conclude<'a>(
 }
 
 /// Adds what cert-manager says about a certificate that it has not issued.
-fn with_reason(fault: (&'static str, String), said: Option<&str>) -> (&'static str, String) {
-    match (fault, said) {
-        ((NOT_ISSUED, message), Some(said)) => (NOT_ISSUED, format!("{message}: {said}")),
-        (fault, _) => fault,
+fn with_reason(problem: (&'static str, String), detail: Option<&str>) -> (&'static str, String) {
+    match (problem, detail) {
+        ((NOT_ISSUED, message), Some(detail)) => (NOT_ISSUED, format!("{message}: {detail}")),
+        (problem, _) => problem,
     }
 }
 

@@ -18,15 +18,15 @@ use crate::model::cluster::Cluster;
 use crate::model::names::{MANAGER, OPERATOR};
 
 /// Number of equal writes of an object after which its content counts as disputed.
-const MANY: u32 = 3;
+const DISPUTED_WRITES: u32 = 3;
 /// Longest pause between two equal writes.
-const LONGEST: Duration = Duration::from_secs(300);
+const MAX_PAUSE: Duration = Duration::from_secs(300);
 /// Time without a need to write after which a dispute is over. It is longer than the longest pause.
-const OVER: Duration = Duration::from_secs(600);
+const DISPUTE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Whether this operator leaves the cluster to another one that serves it too: to the one whose
 /// name comes first.
-pub(super) fn stands_back(cluster: &Cluster, conflicts: &[Conflict]) -> bool {
+pub(super) fn defers_to_other_operator(cluster: &Cluster, conflicts: &[Conflict]) -> bool {
     let mut others = conflicts.iter().filter_map(|one| one.operator.as_ref());
     others.any(|other| *other < cluster.settings.operator)
 }
@@ -59,7 +59,7 @@ impl Writes {
         let key = key(wanted);
         let hash = hash(&wanted.to_json());
         let before = self.0.remove(&key);
-        let before = before.filter(|write| write.hash == hash && now - write.at < OVER);
+        let before = before.filter(|write| write.hash == hash && now - write.at < DISPUTE_TIMEOUT);
         let (tries, at) = before
             .as_ref()
             .map_or((0, now), |write| (write.tries, write.at));
@@ -89,7 +89,7 @@ impl Writes {
         let disputed = self
             .0
             .values()
-            .filter(|write| write.tries >= MANY && now - write.at < OVER);
+            .filter(|write| write.tries >= DISPUTED_WRITES && now - write.at < DISPUTE_TIMEOUT);
         disputed
             .filter_map(|write| write.conflict.clone())
             .collect()
@@ -103,8 +103,8 @@ fn key(object: &Object) -> (String, String) {
 /// The pause after so many equal writes.
 fn pause(tries: u32) -> Duration {
     match tries {
-        0..MANY => Duration::ZERO,
-        _ => backoff::delay(Duration::from_secs(1), LONGEST, tries),
+        0..DISPUTED_WRITES => Duration::ZERO,
+        _ => backoff::delay(Duration::from_secs(1), MAX_PAUSE, tries),
     }
 }
 
@@ -171,7 +171,7 @@ mod tests {
         let told = writes.conflicts(now);
         assert_eq!(told.len(), 1);
         assert!(told[0].message.contains("spec.grace"), "{told:?}");
-        assert_eq!(writes.conflicts(now + OVER), []);
+        assert_eq!(writes.conflicts(now + DISPUTE_TIMEOUT), []);
         // What the owner wants now is written at once.
         assert!(writes.may_write(&set(31), Some(&found), now));
         assert_eq!(writes.conflicts(now), []);
@@ -186,7 +186,7 @@ mod tests {
         };
         let told = |me: &str, other: &str| {
             let mut writes = Writes::default();
-            for _ in 0..MANY {
+            for _ in 0..DISPUTED_WRITES {
                 writes.may_write(&by(me), Some(&by(other)), Instant::now());
             }
             writes.conflicts(Instant::now()).pop().expect("a conflict")
@@ -197,7 +197,7 @@ mod tests {
         for (me, conflict, expected) in [("a/x", &one, false), ("b/x", &two, true)] {
             cluster.settings.operator = me.to_owned();
             assert_eq!(
-                stands_back(&cluster, std::slice::from_ref(conflict)),
+                defers_to_other_operator(&cluster, std::slice::from_ref(conflict)),
                 expected
             );
         }

@@ -30,7 +30,7 @@ pub enum ReconcileError {
     Paused,
     /// The data of an earlier resource of the same name cannot be served by this one.
     #[error("{0}")]
-    Misfit(String),
+    DomainMismatch(String),
 }
 
 impl ReconcileError {
@@ -42,7 +42,7 @@ impl ReconcileError {
             Self::Key(_) => "KeysUnusable",
             Self::Member { .. } => "MemberRefused",
             Self::Paused => "Paused",
-            Self::Misfit(_) => "OtherDomain",
+            Self::DomainMismatch(_) => "OtherDomain",
         }
     }
 
@@ -72,7 +72,7 @@ impl ReconcileError {
                 )
             }
             Self::Member { .. } => true,
-            Self::Key(_) | Self::Paused | Self::Misfit(_) => false,
+            Self::Key(_) | Self::Paused | Self::DomainMismatch(_) => false,
         }
     }
 }

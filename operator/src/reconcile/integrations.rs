@@ -33,29 +33,29 @@ impl Reconciler {
         let trusted = keyring::trust(cluster, &ctx.observed.secrets).is_some();
         let mut result = IntegrationsResult::default();
         // Once the others are known to be gone, nobody has to ask for them again.
-        let looked = self.memory.of(cluster, |memory| {
+        let known_absent = self.memory.of(cluster, |memory| {
             std::mem::take(&mut memory.absent_integrations)
         });
-        let mut gone = looked.clone();
+        let mut absent = known_absent.clone();
         let mut found_ingress = None;
         let mut found_route = None;
         let mut found_policy = None;
         for one in integrations(cluster, trusted, &ctx.observed.outside(cluster)) {
             let Some(field) = one.field.filter(|_| !cluster.withholds(one.kind)) else {
-                if !looked.contains(one.kind) {
+                if !known_absent.contains(one.kind) {
                     self.remove(cluster, &one).await?;
                 }
-                gone.insert(one.kind);
+                absent.insert(one.kind);
                 continue;
             };
-            gone.remove(one.kind);
+            absent.remove(one.kind);
             // Volumes without a record may be a copy. Members need their certificate to tell.
             if ctx.view.record == Record::Lost && one.kind != "Certificate" {
                 continue;
             }
             match self.put(cluster, &one).await {
                 Ok(found) if one.kind == "Certificate" => {
-                    result.certificate = found.as_ref().and_then(said);
+                    result.certificate = found.as_ref().and_then(pending_reason);
                 }
                 Ok(found) if one.kind == "Ingress" => found_ingress = found,
                 Ok(found) if one.kind == "HTTPRoute" => found_route = found,
@@ -69,13 +69,13 @@ impl Reconciler {
             }
         }
         self.memory
-            .of(cluster, |memory| memory.absent_integrations = gone);
+            .of(cluster, |memory| memory.absent_integrations = absent);
         let asked = cluster
             .spec
             .web_socket()
             .and_then(|it| it.http_route.as_ref())
             .filter(|_| !cluster.withholds("HTTPRoute"));
-        result.route = asked.map(|_| route::told(found_route.as_ref(), found_policy.as_ref()));
+        result.route = asked.map(|_| route::condition(found_route.as_ref(), found_policy.as_ref()));
         if result.route.is_none() {
             result.route = self.judge_ingress(cluster, found_ingress.as_ref()).await?;
         }
@@ -173,7 +173,7 @@ fn refusal(one: &Integration, error: ApiError) -> Result<(String, String), ApiEr
 }
 
 /// What cert-manager says about a certificate that is not ready.
-fn said(certificate: &Object) -> Option<String> {
+fn pending_reason(certificate: &Object) -> Option<String> {
     let conditions = certificate.dynamic().data["status"]["conditions"].as_array()?;
     let mut waiting = conditions.iter().filter(|one| one["status"] != "True");
     let ready = waiting.find(|one| one["type"] == "Ready")?;

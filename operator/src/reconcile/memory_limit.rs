@@ -66,7 +66,7 @@ impl ReconcileContext<'_> {
     fn needs_memory_of_0_4(&self) -> bool {
         let spec = &self.cluster.spec;
         let wanted = limits::wanted(spec);
-        let fits = |it| limits::memory_fault(&spec.memory_limit(it), &wanted).is_none();
+        let fits = |it| limits::memory_problem(&spec.memory_limit(it), &wanted).is_none();
         !fits(MemoryDefaults::Current) && fits(MemoryDefaults::V0_4)
     }
 

@@ -47,8 +47,8 @@ impl Reconciler {
         &self,
         cluster: &Cluster,
     ) -> Result<Result<Option<Object>, (&'static str, String)>> {
-        let (objects, fault) = jitsi_proxy(cluster);
-        let mut refused = fault.map(|message| ("InvalidSpec", message));
+        let (objects, problem) = jitsi_proxy(cluster);
+        let mut refused = problem.map(|message| ("InvalidSpec", message));
         let mut set = None;
         for one in &objects {
             let Some(field) = one.field else {

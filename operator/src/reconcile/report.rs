@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::conflicts::stands_back;
+use super::conflicts::defers_to_other_operator;
 use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::crd::{XmppCluster, XmppClusterStatus};
@@ -41,7 +41,7 @@ impl Reconciler {
     ) -> Result<bool> {
         let resource = ctx.resource;
         let cluster = ctx.cluster;
-        if stands_back(cluster, &found.conflicts) {
+        if defers_to_other_operator(cluster, &found.conflicts) {
             return Ok(true);
         }
         let before = resource.status.as_ref();

@@ -32,7 +32,7 @@ pub(super) fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Re
         Step::Rest if found.waits_for_time() => Requeue::Slowly,
         Step::Rest if !found.rotating.is_empty() || !complete => Requeue::Later,
         Step::Rest if dns.is_some_and(|dns| dns.holds != Some(true)) => Requeue::Slowly,
-        Step::Rest if found.backup_findings.told.iter().any(is_unwatched) => Requeue::Slowly,
+        Step::Rest if found.backup_findings.conditions.iter().any(is_unwatched) => Requeue::Slowly,
         Step::Rest if found.claims.is_unfinished => Requeue::Slowly,
         Step::Rest => Requeue::Rest,
         Step::Wait(Waiting::Drain | Waiting::Controllers) => Requeue::Soon,

@@ -10,8 +10,8 @@ use crate::model::Verdict;
 pub(super) const KIND: &str = "RouteReady";
 
 /// The condition, from the objects as they were found.
-pub(super) fn told(route: Option<&Object>, policy: Option<&Object>) -> Verdict {
-    let tell = |holds, reason: &str, message: String| Verdict {
+pub(super) fn condition(route: Option<&Object>, policy: Option<&Object>) -> Verdict {
+    let verdict = |holds, reason: &str, message: String| Verdict {
         kind: KIND,
         holds,
         reason: reason.to_owned(),
@@ -20,10 +20,10 @@ pub(super) fn told(route: Option<&Object>, policy: Option<&Object>) -> Verdict {
     let of_route = route.and_then(|it| refusal(it, "parents", "parentRef"));
     let of_policy = || policy.and_then(|it| refusal(it, "ancestors", "ancestorRef"));
     if let Some((reason, message)) = of_route.or_else(of_policy) {
-        return tell(Some(false), reason, message);
+        return verdict(Some(false), reason, message);
     }
     let Some(route) = route else {
-        return tell(None, "Pending", "there is no HTTPRoute yet".to_owned());
+        return verdict(None, "Pending", "there is no HTTPRoute yet".to_owned());
     };
     let has_accepted = |gateway: &Value| {
         let answers = list(&route.dynamic().data["status"]["parents"]);
@@ -39,9 +39,9 @@ pub(super) fn told(route: Option<&Object>, policy: Option<&Object>) -> Verdict {
                 text(&silent["name"]),
                 route.name()
             );
-            tell(None, "Pending", message)
+            verdict(None, "Pending", message)
         }
-        None => tell(
+        None => verdict(
             Some(true),
             "Accepted",
             "every Gateway has accepted the route".to_owned(),
@@ -203,7 +203,7 @@ mod tests {
         ] {
             let (route, policy) = (route(of_route), policy(of_policy));
             let found = [&route, &policy].map(|it| Object::from_json(it.clone()));
-            let told = told(Some(&found[0]), Some(&found[1]));
+            let told = condition(Some(&found[0]), Some(&found[1]));
             assert_eq!(
                 (told.holds, &*told.reason),
                 (holds, reason),

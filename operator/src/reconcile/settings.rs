@@ -7,8 +7,9 @@
 //! 2. It skips a topic that was in line, until the spec, a Secret, the operator's record or the
 //!    cluster's configuration changes. So a new field of the spec needs no cache of its own.
 //! 3. It gives the topic a [`Run`] for requests, notes in the record, and events.
-//! 4. It publishes the events, also after a failure, and turns a refusal into a fault of the topic.
-//!    A topic that keeps failing therefore holds back neither other topics nor repairs of members.
+//! 4. It publishes the events, also after a failure, and turns a refusal into a problem of the
+//!    topic. A topic that keeps failing therefore holds back neither other topics nor repairs of
+//!    members.
 
 mod applications;
 mod chat;
@@ -38,7 +39,7 @@ use super::{Done, ReconcileContext, Reconciler, Result};
 use crate::api::{Object, to_json};
 use crate::model::Verdict;
 use crate::report::UsersState;
-use crate::settings::domains::Fault;
+use crate::settings::domains::Problem;
 use crate::settings::grants::Grants;
 
 /// One topic of the spec, for one reconciliation.
@@ -65,8 +66,8 @@ pub(super) enum State<'a> {
     NoLeader,
     /// The level of this leader's cluster is too low.
     TooEarly(&'a NodeStatus),
-    /// The first fault.
-    Failed(Fault),
+    /// The first problem.
+    Failed(Problem),
     Changed,
     Unchanged,
 }
@@ -211,15 +212,15 @@ impl<'a> Driver<'a> {
             Err(error) if error.is_refusal() => {
                 let refused = (error.reason().to_owned(), error.to_string());
                 self.done.refused.get_or_insert(refused);
-                run.faults.insert(0, (error.reason(), error.to_string()));
+                run.problems.insert(0, (error.reason(), error.to_string()));
             }
             // The leader may be gone, and then the plan is no longer safe.
             Err(error) => return Err(error),
         }
 
         self.done.settings.held_back.extend(run.held_back);
-        let state = match run.faults.into_iter().next() {
-            Some(fault) => State::Failed(fault),
+        let state = match run.problems.into_iter().next() {
+            Some(problem) => State::Failed(problem),
             None if run.changed => State::Changed,
             None => State::Unchanged,
         };
@@ -235,7 +236,7 @@ impl<'a> Driver<'a> {
 }
 
 impl Results {
-    fn set(&mut self, kind: &'static str, holds: Option<bool>, (reason, message): Fault) {
+    fn set(&mut self, kind: &'static str, holds: Option<bool>, (reason, message): Problem) {
         let reason = reason.to_owned();
         self.conditions.push(Verdict {
             kind,
@@ -273,12 +274,12 @@ pub(super) fn level(leader: &NodeStatus) -> u16 {
         .map_or(Level::OLDEST.0, |level| level.current)
 }
 
-fn no_leader() -> Fault {
+fn no_leader() -> Problem {
     ("NoQuorum", "the cluster has no leader".to_owned())
 }
 
-/// The fault of a field that needs level 5.
-fn needs_level(field: &str, leader: &NodeStatus) -> Fault {
+/// The problem of a field that needs level 5.
+fn needs_level(field: &str, leader: &NodeStatus) -> Problem {
     let blocked = leader.level.as_ref().map(|it| it.blocked_by.join("; "));
     let why = blocked.filter(|it| !it.is_empty());
     let message = format!(
@@ -289,8 +290,8 @@ fn needs_level(field: &str, leader: &NodeStatus) -> Fault {
     ("WaitsForLevel", message)
 }
 
-/// The fault of a field that needs level 6.
-fn needs_upgrade(field: &str) -> Fault {
+/// The problem of a field that needs level 6.
+fn needs_upgrade(field: &str) -> Problem {
     let fix = "upgrade all members to release 0.4.0 or later";
     (
         "WaitsForLevel",

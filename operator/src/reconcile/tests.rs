@@ -95,7 +95,7 @@ impl World {
         let access = Access::new(server.client(), "test".to_owned(), metrics.clone());
         Self {
             server,
-            reconciler: Reconciler::new(access, metrics, Dns::default(), Turns::default()),
+            reconciler: Reconciler::new(access, metrics, Dns::default(), UpdateLock::default()),
             resource,
             image: "xmpp-node:0.2.0",
         }

@@ -4,7 +4,7 @@
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{ApiError, Object, hash, quantity, to_json};
 use crate::build::ClaimTemplate;
-pub(super) use crate::build::volumes::VolumeFault;
+pub(super) use crate::build::volumes::VolumeProblem;
 use crate::build::volumes::{self, Wanted, capacity, class, is_blank, request};
 use crate::crd::TemplateMetadata;
 use crate::keyring;
@@ -26,12 +26,12 @@ impl Reconciler {
     pub(super) async fn grow_volumes(
         &self,
         ctx: &ReconcileContext<'_>,
-    ) -> Result<Option<VolumeFault>> {
+    ) -> Result<Option<VolumeProblem>> {
         let spec = &ctx.cluster.spec;
         let namespace = &ctx.cluster.names.namespace;
         let claims = ctx.observed.claims.iter();
         let claims = claims.map(|claim| (Wanted::of_members(spec), claim));
-        let mut fault = None;
+        let mut problem = None;
         for (wanted, claim) in claims.chain(backup_claim(ctx)) {
             if !wanted.resizes(claim) {
                 continue;
@@ -39,12 +39,12 @@ impl Reconciler {
             let name = claim.name();
             match self.access.grow_claim(namespace, name, wanted.size).await {
                 Err(ApiError::Kube { error, .. }) if refuses(&error) => {
-                    fault = fault.or_else(|| Some(refused(claim, &wanted, &error)));
+                    problem = problem.or_else(|| Some(refused(claim, &wanted, &error)));
                 }
                 other => other?,
             }
         }
-        Ok(fault)
+        Ok(problem)
     }
 
     /// *Writes.* Deletes what Kubernetes cannot change, so that it is created from the present
@@ -81,7 +81,7 @@ impl Reconciler {
             return Ok(may);
         }
         let mut changed = false;
-        for pod in view.pods.iter().filter(|pod| pod.trouble.is_some()) {
+        for pod in view.pods.iter().filter(|pod| pod.diagnosis.is_some()) {
             let name = cluster.names.claim(pod.ordinal);
             let mut claims = ctx.observed.claims.iter();
             let claim = claims.find(|it| it.name() == name && is_blank(it));
@@ -156,25 +156,34 @@ pub(super) fn note_claim_template(ctx: &ReconcileContext<'_>, objects: &mut [Obj
 
 /// *Pure.* Finds a claim of a member that was deleted or has no volume, or whose class or size
 /// differs from the spec.
-pub(super) fn fault(cluster: &Cluster, observed: &Observed, view: &View) -> Option<VolumeFault> {
+pub(super) fn problem(
+    cluster: &Cluster,
+    observed: &Observed,
+    view: &View,
+) -> Option<VolumeProblem> {
     let without = view.pods.iter().find_map(|pod| {
-        let trouble = pod.trouble.as_ref()?;
+        let diagnosis = pod.diagnosis.as_ref()?;
         let mut reasons = WITHOUT_VOLUME.into_iter();
-        let reason = reasons.find(|one| *one == trouble.reason)?;
-        Some((reason, trouble.message.clone()))
+        let reason = reasons.find(|one| *one == diagnosis.reason)?;
+        Some((reason, diagnosis.message.clone()))
     });
     let wanted = Wanted::of_members(&cluster.spec);
     without
         .or_else(|| deleted(cluster, view))
         .or_else(|| other_class(cluster, observed))
-        .or_else(|| observed.claims.iter().find_map(|it| wanted.size_fault(it)))
+        .or_else(|| {
+            observed
+                .claims
+                .iter()
+                .find_map(|it| wanted.size_problem(it))
+        })
 }
 
 /// *Pure.* The same for the claim for backups.
-pub(super) fn backup_fault(ctx: &ReconcileContext<'_>) -> Option<VolumeFault> {
+pub(super) fn backup_problem(ctx: &ReconcileContext<'_>) -> Option<VolumeProblem> {
     let (wanted, claim) = backup_claim(ctx)?;
     if !wanted.has_other_class(claim) {
-        return wanted.size_fault(claim);
+        return wanted.size_problem(claim);
     }
     let message = format!(
         "claim {} has storage class {}, but spec.backup.volume.storageClassName is {}: the class of a claim \
@@ -187,7 +196,7 @@ pub(super) fn backup_fault(ctx: &ReconcileContext<'_>) -> Option<VolumeFault> {
 }
 
 /// Volumes move to another class only on request: a mistyped class would cost the cluster a member.
-fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
+fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeProblem> {
     let names = &cluster.names;
     let wanted = Wanted::of_members(&cluster.spec);
     let claims = observed.claims.iter();
@@ -219,7 +228,7 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
 }
 
 /// Claims that Kubernetes keeps only until their pods end.
-fn deleted(cluster: &Cluster, view: &View) -> Option<VolumeFault> {
+fn deleted(cluster: &Cluster, view: &View) -> Option<VolumeProblem> {
     // The operator itself deletes the claim of a pod that it replaces.
     let mut pods = view.pods.iter().filter(|pod| !pod.terminating);
     let pod = pods.find(|pod| pod.claim_deleted)?;
@@ -243,8 +252,8 @@ fn refuses(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if matches!(status.code, 403 | 422))
 }
 
-fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeFault {
-    let said = match error {
+fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeProblem {
+    let detail = match error {
         kube::Error::Api(status) => status.message.clone(),
         other => other.to_string(),
     };
@@ -262,7 +271,7 @@ fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeFa
     };
     let name = claim.name();
     let message = format!(
-        "claim {name} still has a capacity of {has}, although {field}.size is {size}: {said}: {fix}"
+        "claim {name} still has a capacity of {has}, although {field}.size is {size}: {detail}: {fix}"
     );
     ("VolumeNotGrown", message)
 }
@@ -287,7 +296,7 @@ mod tests {
         let view =
             crate::members::view::judge(&cluster, &observed, &answers, jiff::Timestamp::now());
         assert!(view.pods[0].replace);
-        let (reason, message) = fault(&cluster, &observed, &view).expect("it is told of");
+        let (reason, message) = problem(&cluster, &observed, &view).expect("it is told of");
         assert_eq!(reason, "VolumeDeleted");
         assert!(message.contains("data-xmpp-0"), "{message}");
     }
@@ -313,7 +322,7 @@ mod tests {
                 .push(Object::of_kind("PersistentVolumeClaim", claim(existing)));
             let mut cluster = cluster("full");
             cluster.spec.volume_claim_template = None;
-            fault(&cluster, &observed, &View::default()).unwrap_or_default()
+            problem(&cluster, &observed, &View::default()).unwrap_or_default()
         };
         let (reason, message) = told("slow", "slow");
         assert!(reason == "StorageClassDiffers" && !message.contains("kubectl"));
@@ -340,7 +349,7 @@ mod tests {
                 claims: vec![claim],
                 ..Observed::default()
             };
-            fault(&cluster("full"), &observed, &View::default())
+            problem(&cluster("full"), &observed, &View::default())
         };
         let (reason, message) = told("1Gi").expect("it is smaller");
         assert_eq!(reason, "VolumeGrowing");

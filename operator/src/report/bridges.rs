@@ -14,7 +14,7 @@ pub(super) fn all(found: &Findings<'_>) -> Vec<BridgeStatus> {
         BridgeStatus {
             secret_name: keyring::secret_name(found.cluster, spec),
             rotating_since: found.rotating.get(&spec.name).map(ToString::to_string),
-            last_error: found.bridge_faults.get(&spec.name).or(refused).cloned(),
+            last_error: found.bridge_problems.get(&spec.name).or(refused).cloned(),
             ..bridge_status(&spec.name, found.view.leader())
         }
     };

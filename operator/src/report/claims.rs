@@ -75,7 +75,7 @@ pub fn without_bridge(claim: &XmppBridge, why: &Refusal, now: Timestamp) -> Xmpp
 pub fn with_bridge(
     claim: &XmppBridge,
     (bridge, domain): (&BridgeStatus, &str),
-    fault: Option<&Refusal>,
+    problem: Option<&Refusal>,
     refused: Option<&Refused>,
     now: Timestamp,
 ) -> XmppBridgeStatus {
@@ -84,7 +84,7 @@ pub fn with_bridge(
         bridge.secret_name
     );
     let accepted = ("Accepted", accepted);
-    let ready = fault.unwrap_or(&accepted);
+    let ready = problem.unwrap_or(&accepted);
     let connected = match (&bridge.registered_on, refused) {
         _ if ready.0 == CLUSTER_UNAVAILABLE => ready.clone(),
         (Some(member), None) => ("Registered", format!("connected to {member}")),

@@ -11,7 +11,7 @@ use crate::members::view::Group;
 use crate::model::{Step, Waiting, pod_message};
 use crate::plan::disruption::first_obstacle;
 use crate::plan::state_differs;
-use crate::settings::chat::store_trouble;
+use crate::settings::chat::lasting_store_problem;
 
 mod capacity;
 mod spread;
@@ -72,14 +72,19 @@ pub(super) fn all(
     if let Some(it) = &found.claims.verdict {
         conditions.set(it.kind, it.holds, &it.reason, &it.message);
     }
-    users::told(found, &mut conditions);
+    users::set_condition(found, &mut conditions);
     volumes(found, &mut conditions);
     dns(found, &mut conditions);
-    spread::told(found, &mut conditions);
-    capacity::told(found, &mut conditions);
-    updates::told(found, &mut conditions);
-    for told in &found.backup_findings.told {
-        conditions.set(told.kind, told.holds, &told.reason, &told.message);
+    spread::set_condition(found, &mut conditions);
+    capacity::set_condition(found, &mut conditions);
+    updates::set_condition(found, &mut conditions);
+    for verdict in &found.backup_findings.conditions {
+        conditions.set(
+            verdict.kind,
+            verdict.holds,
+            &verdict.reason,
+            &verdict.message,
+        );
     }
     let trouble = trouble(found);
     match &trouble {
@@ -178,8 +183,8 @@ fn certificates(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
 
 fn bridges(found: &Findings<'_>, group: Option<&Group>, conditions: &mut Conditions<'_>) {
     let refused = found.refused.iter().find(|(_, refused)| refused.keeps_out);
-    let (holds, reason, message) = match (found.bridge_faults.values().next(), refused) {
-        (Some(fault), _) => (Some(false), "BridgeFaulty", fault.clone()),
+    let (holds, reason, message) = match (found.bridge_problems.values().next(), refused) {
+        (Some(problem), _) => (Some(false), "BridgeFaulty", problem.clone()),
         _ if group.is_none() => {
             let (reason, message) = found.leaderless();
             (None, reason, message.to_owned())
@@ -241,7 +246,7 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
     }
     let pods = found.view.pods.iter();
     let of_pod = pods
-        .filter_map(|pod| Some((pod, pod.trouble.as_ref()?)))
+        .filter_map(|pod| Some((pod, pod.diagnosis.as_ref()?)))
         .next();
     if let Some((pod, trouble)) = of_pod {
         let message = pod_message(&pod.name, &trouble.message);
@@ -255,10 +260,10 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
         );
         return Some(("DiskHangs".to_owned(), message));
     }
-    if let Some((reason, message)) = store_trouble(&found.cluster.names, found.view) {
+    if let Some((reason, message)) = lasting_store_problem(&found.cluster.names, found.view) {
         return Some((reason.to_owned(), message));
     }
-    if let Some(trouble) = &found.view.creation_trouble {
+    if let Some(trouble) = &found.view.creation_diagnosis {
         let message = format!(
             "StatefulSet {}: {}",
             found.cluster.names.cluster(),
@@ -297,19 +302,19 @@ fn ready(
         .certificate
         .as_ref()
         .map(|(reason, message)| ((*reason).to_owned(), message.clone()));
-    let bridge = found.bridge_faults.values().next();
+    let bridge = found.bridge_problems.values().next();
     let users = match &found.users {
         UsersState::Faulty { reason, message } => Some(((*reason).to_owned(), message.clone())),
         _ => None,
     };
-    let fault = found
+    let problem = found
         .refused_object
         .clone()
         .or(certificate)
         .or_else(|| bridge.map(|message| ("BridgeFaulty".to_owned(), message.clone())))
         .or(users)
         .or(trouble);
-    let (holds, reason, message) = match (fault, &found.plan.step) {
+    let (holds, reason, message) = match (problem, &found.plan.step) {
         (Some((reason, message)), _) => (false, reason, message),
         (None, Step::Rest | Step::Wait(Waiting::Paused)) if all_good => {
             match (unready, first_obstacle(found.view), found.unserved()) {
@@ -318,7 +323,9 @@ fn ready(
                     (false, "PodsNotReady".to_owned(), message)
                 }
                 (None, Some((reason, message)), _) => (false, reason.to_owned(), message),
-                (None, None, Some(told)) => (false, told.reason.clone(), told.message.clone()),
+                (None, None, Some(verdict)) => {
+                    (false, verdict.reason.clone(), verdict.message.clone())
+                }
                 (None, None, None) => {
                     let message = format!("all {wanted} members are voters and accept stanzas");
                     (true, "AllMembersReady".to_owned(), message)

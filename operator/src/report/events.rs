@@ -23,8 +23,9 @@ pub fn events(
     for new in problems.cloned() {
         let kind = new.type_.as_str();
         let old = before.and_then(|it| it.conditions.iter().find(|old| old.type_ == kind).cloned());
-        // A new cluster has neither a majority nor SRV records nor a proxy yet, which is no fault.
-        let young = old.is_none()
+        // A new cluster has neither a majority nor SRV records nor a proxy yet, which is no
+        // problem.
+        let is_starting = old.is_none()
             && (kind == "Available" || kind == "DnsPublished" || new.reason == "NoProxy");
         let same = old.is_some_and(|old| {
             // The message of a lost majority lists the silent members, and changes with each of
@@ -33,7 +34,7 @@ pub fn events(
             loss || (old.status, old.reason, old.message)
                 == (new.status.clone(), new.reason.clone(), new.message.clone())
         });
-        if !same && !young {
+        if !same && !is_starting {
             let pod = pod_in_message(&new.message);
             let pod = found.view.named(pod).map(|pod| pod.name.clone());
             // Events with one subject are merged, and keep the first note. Each list of erasures
@@ -59,7 +60,7 @@ pub fn events(
         if old.is_some_and(|old| old.last_error.as_ref() == Some(error)) {
             continue;
         }
-        let (reason, note) = match found.bridge_faults.get(&bridge.name) {
+        let (reason, note) = match found.bridge_problems.get(&bridge.name) {
             // These messages name the bridge themselves.
             Some(_) => ("BridgeFaulty", error.clone()),
             None => {
@@ -86,8 +87,8 @@ fn update(before: Option<&XmppClusterStatus>, after: &XmppClusterStatus) -> Opti
         found.map(|found| found.message.clone())
     };
     let note = waiting(after)?;
-    let told = before.and_then(waiting).is_some_and(|old| old == note);
-    (!told).then(|| NewEvent {
+    let was_reported = before.and_then(waiting).is_some_and(|old| old == note);
+    (!was_reported).then(|| NewEvent {
         warning: false,
         reason: "UpdateAvailable".to_owned(),
         subject: String::new(),

@@ -41,13 +41,13 @@ pub fn of_bridge(
     now: Timestamp,
 ) -> Option<Refused> {
     let key = bridge.secret_ref.as_ref().and_then(|it| it.key.as_deref());
-    let place = format!(
+    let source = format!(
         "{}, key {}",
         secret_name(cluster, bridge),
         key.unwrap_or("secret")
     );
     let refusal = last_of(&bridge.name, nodes, now)?;
-    explain(&bridge.name, &refusal, &place, leader)
+    explain(&bridge.name, &refusal, &source, leader)
 }
 
 /// Like [`of_bridge`], for the bridge of an `XmppBridge`.
@@ -63,8 +63,8 @@ pub fn of_claim(
         secret_of: None,
         ..last_of(name, nodes, now)?
     };
-    let place = format!("{}, key secret", names::binding(name));
-    explain(name, &refusal, &place, leader)
+    let source = format!("{}, key secret", names::binding(name));
+    explain(name, &refusal, &source, leader)
 }
 
 fn last_of(name: &str, nodes: &[&NodeStatus], now: Timestamp) -> Option<RefusalStatus> {
@@ -73,11 +73,11 @@ fn last_of(name: &str, nodes: &[&NodeStatus], now: Timestamp) -> Option<RefusalS
     last(known.filter_map(|one| one.refusal.as_ref()), now)
 }
 
-/// `place` names the Secret and the key with the right secret.
+/// `source` names the Secret and the key with the right secret.
 fn explain(
     name: &str,
     refusal: &RefusalStatus,
-    place: &str,
+    source: &str,
     leader: Option<&NodeStatus>,
 ) -> Option<Refused> {
     let known = leader.and_then(|node| node.bridges.iter().find(|one| one.name == name));
@@ -88,7 +88,7 @@ fn explain(
             "BridgeWrongSecret",
             format!(
                 "rejected since {since}, from {from}: the bridge presents {}: configure the \
-                 bridge with the value in Secret {place}",
+                 bridge with the value in Secret {source}",
                 refusal.secret_of.as_ref().map_or_else(
                     || "a wrong secret".to_owned(),
                     |other| format!("the secret of bridge {other}"),

@@ -84,7 +84,7 @@ impl World {
             conflicts: self.conflicts.clone(),
             certificate: self.certificate.clone(),
             certificate_ends: self.ends.clone(),
-            bridge_faults: self.bridges.clone(),
+            bridge_problems: self.bridges.clone(),
             users: self.users.clone(),
             refused: self.refused.clone(),
             volumes: self.volumes.clone(),
@@ -179,7 +179,7 @@ fn each_fault_has_its_condition_and_one_event() {
     );
 
     let mut world = World::good();
-    world.view.pods[1].trouble = Some(Diagnosis {
+    world.view.pods[1].diagnosis = Some(Diagnosis {
         reason: "ImagePullBackOff".to_owned(),
         message: "image x cannot be pulled".to_owned(),
     });
@@ -311,7 +311,7 @@ fn dns_that_does_not_answer_takes_back_nothing_that_it_said() {
 fn pods_that_are_not_made_and_a_lost_majority_are_named() {
     let mut world = World::good();
     world.view.pods.clear();
-    world.view.creation_trouble = Some(Diagnosis {
+    world.view.creation_diagnosis = Some(Diagnosis {
         reason: "FailedCreate".to_owned(),
         message: "exceeded quota".to_owned(),
     });
@@ -424,17 +424,22 @@ fn an_update_says_what_it_waits_for() {
         id: "12345678".to_owned(),
         change: "another image".to_owned(),
         needs_consent: false,
-        waits: Waits::Owner,
+        waits: WaitsFor::Owner,
     };
     for (waits, status, reason, word) in [
-        (Waits::Owner, "True", "WaitsForOwner", "dev/update=12345678"),
         (
-            Waits::Time("once a/b is updated".to_owned()),
+            WaitsFor::Owner,
+            "True",
+            "WaitsForOwner",
+            "dev/update=12345678",
+        ),
+        (
+            WaitsFor::Time("once a/b is updated".to_owned()),
             "True",
             "WaitsForTurn",
             "once a/b is updated",
         ),
-        (Waits::Release, "False", "ReleaseTooOld", "another image"),
+        (WaitsFor::Release, "False", "ReleaseTooOld", "another image"),
     ] {
         update.waits = waits;
         world.update = Some(Some(update.clone()));

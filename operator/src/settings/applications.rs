@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{Application, Request, Secret, Webhook};
 
 use super::bridges::OVERLAP;
-use super::domains::Fault;
+use super::domains::Problem;
 use crate::crd::{ApplicationSpec, WebhookSpec};
 use crate::keyring::applications::Credentials;
 use crate::keyring::{self, Secrets};
@@ -55,7 +55,7 @@ pub(crate) fn field(name: &str) -> String {
 
 /// The settings of an application. None is left to keep its value, so that deleting a field resets
 /// it.
-pub(crate) fn settings(asked: &ApplicationSpec, secrets: &Secrets) -> Result<Application, Fault> {
+pub(crate) fn settings(asked: &ApplicationSpec, secrets: &Secrets) -> Result<Application, Problem> {
     let at = format!("{}.webhook", field(&asked.name));
     let receiver = asked.webhook.as_ref().map(|it| webhook(&at, it, secrets));
 
@@ -71,9 +71,9 @@ pub(crate) fn settings(asked: &ApplicationSpec, secrets: &Secrets) -> Result<App
     })
 }
 
-fn webhook(at: &str, asked: &WebhookSpec, secrets: &Secrets) -> Result<Webhook, Fault> {
+fn webhook(at: &str, asked: &WebhookSpec, secrets: &Secrets) -> Result<Webhook, Problem> {
     let ca = asked.ca.as_ref().map(|given| {
-        let (kind, name, _) = given.place();
+        let (kind, name, _) = given.source();
         keyring::read_ca(given, secrets)
             .map_err(|(reason, what)| (reason, format!("{at}.ca: {kind} {name}: {what}")))
     });

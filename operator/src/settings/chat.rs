@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{Chat, Request, Upload, UploadBucket};
 use xmpp_node_api::status::StoreBackend;
 
-pub use self::store::{store_condition, store_trouble};
+pub use self::store::{lasting_store_problem, store_condition};
 use crate::api::quantity;
 use crate::crd::{ChatSpec, PostgresqlSpec, S3Spec, UploadSpec, XmppClusterSpec};
 use crate::keyring::{self, Secrets};
-use crate::settings::domains::{Fault, value};
+use crate::settings::domains::{Problem, value};
 
 /// The smallest volume that has space for a store, in bytes.
 const LEAST_VOLUME: u64 = 512 << 20;
@@ -67,7 +67,7 @@ impl Record {
 ///
 /// # Errors
 /// A Secret or a setting cannot be used.
-pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted>, Fault> {
+pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted>, Problem> {
     let Some(asked) = &spec.chat else {
         return Ok(None);
     };
@@ -87,10 +87,10 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
         return Err(("VolumeTooSmall", message.to_owned()));
     }
     let chat = services(spec, asked, secrets)?;
-    if let Some(fault) = Request::SetChat(Box::new(chat.clone())).fault() {
+    if let Some(problem) = Request::SetChat(Box::new(chat.clone())).fault() {
         return Err((
             "InvalidSpec",
-            format!("spec.chat.{}: {}", field_of(&fault.key), fault.reason),
+            format!("spec.chat.{}: {}", field_of(&problem.key), problem.reason),
         ));
     }
     let bucket = chat.upload.as_ref().and_then(|it| it.bucket.as_ref());
@@ -130,7 +130,7 @@ fn bytes(size: &str) -> u64 {
     })
 }
 
-fn services(spec: &XmppClusterSpec, asked: &ChatSpec, secrets: &Secrets) -> Result<Chat, Fault> {
+fn services(spec: &XmppClusterSpec, asked: &ChatSpec, secrets: &Secrets) -> Result<Chat, Problem> {
     let files = spec.upload().zip(spec.upload_url());
     Ok(Chat {
         archive: asked.archive.unwrap_or(true),
@@ -150,7 +150,7 @@ fn upload(
     asked: &UploadSpec,
     url: String,
     secrets: &Secrets,
-) -> Result<Upload, Fault> {
+) -> Result<Upload, Problem> {
     let volume = (asked.s3.is_none() && spec.postgresql().is_none()).then(|| volume_bytes(spec));
     let total = asked.total_size.as_deref().map(bytes);
     if total
@@ -181,7 +181,7 @@ fn upload(
     })
 }
 
-fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault> {
+fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Problem> {
     let [id, key] = S3Spec::CREDENTIALS.map(|key| {
         value(
             "spec.chat.upload.s3.credentialsRef",
@@ -191,7 +191,7 @@ fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault> {
         )
     });
     let ca = asked.ca.as_ref().map(|ca| {
-        let (kind, name, _) = ca.place();
+        let (kind, name, _) = ca.source();
         keyring::read_ca(ca, secrets).map_err(|(reason, what)| {
             (
                 reason,
@@ -217,13 +217,13 @@ fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault> {
 fn postgresql(
     asked: &PostgresqlSpec,
     secrets: &Secrets,
-) -> Result<(Request, StoreBackend, BTreeSet<u16>), Fault> {
+) -> Result<(Request, StoreBackend, BTreeSet<u16>), Problem> {
     let at = "spec.chat.postgresql";
     let name = &asked.secret_name;
     let key = asked.key.as_deref().unwrap_or("uri");
     let url = value(&format!("{at}.secretName"), secrets, name, key)?;
     let ca = asked.ca.as_ref().map(|ca| {
-        let (kind, name, _) = ca.place();
+        let (kind, name, _) = ca.source();
         keyring::read_ca(ca, secrets)
             .map_err(|(reason, what)| (reason, format!("{at}.ca: {kind} {name}: {what}")))
     });
@@ -233,12 +233,12 @@ fn postgresql(
         ca: ca.transpose()?,
     };
     match request.fault() {
-        Some(fault) if fault.key == "ca" => {
-            Err(("CaUnreadable", format!("{at}.ca: {}", fault.reason)))
+        Some(problem) if problem.key == "ca" => {
+            Err(("CaUnreadable", format!("{at}.ca: {}", problem.reason)))
         }
-        Some(fault) => Err((
+        Some(problem) => Err((
             "SecretIncomplete",
-            format!("{at}.secretName: Secret {name}: {key} {}", fault.reason),
+            format!("{at}.secretName: Secret {name}: {key} {}", problem.reason),
         )),
         None => Ok((request, StoreBackend::Postgresql, ports)),
     }
@@ -248,8 +248,8 @@ fn postgresql(
 fn database_ports(url: &str) -> BTreeSet<u16> {
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
     let rest = rest.split_once('@').map_or(rest, |(_, rest)| rest);
-    let (place, parameters) = rest.split_once('?').unwrap_or((rest, ""));
-    let hosts = place.split('/').next().unwrap_or_default().split(',');
+    let (location, parameters) = rest.split_once('?').unwrap_or((rest, ""));
+    let hosts = location.split('/').next().unwrap_or_default().split(',');
     let of_hosts = hosts.map(|host| {
         host.rsplit_once(':')
             .and_then(|(_, port)| port.parse().ok())

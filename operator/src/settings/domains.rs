@@ -1,7 +1,7 @@
 //! Turns `spec.domains`, `spec.roomServices` and `spec.jitsi`, with the Secrets that they name,
 //! into requests to the leader. Pure.
 //!
-//! Each entry stands alone: one with a fault is left as it is, and holds back no other. Messages
+//! Each entry stands alone: one with a problem is left as it is, and holds back no other. Messages
 //! name field, Secret and key, and never the content of a Secret. The [`Record`] tells what the
 //! operator has made, and so may remove.
 
@@ -24,39 +24,39 @@ use xmpp_node_api::admin::{
 use self::directory::directory;
 pub(crate) use self::jitsi::request as jitsi_request;
 pub use self::jitsi::{adopted_variables, presence};
-pub use self::record::{Kind, Origin, Record, Thing};
+pub use self::record::{Item, Kind, Origin, Record};
 pub use self::rooms::endangered;
 use crate::crd::{DomainSpec, RoomServiceSpec, TokensSpec, XmppClusterSpec};
 use crate::keyring::{self, Data, Secrets};
 
 /// A reason in one word, and a message with field and remedy.
-pub type Fault = (&'static str, String);
+pub type Problem = (&'static str, String);
 
 /// One entry of the spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wanted {
     /// What it asks for.
-    pub thing: Thing,
+    pub item: Item,
     /// The domain that comes with it, and that its removal may leave behind.
-    pub with: Option<Thing>,
-    /// The request that makes it, and that may be repeated. A fault may leave none.
+    pub with: Option<Item>,
+    /// The request that makes it, and that may be repeated. A problem may leave none.
     pub request: Option<Request>,
     /// What is wrong with it.
-    pub fault: Option<Fault>,
+    pub problem: Option<Problem>,
 }
 
 impl Wanted {
     /// Everything that its request makes and the record notes.
-    pub fn things(&self) -> impl Iterator<Item = &Thing> {
-        std::iter::once(&self.thing).chain(&self.with)
+    pub fn items(&self) -> impl Iterator<Item = &Item> {
+        std::iter::once(&self.item).chain(&self.with)
     }
 
-    /// Drops its request because of a fault.
-    pub fn hold_back(&mut self, fault: Fault) {
+    /// Drops its request because of a problem.
+    pub fn hold_back(&mut self, problem: Problem) {
         let with = self.with.take();
         *self = Self {
             with,
-            ..Self::new(self.thing.clone(), Err(fault))
+            ..Self::new(self.item.clone(), Err(problem))
         };
     }
 
@@ -75,33 +75,33 @@ impl Wanted {
             let message = format!(
                 "{}.defaults.archived: requires cluster level {needed} (release 0.5.0), but the \
                  cluster is at level {level}: see `xmpp cluster level`",
-                self.thing.field()
+                self.item.field()
             );
             self.hold_back(("WaitsForLevel", message));
         }
     }
 
-    fn new(thing: Thing, request: Result<Request, Fault>) -> Self {
+    fn new(item: Item, request: Result<Request, Problem>) -> Self {
         let checked = request.and_then(|request| match request.fault() {
-            Some(fault) => {
-                let at = thing.field();
-                let field = field_of(&fault.key);
-                Err(("InvalidSpec", format!("{at}.{field}: {}", fault.reason)))
+            Some(problem) => {
+                let at = item.field();
+                let field = field_of(&problem.key);
+                Err(("InvalidSpec", format!("{at}.{field}: {}", problem.reason)))
             }
             None => Ok(request),
         });
-        let (request, fault) = match checked {
+        let (request, problem) = match checked {
             Ok(request) => (Some(request), None),
             Err((reason, what)) => {
-                let message = format!("{what}; until this is fixed, {thing} is not updated");
+                let message = format!("{what}; until this is fixed, {item} is not updated");
                 (None, Some((reason, message)))
             }
         };
         Self {
-            thing,
+            item,
             with: None,
             request,
-            fault,
+            problem,
         }
     }
 }
@@ -110,44 +110,44 @@ impl Wanted {
 #[must_use]
 pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<Wanted> {
     let taken = taken(spec);
-    let free = |thing: &Thing| {
-        if !taken.contains(&thing.name) {
+    let free = |item: &Item| {
+        if !taken.contains(&item.name) {
             return Ok(());
         }
         let what =
             "this domain is also used by spec.jitsi or spec.rooms: remove one of the entries";
-        Err(("DomainTaken", format!("{}: {what}", thing.field())))
+        Err(("DomainTaken", format!("{}: {what}", item.field())))
     };
     let jitsi = spec.jitsi.iter().map(|asked| {
         let found = jitsi::request(asked, secrets);
         let contradiction = found.as_ref().ok().and_then(|(_, it)| it.clone());
-        let mut wanted = Wanted::new(Thing::new(Kind::Jitsi, ""), found.map(|(it, _)| it));
-        wanted.with = Some(Thing::new(Kind::Domain, asked.domain()));
-        wanted.fault = wanted.fault.or(contradiction);
+        let mut wanted = Wanted::new(Item::new(Kind::Jitsi, ""), found.map(|(it, _)| it));
+        wanted.with = Some(Item::new(Kind::Domain, asked.domain()));
+        wanted.problem = wanted.problem.or(contradiction);
         wanted
     });
     let domains = spec.domains.iter().map(|asked| {
-        let thing = Thing::new(Kind::Domain, &asked.name);
+        let item = Item::new(Kind::Domain, &asked.name);
         let mut certificate = None;
-        let request = free(&thing).and_then(|()| {
+        let request = free(&item).and_then(|()| {
             let of_clients = asked.name == spec.domain
                 && spec
                     .clients
                     .as_ref()
                     .is_some_and(|it| it.users_from.is_some());
             let has_users = of_clients || asked.users_from.is_some();
-            let (request, fault) = domain(&thing.field(), asked, has_users, secrets, now)?;
-            certificate = fault;
+            let (request, problem) = domain(&item.field(), asked, has_users, secrets, now)?;
+            certificate = problem;
             Ok(request)
         });
-        let mut wanted = Wanted::new(thing, request);
-        wanted.fault = wanted.fault.or(certificate);
+        let mut wanted = Wanted::new(item, request);
+        wanted.problem = wanted.problem.or(certificate);
         wanted
     });
     let services = spec.room_services.iter().map(|asked| {
-        let thing = Thing::new(Kind::RoomService, &asked.domain);
-        let request = free(&thing).map(|()| room_service(asked));
-        Wanted::new(thing, request)
+        let item = Item::new(Kind::RoomService, &asked.domain);
+        let request = free(&item).map(|()| room_service(asked));
+        Wanted::new(item, request)
     });
     jitsi.chain(domains).chain(services).collect()
 }
@@ -163,7 +163,7 @@ pub fn taken(spec: &XmppClusterSpec) -> BTreeSet<String> {
         .collect()
 }
 
-/// The request for a domain, and the fault of its certificate. That fault holds back no other
+/// The request for a domain, and the problem of its certificate. That problem holds back no other
 /// setting: who may log in matters more.
 fn domain(
     at: &str,
@@ -171,7 +171,7 @@ fn domain(
     has_users: bool,
     secrets: &Secrets,
     now: Timestamp,
-) -> Result<(Request, Option<Fault>), Fault> {
+) -> Result<(Request, Option<Problem>), Problem> {
     let certificate = asked.tls.as_ref().map(|tls| {
         let name = &tls.secret_ref.name;
         keyring::domain_certificate(given(secrets, name), &asked.name, now).map_err(
@@ -184,9 +184,9 @@ fn domain(
             },
         )
     });
-    let (certificate, keep, fault) = match certificate.transpose() {
+    let (certificate, keep, problem) = match certificate.transpose() {
         Ok(certificate) => (certificate, Vec::new(), None),
-        Err(fault) => (None, vec![DomainPart::Certificate], Some(fault)),
+        Err(problem) => (None, vec![DomainPart::Certificate], Some(problem)),
     };
     let accepted = asked.tokens.as_ref().map(|it| tokens(at, it, secrets));
     let domain = Box::new(Domain {
@@ -205,7 +205,7 @@ fn domain(
         relays: Vec::new(),
         resources: asked.resources.map(i32::unsigned_abs),
     });
-    Ok((Request::PutDomain { domain, keep }, fault))
+    Ok((Request::PutDomain { domain, keep }, problem))
 }
 
 fn room_service(asked: &RoomServiceSpec) -> Request {
@@ -235,12 +235,12 @@ fn room_service(asked: &RoomServiceSpec) -> Request {
     }))
 }
 
-fn tokens(at: &str, asked: &TokensSpec, secrets: &Secrets) -> Result<Tokens, Fault> {
-    let keys = match (asked.key_place(), &asked.jwks_url) {
-        (Some(place), _) => {
-            let at = format!("{at}.tokens.{}", place.field);
-            let text = value(&at, secrets, place.secret, place.key)?;
-            match place.is_set {
+fn tokens(at: &str, asked: &TokensSpec, secrets: &Secrets) -> Result<Tokens, Problem> {
+    let keys = match (asked.key_source(), &asked.jwks_url) {
+        (Some(source), _) => {
+            let at = format!("{at}.tokens.{}", source.field);
+            let text = value(&at, secrets, source.secret, source.key)?;
+            match source.is_set {
                 true => TokenKeys::Jwks(text),
                 false => TokenKeys::Key(text),
             }
@@ -268,12 +268,12 @@ fn given<'a>(secrets: &'a Secrets, name: &str) -> Option<&'a Data> {
 }
 
 /// The text in a key of a Secret, without line ends at its end.
-pub(crate) fn value(at: &str, secrets: &Secrets, name: &str, key: &str) -> Result<Secret, Fault> {
+pub(crate) fn value(at: &str, secrets: &Secrets, name: &str, key: &str) -> Result<Secret, Problem> {
     let at = format!("{at}: Secret {name}");
     let content = keyring::content(given(secrets, name), key);
     let content = content.map_err(|(reason, what)| (reason, format!("{at} {what}")))?;
     let incomplete = |what: String| ("SecretIncomplete", format!("{at}: {key} {what}"));
-    let text = text::decode(content).map_err(|fault| incomplete(fault.to_string()))?;
+    let text = text::decode(content).map_err(|problem| incomplete(problem.to_string()))?;
     match text.trim_end_matches(['\r', '\n']) {
         "" => Err(incomplete("is empty".to_owned())),
         text => Ok(Secret::new(text.to_owned())),

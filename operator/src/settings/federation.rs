@@ -13,20 +13,20 @@ use crate::crd::{Expose, FederatedDomain, FederationModeKind};
 use crate::keyring::{Secrets, read_ca};
 use crate::model::cluster::Cluster;
 use crate::model::network;
-use crate::settings::domains::Fault;
+use crate::settings::domains::Problem;
 
-/// The settings that the spec asks for. An entry with a fault is left out, and a faulty CA leaves
+/// The settings that the spec asks for. An entry with a problem is left out, and a faulty CA leaves
 /// the one in `held`.
 pub(crate) fn wanted(
     cluster: &Cluster,
     secrets: &Secrets,
     held: &Federation,
     level: Level,
-) -> (Federation, Vec<Fault>) {
+) -> (Federation, Vec<Problem>) {
     let spec = &cluster.spec;
-    let mut faults = Vec::new();
+    let mut problems = Vec::new();
     let Some(asked) = &spec.federation else {
-        return (Federation::default(), faults);
+        return (Federation::default(), problems);
     };
     let domains = spec.federated_domains().into_iter();
     let mut wanted = Federation {
@@ -41,8 +41,8 @@ pub(crate) fn wanted(
     };
     if let Some(ca) = &asked.ca {
         wanted.ca = read_ca(ca, secrets).unwrap_or_else(|(reason, what)| {
-            let (kind, name, _) = ca.place();
-            faults.push((reason, format!("spec.federation.ca: {kind} {name}: {what}")));
+            let (kind, name, _) = ca.source();
+            problems.push((reason, format!("spec.federation.ca: {kind} {name}: {what}")));
             held.ca.clone()
         });
     }
@@ -54,14 +54,14 @@ pub(crate) fn wanted(
                 "spec.federation.trusted: requires cluster level {needed} (release 0.5.0), but the \
                  cluster is at level {level}: see `xmpp cluster level`"
             );
-            faults.push(("WaitsForLevel", message));
+            problems.push(("WaitsForLevel", message));
             break;
         }
 
         let pem = read_ca(&entry.ca, secrets).map_err(|(reason, what)| {
-            let (kind, name, _) = entry.ca.place();
+            let (kind, name, _) = entry.ca.source();
             let message = format!("spec.federation.trusted: {domain}: {kind} {name}: {what}");
-            faults.push((reason, message));
+            problems.push((reason, message));
         });
         let pem = pem.ok().or_else(|| held.trusted.get(&domain).cloned());
         wanted.trusted.extend(pem.map(|it| (domain, it)));
@@ -69,7 +69,7 @@ pub(crate) fn wanted(
     for text in &asked.allowed_networks {
         match network(text) {
             Some(network) => drop(wanted.allowed_networks.insert(network)),
-            None => faults.push((
+            None => problems.push((
                 "InvalidSpec",
                 format!(
                     "spec.federation.allowedNetworks: {text} is not a network such as 10.0.0.0/8"
@@ -88,13 +88,13 @@ pub(crate) fn wanted(
                     direct_tls,
                 },
             )),
-            Err(error) => faults.push((
+            Err(error) => problems.push((
                 "InvalidSpec",
                 format!("spec.federation.addresses: the host of {domain}: {error}"),
             )),
         }
     }
-    (wanted, faults)
+    (wanted, problems)
 }
 
 fn policy(domain: FederatedDomain) -> FederationPolicy {
@@ -156,7 +156,7 @@ pub(crate) fn parts(change: FederationChange) -> Vec<FederationChange> {
 }
 
 /// What keeps other servers from connecting to a member.
-pub(crate) fn member_fault(cluster: &Cluster, members: &[&NodeStatus]) -> Option<Fault> {
+pub(crate) fn member_problem(cluster: &Cluster, members: &[&NodeStatus]) -> Option<Problem> {
     members.iter().find_map(|node| {
         let member = &node.name;
         let status = node.federation.as_ref()?;
@@ -267,7 +267,7 @@ mod tests {
     #[test]
     fn a_missing_name_or_a_closed_port_names_its_member() {
         let (cluster, mut member) = (cluster("federation"), node("xmpp-0", 1, true, true, &[]));
-        assert_eq!(member_fault(&cluster, &[&member]), None);
+        assert_eq!(member_problem(&cluster, &[&member]), None);
         let mut status = FederationStatus::default();
         status.names.push(FederatedName {
             name: "conference.example.test".to_owned(),
@@ -277,7 +277,7 @@ mod tests {
         member.federation = Some(Box::new(status.clone()));
         let message = "xmpp-0 has no certificate for conference.example.test: wait for cert-manager, or check the Certificate xmpp";
         assert_eq!(
-            member_fault(&cluster, &[&member]),
+            member_problem(&cluster, &[&member]),
             Some(("CertificateWrongName", message.to_owned()))
         );
         status.ports.push(FederationPort {
@@ -287,7 +287,7 @@ mod tests {
         });
         member.federation = Some(Box::new(status));
         assert_eq!(
-            member_fault(&cluster, &[&member]).map(|it| it.0),
+            member_problem(&cluster, &[&member]).map(|it| it.0),
             Some("PortClosed")
         );
     }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::Request;
 
-use super::domains::{Fault, jitsi_request};
+use super::domains::{Problem, jitsi_request};
 use super::erasure::some_of;
 use crate::crd::XmppClusterSpec;
 use crate::keyring::Secrets;
@@ -94,7 +94,7 @@ impl Grants {
     }
 
     /// Takes the withdrawn users out of the request for `field`, and names them.
-    pub fn withhold_from(&self, field: &str, request: &mut Request) -> Option<Fault> {
+    pub fn withhold_from(&self, field: &str, request: &mut Request) -> Option<Problem> {
         match request {
             Request::PutRoomService(it) => self.withhold(
                 field,
@@ -114,7 +114,7 @@ impl Grants {
         service: &str,
         owners: &mut Vec<String>,
         restrictions: [&mut Vec<String>; N],
-    ) -> Option<Fault> {
+    ) -> Option<Problem> {
         let is_withdrawn =
             |it: &mut String| self.get(service, &normal(it)) == Some(Grant::Withdrawn);
         let mut users: BTreeSet<String> = owners.extract_if(.., is_withdrawn).collect();

@@ -101,7 +101,7 @@ pub fn takes_more_memory(wanted: &Values, held: &ClusterLimits) -> bool {
 /// *Pure.* Why the values do not fit into the memory `limit` of a member, if they do not. A
 /// snapshot needs as much again as the state.
 #[must_use]
-pub fn memory_fault(limit: &str, wanted: &Values) -> Option<String> {
+pub fn memory_problem(limit: &str, wanted: &Values) -> Option<String> {
     let sum = in_memory(wanted).fold(0, |sum: u64, (_, value)| sum.saturating_add(value));
     let needed = sum.saturating_mul(2);
     (needed > bytes(limit)).then(|| {
@@ -117,7 +117,7 @@ pub fn memory_fault(limit: &str, wanted: &Values) -> Option<String> {
 /// *Pure.* Why `spec.expectedUsers` cannot take effect in a cluster whose size is `held`: the
 /// memory limit or the value is too low. `was_named` tells whether the spec has set that size.
 #[must_use]
-pub fn size_fault(
+pub fn size_problem(
     spec: &XmppClusterSpec,
     held: Option<SizeStatus>,
     was_named: bool,

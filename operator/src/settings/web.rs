@@ -18,7 +18,7 @@ use xmpp_web::passwords::{check_name, check_password};
 
 use crate::keyring::Secrets;
 use crate::model::cluster::Cluster;
-use crate::settings::domains::Fault;
+use crate::settings::domains::Problem;
 
 /// The maximum number of accounts in a cluster.
 const MAX_ACCOUNTS: usize = 100;
@@ -45,7 +45,7 @@ pub(crate) struct Wanted {
     /// Accounts that stay unchanged if they have this role. Without a name, the whole Secret is
     /// unusable.
     kept: Vec<(WebRole, Option<String>)>,
-    pub(crate) faults: Vec<Fault>,
+    pub(crate) problems: Vec<Problem>,
 }
 
 /// A request, and the entry of its account afterwards.
@@ -73,7 +73,7 @@ impl Wanted {
                             "does not exist: create it with one key for each account".to_owned(),
                         ),
                     };
-                    wanted.faults.push((
+                    wanted.problems.push((
                         reason,
                         format!("{at} {fix}; existing accounts are unchanged"),
                     ));
@@ -82,7 +82,7 @@ impl Wanted {
                 }
             };
             for (name, value) in data {
-                let fault = match password(name, value) {
+                let problem = match password(name, value) {
                     Ok(password) => {
                         let hash =
                             hmac::sign(key, format!("web:{name}:{}", password.expose()).as_bytes());
@@ -92,19 +92,19 @@ impl Wanted {
                             .insert(name.clone(), (role, password, STANDARD.encode(hash)));
                         other.map(|_| "the account is also in spec.web.adminsFrom, and is read-only until you remove one of the two keys".to_owned())
                     }
-                    Err(fault) => {
+                    Err(problem) => {
                         wanted.kept.push((role, Some(name.clone())));
-                        Some(fault)
+                        Some(problem)
                     }
                 };
-                wanted
-                    .faults
-                    .extend(fault.map(|it| ("InvalidAccount", format!("{at}: key {name}: {it}"))));
+                wanted.problems.extend(
+                    problem.map(|it| ("InvalidAccount", format!("{at}: key {name}: {it}"))),
+                );
             }
         }
-        if wanted.accounts.is_empty() && wanted.faults.is_empty() {
+        if wanted.accounts.is_empty() && wanted.problems.is_empty() {
             let message = "spec.web: the Secrets are empty: add one key for each account, with the password as its value";
-            wanted.faults.push(("NoAccounts", message.to_owned()));
+            wanted.problems.push(("NoAccounts", message.to_owned()));
         }
         wanted
     }
@@ -161,7 +161,7 @@ pub(crate) fn trim(record: &mut Record) {
 
 fn password(name: &str, value: &[u8]) -> Result<Secret, String> {
     let password =
-        xmpp_files::text::value(value).map_err(|fault| format!("the password {fault}"))?;
+        xmpp_files::text::value(value).map_err(|problem| format!("the password {problem}"))?;
     check_name(name)
         .and_then(|()| check_password(&password))
         .map_err(|it| it.to_string())?;

@@ -184,7 +184,7 @@ fn a_job_runs_without_a_deadline_and_fails_if_its_pod_cannot_start() {
     job.edit(|it| it["spec"] = patch["spec"].clone());
     assert_eq!(unstarted(&job, &[], now()), None);
     assert_eq!(
-        history::words(&job, &[], now()),
+        history::failure_message(&job, &[], now()),
         "its pod did not start within an hour: Unschedulable: no volume"
     );
 }

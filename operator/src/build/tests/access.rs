@@ -99,8 +99,11 @@ fn the_records_of_a_single_service_are_published_and_checked() {
 
     cluster.spec.clients = None;
     assert!(as_json(&external::services(&cluster, 3)).is_empty());
-    let fault = cluster.exposure_fault().expect("no port is left");
-    assert!(fault.starts_with("spec.expose.clientService: "), "{fault}");
+    let problem = cluster.exposure_problem().expect("no port is left");
+    assert!(
+        problem.starts_with("spec.expose.clientService: "),
+        "{problem}"
+    );
 }
 
 #[test]

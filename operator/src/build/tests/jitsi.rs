@@ -117,11 +117,11 @@ fn members_of_an_older_release_get_nothing_for_jitsi() {
 #[test]
 fn a_faulty_addition_leaves_the_proxy_as_it_is_and_a_sleeping_cluster_has_none() {
     let proxy = json!({ "podTemplate": { "spec": { "nodeSelektor": {} } } });
-    let (built, fault) = jitsi_proxy(&with(
+    let (built, problem) = jitsi_proxy(&with(
         &json!({ "jitsi": { "release": "a", "proxy": proxy } }),
     ));
     assert!(
-        fault
+        problem
             .expect("a typo")
             .starts_with("spec.jitsi.proxy.podTemplate.spec.nodeSelektor: ")
     );

@@ -45,7 +45,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
         noted_id: cluster.annotations.get(CLUSTER_ID).cloned(),
         pods,
         volumes: volumes(cluster, observed),
-        creation_trouble: pod_diagnosis::of_creation(
+        creation_diagnosis: pod_diagnosis::of_creation(
             observed.events_of("StatefulSet", cluster.names.cluster()),
         ),
         ..View::default()
@@ -109,7 +109,7 @@ fn pod(
             || rescued
             || annotation(REPLACE).is_some_and(|value| value == "volume"),
         claim_deleted,
-        trouble: pod_diagnosis::of_pod(found, claim, events, answered, now),
+        diagnosis: pod_diagnosis::of_pod(found, claim, events, answered, now),
         node: answer.and_then(|answer| answer.as_ref().ok().cloned()),
         silence: answer.and_then(|answer| answer.as_ref().err().cloned()),
         name,

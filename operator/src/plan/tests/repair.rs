@@ -113,7 +113,7 @@ fn what_does_not_run_anyway_is_mended_first_whatever_the_quorum() {
         view.pods[at].outdated = true;
         view.pods[at].running = false;
         view.pods[at].node = None;
-        view.pods[at].trouble = Some(Diagnosis {
+        view.pods[at].diagnosis = Some(Diagnosis {
             reason: "ImagePullBackOff".to_owned(),
             message: String::new(),
         });

@@ -112,7 +112,7 @@ fn a_route_that_the_owner_adds_takes_effect_at_once_and_one_that_was_there_resta
     let mut world = World::started(&cluster("browsers"));
     world
         .set
-        .edit(|it| it["metadata"]["annotations"][ASKED] = hash(&concerns_pods(&bare.spec)).into());
+        .edit(|it| it["metadata"]["annotations"][ASKED] = hash(&pod_fields(&bare.spec)).into());
     let (update, replaced) = world.reconcile(&routed, true, otherwise);
     assert!(update.is_some() && !replaced);
 }
@@ -194,7 +194,7 @@ fn fields_that_do_not_count_change_no_pod() {
     after.spec.service_template = None;
     after.spec.update_policy = Some(UpdatePolicy::Automatic);
     after.spec.paused = !after.spec.paused;
-    assert_eq!(concerns_pods(&before.spec), concerns_pods(&after.spec));
+    assert_eq!(pod_fields(&before.spec), pod_fields(&after.spec));
     let template = |cluster: &Cluster| {
         let mut objects = objects(cluster).expect("built");
         stateful_set(&mut objects)
@@ -222,7 +222,7 @@ fn the_hash_of_a_spec_lasts() {
         if let Some(clients) = &mut spec.clients {
             clients.web_socket = None;
         }
-        hash(&concerns_pods(&spec))
+        hash(&pod_fields(&spec))
     };
     assert_eq!(hash_of("small"), "4a82012c76eab2807bb2ed4adeca699d");
     assert_eq!(hash_of("full"), "d9f4bb78e906c9333b3cad706abaa88e");
@@ -240,7 +240,7 @@ fn an_update_that_nobody_can_mean_needs_consent_whatever_the_policy_says() {
         let (update, replaced) = world.reconcile(&new, true, objects);
         let update = update.expect("it waits");
         assert!(!replaced && update.needs_consent && update.change.contains(word));
-        assert_eq!(update.waits, Waits::Owner);
+        assert_eq!(update.waits, WaitsFor::Owner);
         new.annotations.insert(UPDATE.to_owned(), update.id);
         assert_eq!(world.reconcile(&new, true, objects), (None, true));
     }
@@ -262,7 +262,7 @@ fn there_is_no_way_back_to_a_release_that_lacks_the_level() {
     new.settings.image = "xmpp-node:0.1.0".to_owned();
     let (update, _) = world.reconcile(&new, true, objects);
     let update = update.expect("it waits");
-    assert_eq!(update.waits, Waits::Release);
+    assert_eq!(update.waits, WaitsFor::Release);
     new.annotations.insert(UPDATE.to_owned(), update.id);
     assert!(
         !world.reconcile(&new, true, objects).1,

@@ -83,7 +83,7 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
             "bridge {name}: spec.bridges[].gateway requires cluster level {needed} (release \
              0.5.0), but the cluster is at level {present}: see `xmpp cluster level`"
         );
-        pass.fault(&name, ("WaitsForLevel", message));
+        pass.problem(&name, ("WaitsForLevel", message));
         return Ok(());
     }
 
@@ -110,7 +110,7 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
             error: ClientError::Refused(error),
             ..
         } if is_of_bridge(error) || (is_asked && !failure.is_race()) => {
-            pass.fault(&name, ("ClusterRefused", error.to_string()));
+            pass.problem(&name, ("ClusterRefused", error.to_string()));
             Ok(())
         }
         _ => Err(failure),

@@ -71,8 +71,8 @@ fn findings<'a>(
             holder.generation.is_some() && newest >= holder.generation
         });
         let refused = leader.and_then(|_| refusals::of_claim(name, &nodes, leader, ctx.now));
-        let fault = pass.faults.get(name);
-        let error = fault
+        let problem = pass.problems.get(name);
+        let error = problem
             .map(|it| &it.1)
             .or_else(|| Some(&refused.as_ref()?.message));
         let bridge = BridgeStatus {
@@ -85,11 +85,11 @@ fn findings<'a>(
 
         if let Some(claim) = decision.granted.iter().find(|it| it.key().1 == name) {
             let about = (&bridge, spec.domain.as_str());
-            let fault = fault.or(unavailable.as_ref());
-            let status = claims::with_bridge(claim, about, fault, refused.as_ref(), ctx.now);
+            let problem = problem.or(unavailable.as_ref());
+            let status = claims::with_bridge(claim, about, problem, refused.as_ref(), ctx.now);
             statuses.push((*claim, status));
         }
-        found.is_unfinished |= fault.is_some_and(|it| it.0 == NOT_WRITTEN);
+        found.is_unfinished |= problem.is_some_and(|it| it.0 == NOT_WRITTEN);
         found.bridges.push(bridge);
     }
 

@@ -1,6 +1,6 @@
 //! `spec.applications`: sends the requests of [`crate::settings::applications`].
 //!
-//! The spec owns all applications, so the operator removes any other. An entry with a fault keeps
+//! The spec owns all applications, so the operator removes any other. An entry with a problem keeps
 //! its previous settings, and affects only [`CONDITION`].
 
 use xmpp_core::router::Level;
@@ -101,7 +101,7 @@ impl Setting for Applications {
                     ("NoPort", format!("{} {what}", field(&asked.name))),
                 )
             }
-            (State::Failed(fault), _) => (Some(false), fault),
+            (State::Failed(problem), _) => (Some(false), problem),
             (State::NoLeader, _) => (None, no_leader()),
             (State::TooEarly(_), _) => {
                 let message = "spec.applications requires cluster level 7: upgrade all members to \
@@ -138,7 +138,7 @@ impl Applications {
             .collect()
     }
 
-    /// A request of its own, so that a fault in the spec does not prolong an old token.
+    /// A request of its own, so that a problem in the spec does not prolong an old token.
     async fn end_overlap(&mut self, run: &mut Run<'_>, name: &str) -> Result<()> {
         let entry = self.record.get_mut(name);
         if let Some(entry) = entry.filter(|it| it.overlap_has_ended(run.ctx.now)) {
@@ -172,7 +172,7 @@ impl Applications {
         let entry = Entry::after(self.record.get(name), &credentials, run.ctx.now);
 
         let wanted = settings(asked, &run.ctx.observed.secrets);
-        let wanted = wanted.map_err(|fault| run.faults.push(fault)).ok();
+        let wanted = wanted.map_err(|problem| run.problems.push(problem)).ok();
         // The back end already reads new credentials, so they must work despite a faulty entry.
         let fallback = held.filter(|_| self.record.get(name) != Some(&entry));
         let fallback = fallback.map(|it| it.application.clone());
@@ -208,7 +208,7 @@ impl Applications {
     }
 }
 
-/// Events without texts are no fault, since a back end may need only their addresses.
+/// Events without texts are no problem, since a back end may need only their addresses.
 fn applied(spec: &XmppClusterSpec) -> String {
     let mut events = spec.applications.iter().flat_map(|it| &it.events);
     let has_messages = events.any(|it| it == "*" || it.starts_with("message."));

@@ -1,7 +1,7 @@
 //! `spec.chat`: sends the requests of [`crate::settings::chat`].
 //!
-//! Even a request without an answer is only a fault of this topic: a database that is away must not
-//! keep members from being repaired.
+//! Even a request without an answer is only a problem of this topic: a database that is away must
+//! not keep members from being repaired.
 
 mod retention;
 mod web_client;
@@ -19,7 +19,7 @@ use crate::api::to_json;
 use crate::crd::{RoomsSpec, XmppClusterSpec};
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::chat::{self, Record, Wanted};
-use crate::settings::domains::{self, Fault};
+use crate::settings::domains::{self, Problem};
 
 /// Key of the cluster's record: the [`Record`] of chat.
 const RECORD: &str = "chat";
@@ -27,7 +27,7 @@ const RECORD: &str = "chat";
 const PUSH_TIMEOUT_LEVEL: u16 = Level::SLEEP.0;
 
 /// What the spec asks for; `None` if the field was removed.
-pub(super) struct ChatServices(Result<Option<Wanted>, Fault>);
+pub(super) struct ChatServices(Result<Option<Wanted>, Problem>);
 
 impl ChatServices {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
@@ -77,7 +77,7 @@ impl Setting for ChatServices {
                 web_client::field(&run.ctx.cluster.spec).is_some() || outcome.is_err();
         }
 
-        run.faults.extend(outcome.err());
+        run.problems.extend(outcome.err());
         run.note(RECORD, (record != Record::default()).then_some(&record))
             .await
     }
@@ -90,7 +90,7 @@ impl Setting for ChatServices {
             }
             (_, State::NoLeader) => (None, no_leader()),
             (_, State::TooEarly(leader)) => (Some(false), needs_level("spec.chat", leader)),
-            (_, State::Failed(fault)) => ((fault.0 != "NoQuorum").then_some(false), fault),
+            (_, State::Failed(problem)) => ((problem.0 != "NoQuorum").then_some(false), problem),
             (Ok(Some(wanted)), _) => (Some(true), served(ctx, &wanted)),
             (Ok(None), _) => return,
         };
@@ -99,7 +99,7 @@ impl Setting for ChatServices {
 }
 
 impl Run<'_> {
-    async fn serve(&mut self, wanted: &Wanted) -> Result<(), Fault> {
+    async fn serve(&mut self, wanted: &Wanted) -> Result<(), Problem> {
         let moved = self.move_store(wanted).await;
         // The services would begin a store in SQLite.
         if moved.is_err() && self.leader.store.is_none() {
@@ -127,7 +127,7 @@ impl Run<'_> {
         moved
     }
 
-    async fn set_push_timeout(&mut self, seconds: Option<u32>) -> Result<(), Fault> {
+    async fn set_push_timeout(&mut self, seconds: Option<u32>) -> Result<(), Problem> {
         let field = "spec.chat.pushTimeoutSeconds";
         if level(self.leader) < PUSH_TIMEOUT_LEVEL {
             let message = format!(
@@ -144,7 +144,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn move_store(&mut self, wanted: &Wanted) -> Result<(), Fault> {
+    async fn move_store(&mut self, wanted: &Wanted) -> Result<(), Problem> {
         let store = self.leader.store.as_ref();
         let heads_there =
             store.is_none_or(|it| it.moving.map_or(it.backend, |(to, _)| to) == wanted.backend);
@@ -181,7 +181,7 @@ impl Run<'_> {
 
     /// Offers rooms if the spec says nothing about them. Rooms that the cluster has stay as they
     /// are.
-    async fn offer_rooms(&mut self) -> Result<(), Fault> {
+    async fn offer_rooms(&mut self) -> Result<(), Problem> {
         let spec = &self.ctx.cluster.spec;
         let domain = RoomsSpec::default().domain_in(spec);
         let is_named = spec.room_services.iter().any(|it| it.domain == domain)
@@ -203,7 +203,7 @@ impl Run<'_> {
     }
 
     /// Switches the services off. Rooms and what is stored stay.
-    async fn end(&mut self) -> Result<(), Fault> {
+    async fn end(&mut self) -> Result<(), Problem> {
         self.keep(|it| {
             matches!(
                 it,
@@ -221,17 +221,17 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn held(&self) -> Result<Chat, Fault> {
+    async fn held(&self) -> Result<Chat, Problem> {
         Ok(*self.query(call::ShowChat {}).await?)
     }
 
-    async fn change(&mut self, field: &str, request: &Request) -> Result<(), Fault> {
+    async fn change(&mut self, field: &str, request: &Request) -> Result<(), Problem> {
         self.ask(field, request).await?;
         self.changed = true;
         Ok(())
     }
 
-    async fn ask(&self, field: &str, request: &Request) -> Result<Response, Fault> {
+    async fn ask(&self, field: &str, request: &Request) -> Result<Response, Problem> {
         let answer = self.ctx.members.call(&self.leader.name, request).await;
         answer.map_err(|error| match error {
             ClientError::Refused(refused) if refused.code == ErrorCode::NotLeader => {
@@ -248,7 +248,7 @@ impl Run<'_> {
         })
     }
 
-    async fn query<C: Call>(&self, call: C) -> Result<C::Response, Fault> {
+    async fn query<C: Call>(&self, call: C) -> Result<C::Response, Problem> {
         let field = "spec.chat";
         let response = self.ask(field, &call.into()).await?;
         xmpp_node_client::admin::unpack(field, response).map_err(|it| ("NoAnswer", it.to_string()))
@@ -273,7 +273,7 @@ fn record(ctx: &ReconcileContext<'_>) -> Record {
 }
 
 /// The reason and the message of a cluster that has what it can have of `spec.chat`.
-fn served(ctx: &ReconcileContext<'_>, wanted: &Wanted) -> Fault {
+fn served(ctx: &ReconcileContext<'_>, wanted: &Wanted) -> Problem {
     let text = "the services in spec.chat are configured";
     match &wanted.chat.upload {
         Some(upload) => (

@@ -20,7 +20,7 @@ use crate::model::Verdict;
 use crate::model::grace::Grace;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
 use crate::report::is_tolerated;
-use crate::settings::domains::{self, Fault, Kind, Origin, Record, Thing, Wanted};
+use crate::settings::domains::{self, Item, Kind, Origin, Problem, Record, Wanted};
 use crate::settings::grants::Grants;
 
 /// Key of the cluster's record: the [`Record`] of domains.
@@ -30,8 +30,8 @@ const CEDED: &str = "cededDomains";
 
 pub(super) struct Domains {
     wanted: Vec<Wanted>,
-    /// The faults of the entries that list removed users.
-    withheld: Vec<(Kind, Fault)>,
+    /// The problems of the entries that list removed users.
+    withheld: Vec<(Kind, Problem)>,
     jitsi_predates_chart: bool,
     progress: Progress,
 }
@@ -42,7 +42,7 @@ struct Progress {
     /// The entries that the operator has made, and whose domain `spec.rooms` or `spec.jitsi` has
     /// taken over within the grace period, each with that time.
     ceded: BTreeMap<String, String>,
-    faults: Vec<(Kind, Fault)>,
+    problems: Vec<(Kind, Problem)>,
     /// The rooms of the cluster, once they were needed.
     rooms: Option<Rooms>,
 }
@@ -56,10 +56,10 @@ impl Domains {
     ) -> Result<Self> {
         let spec = &ctx.cluster.spec;
         let mut wanted = domains::wanted(spec, &ctx.observed.secrets, ctx.now);
-        let jitsi_predates_chart = reconciler.vet_jitsi(ctx, &mut wanted).await?;
+        let jitsi_predates_chart = reconciler.check_jitsi_change(ctx, &mut wanted).await?;
         let withheld = wanted.iter_mut().filter_map(|it| {
-            let fault = grants.withhold_from(&it.thing.field(), it.request.as_mut()?)?;
-            Some((it.thing.kind, fault))
+            let problem = grants.withhold_from(&it.item.field(), it.request.as_mut()?)?;
+            Some((it.item.kind, problem))
         });
         let withheld = withheld.collect();
 
@@ -69,7 +69,7 @@ impl Domains {
         let progress = Progress {
             record: record(ctx),
             ceded,
-            faults: Vec::new(),
+            problems: Vec::new(),
             rooms: None,
         };
         Ok(Self {
@@ -119,7 +119,7 @@ impl Setting for Domains {
         result?;
 
         run.remember("configuration", &leader.configuration_digest);
-        if progress.faults.is_empty() && wanted.iter().all(|it| it.fault.is_none()) {
+        if progress.problems.is_empty() && wanted.iter().all(|it| it.problem.is_none()) {
             run.reconciler.note_directory_ports(ctx).await?;
         }
         Ok(())
@@ -130,29 +130,29 @@ impl Setting for Domains {
         let members = ctx.view.statuses();
         let own = wanted
             .iter()
-            .filter_map(|it| Some((it.thing.kind, it.fault.clone()?)));
-        let mut faults: Vec<_> = own.chain(self.progress.faults).collect();
-        for Wanted { thing, .. } in wanted {
+            .filter_map(|it| Some((it.item.kind, it.problem.clone()?)));
+        let mut problems: Vec<_> = own.chain(self.progress.problems).collect();
+        for Wanted { item, .. } in wanted {
             match &state {
                 State::TooEarly(leader) => {
-                    faults.push((thing.kind, needs_level(&thing.field(), leader)))
+                    problems.push((item.kind, needs_level(&item.field(), leader)))
                 }
-                State::Failed(fault) => faults.push((thing.kind, fault.clone())),
+                State::Failed(problem) => problems.push((item.kind, problem.clone())),
                 State::NoLeader | State::Changed | State::Unchanged => {}
             }
         }
         for one in wanted {
-            faults.extend(lacks_keys(one, &members));
-            faults.extend(directories::failing(one, &members));
+            problems.extend(lacks_keys(one, &members));
+            problems.extend(directories::failing(one, &members));
         }
-        faults.extend(self.withheld);
+        problems.extend(self.withheld);
 
-        // `Ready` goes by the first fault.
-        faults.sort_by_key(|(_, (reason, _))| is_tolerated(reason, self.jitsi_predates_chart));
+        // `Ready` goes by the first problem.
+        problems.sort_by_key(|(_, (reason, _))| is_tolerated(reason, self.jitsi_predates_chart));
         let has_leader = !matches!(state, State::NoLeader);
         results
             .conditions
-            .extend(conditions(wanted, &faults, has_leader));
+            .extend(conditions(wanted, &problems, has_leader));
         results.jitsi_predates_chart = self.jitsi_predates_chart;
 
         if ctx.cluster.spec.jitsi.is_some() {
@@ -175,24 +175,24 @@ impl Progress {
             let Some(request) = &one.request else {
                 continue;
             };
-            let field = one.thing.field();
+            let field = one.item.field();
             let sent = (request, run.leader.jitsi.is_some());
             if !run.remembers(&field, &sent) {
-                let mut fault = self.spare_rooms(run, &one.thing, request).await?;
-                if fault.is_none() {
-                    fault = run.refusal(request).await?.map(|it| refused(&field, &it));
+                let mut problem = self.spare_rooms(run, &one.item, request).await?;
+                if problem.is_none() {
+                    problem = run.refusal(request).await?.map(|it| refused(&field, &it));
                 }
-                if let Some(fault) = fault {
-                    self.faults.push((one.thing.kind, fault));
+                if let Some(problem) = problem {
+                    self.problems.push((one.item.kind, problem));
                     continue;
                 }
                 run.remember(&field, &sent);
             }
 
-            for thing in one.things() {
-                if let Some(Origin::Making | Origin::Restored) = self.record.0.get(thing) {
-                    self.record.0.insert(thing.clone(), Origin::Made);
-                    announce(run, thing, true);
+            for item in one.items() {
+                if let Some(Origin::Making | Origin::Restored) = self.record.0.get(item) {
+                    self.record.0.insert(item.clone(), Origin::Made);
+                    announce(run, item, true);
                 }
             }
         }
@@ -228,27 +228,27 @@ fn record(ctx: &ReconcileContext<'_>) -> Record {
     ctx.noted(RECORD).unwrap_or_default()
 }
 
-/// The fault of a member that cannot get the keys of tokens from their URL.
-fn lacks_keys(wanted: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Fault)> {
-    let domain = wanted.things().find(|it| it.kind == Kind::Domain)?;
+/// The problem of a member that cannot get the keys of tokens from their URL.
+fn lacks_keys(wanted: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
+    let domain = wanted.items().find(|it| it.kind == Kind::Domain)?;
     members.iter().find_map(|node| {
         let status = node.domains.iter().find(|it| it.name == domain.name)?;
-        let at = wanted.thing.field();
-        let fault = status.keys_fault.as_ref()?;
+        let at = wanted.item.field();
+        let problem = status.keys_fault.as_ref()?;
         let message = format!(
-            "{at}.tokens: {} cannot fetch the token verification keys: {fault}",
+            "{at}.tokens: {} cannot fetch the token verification keys: {problem}",
             node.name
         );
-        Some((wanted.thing.kind, ("KeysUnavailable", message)))
+        Some((wanted.item.kind, ("KeysUnavailable", message)))
     })
 }
 
-/// *Pure.* One condition for each kind that the spec names or that has a fault.
-fn conditions(wanted: &[Wanted], faults: &[(Kind, Fault)], has_leader: bool) -> Vec<Verdict> {
-    let told = |kind: Kind| {
-        let asked = wanted.iter().filter(|it| it.thing.kind == kind).count();
-        let mut faults = faults.iter().filter(|(of, _)| *of == kind);
-        let (holds, reason, message) = match (faults.next(), faults.count()) {
+/// *Pure.* One condition for each kind that the spec names or that has a problem.
+fn conditions(wanted: &[Wanted], problems: &[(Kind, Problem)], has_leader: bool) -> Vec<Verdict> {
+    let verdict = |kind: Kind| {
+        let asked = wanted.iter().filter(|it| it.item.kind == kind).count();
+        let mut problems = problems.iter().filter(|(of, _)| *of == kind);
+        let (holds, reason, message) = match (problems.next(), problems.count()) {
             (Some((_, (reason, message))), 0) => (Some(false), *reason, message.clone()),
             (Some((_, (reason, message))), more) => {
                 (Some(false), *reason, format!("{message} (and {more} more)"))
@@ -275,11 +275,11 @@ fn conditions(wanted: &[Wanted], faults: &[(Kind, Fault)], has_leader: bool) -> 
     };
     [Kind::Jitsi, Kind::RoomService, Kind::Domain]
         .into_iter()
-        .filter_map(told)
+        .filter_map(verdict)
         .collect()
 }
 
-fn announce(run: &mut Run<'_>, thing: &Thing, is_added: bool) {
+fn announce(run: &mut Run<'_>, item: &Item, is_added: bool) {
     let (change, what) = if is_added {
         ("Added", "now")
     } else {
@@ -288,8 +288,8 @@ fn announce(run: &mut Run<'_>, thing: &Thing, is_added: bool) {
     run.changed = true;
     run.events.push(NewEvent {
         warning: false,
-        reason: format!("{:?}{change}", thing.kind),
-        subject: thing.name.clone(),
-        note: format!("the cluster {what} serves {thing}"),
+        reason: format!("{:?}{change}", item.kind),
+        subject: item.name.clone(),
+        note: format!("the cluster {what} serves {item}"),
     });
 }

@@ -12,7 +12,7 @@ use xmpp_node_api::status::NodeStatus;
 use super::{Results, Run, Setting, State, hash, level, needs_upgrade, no_leader};
 use crate::crd::XmppClusterSpec;
 use crate::reconcile::{ReconcileContext, Result};
-use crate::settings::federation::{member_fault, parts, remote, summary, wanted};
+use crate::settings::federation::{member_problem, parts, remote, summary, wanted};
 
 /// Key of the cluster's record: the [`Record`].
 const NOTE: &str = "federation";
@@ -80,7 +80,7 @@ impl Setting for Federating {
         }
 
         // Without the field, no condition shows a refusal, and the record causes another attempt.
-        if is_unblocked && (asked.is_some() || run.faults.is_empty()) {
+        if is_unblocked && (asked.is_some() || run.problems.is_empty()) {
             let left = asked.map(|_| Record {
                 blocked: &record.blocked & &blocked,
                 abuse_address: abuse_address.is_some(),
@@ -95,10 +95,10 @@ impl Setting for Federating {
             return;
         }
 
-        let (holds, text) = match (state, member_fault(ctx.cluster, &ctx.view.statuses())) {
+        let (holds, text) = match (state, member_problem(ctx.cluster, &ctx.view.statuses())) {
             (State::NoLeader, _) => (None, no_leader()),
             (State::TooEarly(_), _) => (Some(false), needs_upgrade("spec.federation")),
-            (State::Failed(fault), _) | (_, Some(fault)) => (Some(false), fault),
+            (State::Failed(problem), _) | (_, Some(problem)) => (Some(false), problem),
             (State::Changed, None) => {
                 let message = "the operator is updating the federation settings".to_owned();
                 (None, ("Changing", message))
@@ -128,8 +128,8 @@ async fn send_domains(
 async fn send_settings(run: &mut Run<'_>) -> Result<()> {
     let held = run.request(call::ShowFederation {}).await?.settings;
     let level = Level(level(run.leader));
-    let (wanted, faults) = wanted(run.ctx.cluster, &run.ctx.observed.secrets, &held, level);
-    run.faults.extend(faults);
+    let (wanted, problems) = wanted(run.ctx.cluster, &run.ctx.observed.secrets, &held, level);
+    run.problems.extend(problems);
     let change = held.change_to(&wanted);
     if change == FederationChange::default() {
         return Ok(());
@@ -152,7 +152,7 @@ async fn send_settings(run: &mut Run<'_>) -> Result<()> {
 }
 
 /// Whether a change lets a bridge federate that only an XmppBridge provides. The application's team
-/// can delete that at any time, so its absence is no fault of the cluster.
+/// can delete that at any time, so its absence is no problem of the cluster.
 fn enables_assigned_bridge(spec: &XmppClusterSpec, change: &FederationChange) -> bool {
     let assigned = spec.bridge_resources.iter().flat_map(|it| &it.assignments);
     assigned

@@ -1,5 +1,5 @@
-//! `spec.groups`: adds and removes the entries of [`crate::settings::groups`]. A fault affects only
-//! `GroupsReady`.
+//! `spec.groups`: adds and removes the entries of [`crate::settings::groups`]. A problem affects
+//! only `GroupsReady`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -77,7 +77,7 @@ impl Groups {
             if !self.held.has(entry) {
                 let was_listed = self.record.listed.contains(entry);
                 let is_ready = match &entry.1 {
-                    Part::Member(user) => is_meant(run, entry, user, was_listed).await?,
+                    Part::Member(user) => is_intended_member(run, entry, user, was_listed).await?,
                     Part::Room(name) => create_room(run, entry, name, title.clone()).await?,
                     Part::Everyone | Part::Itself => true,
                 };
@@ -147,7 +147,7 @@ impl Setting for Groups {
         }
         self.set_titles(run).await?;
 
-        run.faults
+        run.problems
             .extend(self.held.shortage().map(|it| ("GroupFull", it)));
         run.note(NOTE, Some(&self.record)).await
     }
@@ -155,7 +155,7 @@ impl Setting for Groups {
     fn report(self, _: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
         let says = |holds, reason, message: &str| (holds, (reason, message.to_owned()));
         let (holds, text) = match state {
-            State::Failed(fault) => (Some(false), fault),
+            State::Failed(problem) => (Some(false), problem),
             _ if self.wanted.is_empty() => return,
             State::NoLeader => (None, no_leader()),
             State::TooEarly(_) => says(
@@ -186,12 +186,17 @@ impl Reconciler {
 
 /// Whether a member exists, and is not the successor of a removed user whom the spec `was_listed`
 /// for.
-async fn is_meant(run: &mut Run<'_>, entry: &Entry, user: &str, was_listed: bool) -> Result<bool> {
+async fn is_intended_member(
+    run: &mut Run<'_>,
+    entry: &Entry,
+    user: &str,
+    was_listed: bool,
+) -> Result<bool> {
     let show = call::ShowUser {
         name: user.to_owned(),
     };
     if let Some(error) = run.refusal(&show.clone().into()).await? {
-        run.faults.push(refused(&entry.field(), &error));
+        run.problems.push(refused(&entry.field(), &error));
         return Ok(false);
     }
 
@@ -202,7 +207,7 @@ async fn is_meant(run: &mut Run<'_>, entry: &Entry, user: &str, was_listed: bool
              manifest, or confirm it with `kubectl xmpp group set --add-member`",
             entry.field()
         );
-        run.faults.push(("RemovedUserListed", message));
+        run.problems.push(("RemovedUserListed", message));
     }
     Ok(!is_successor)
 }

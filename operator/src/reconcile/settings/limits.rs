@@ -32,7 +32,7 @@ impl Setting for Limits {
 
     fn inputs(&self, ctx: &ReconcileContext<'_>, leader: &NodeStatus) -> Option<u64> {
         let size = leader.size.map(|it| it.expected_users);
-        Some(hash(&(size, ctx.size_fault())))
+        Some(hash(&(size, ctx.size_problem())))
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
@@ -44,7 +44,7 @@ impl Setting for Limits {
 
         let wanted = &self.wanted;
         let held = run.request(call::ShowLimits {}).await?;
-        if let Some(why) = limits::memory_fault(&run.ctx.memory_limit(), wanted)
+        if let Some(why) = limits::memory_problem(&run.ctx.memory_limit(), wanted)
             && limits::takes_more_memory(wanted, &held)
         {
             let message = format!("{why}; until this is fixed, the limits are not updated");
@@ -75,12 +75,12 @@ impl Setting for Limits {
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
         let (holds, text) = match (
             state,
-            limits::memory_fault(&ctx.memory_limit(), &self.wanted),
+            limits::memory_problem(&ctx.memory_limit(), &self.wanted),
         ) {
             (State::NoLeader, _) => (None, no_leader()),
             // Such a cluster does not show its limits. It may have been initialised with these.
             (State::TooEarly(leader), _) => (None, needs_level("spec.limits", leader)),
-            (State::Failed(fault), _) => (Some(false), fault),
+            (State::Failed(problem), _) => (Some(false), problem),
             (_, Some(message)) => (Some(false), ("MemoryLimitLow", message)),
             (_, None) => {
                 let advice = ctx.volume_advice().unwrap_or_default();

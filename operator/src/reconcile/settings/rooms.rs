@@ -12,7 +12,7 @@ use xmpp_node_client::admin::ClientError;
 use super::{Results, Run, Setting, State, hash, level, no_leader};
 use crate::crd::{RoomsSpec, XmppClusterSpec};
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
-use crate::settings::domains::Fault;
+use crate::settings::domains::Problem;
 use crate::settings::erasure::{self, Method, Policy};
 use crate::settings::grants::Grants;
 
@@ -25,7 +25,7 @@ pub(super) struct DefaultRooms {
     /// The field, or after its removal the service that the cluster had before it.
     asked: RoomsSpec,
     /// Names the removed users whom the field lists.
-    withheld: Option<Fault>,
+    withheld: Option<Problem>,
 }
 
 impl DefaultRooms {
@@ -61,7 +61,7 @@ impl Setting for DefaultRooms {
         if has_field || is_revert {
             offer(run, &self.asked, is_revert).await?;
         }
-        if !has_field && run.faults.is_empty() {
+        if !has_field && run.problems.is_empty() {
             run.note(NOTE, None::<&RoomsSpec>).await?;
         }
         Ok(())
@@ -71,7 +71,7 @@ impl Setting for DefaultRooms {
         let spec = &ctx.cluster.spec;
         let asked = &self.asked;
         let (holds, text) = match (state, self.withheld) {
-            (State::Failed(fault), _) => (Some(false), fault),
+            (State::Failed(problem), _) => (Some(false), problem),
             _ if spec.rooms.is_none() => return,
             (State::NoLeader, _) => (None, no_leader()),
             _ if !asked.enabled => (Some(true), ("Off", describe(spec, asked))),
@@ -83,7 +83,7 @@ impl Setting for DefaultRooms {
                     ("WaitsForLevel", waiting(level(leader), &blocked)),
                 )
             }
-            (_, Some(fault)) => (Some(false), fault),
+            (_, Some(problem)) => (Some(false), problem),
             (_, None) => (Some(true), ("Served", describe(spec, asked))),
         };
         results.set("RoomsReady", holds, text);

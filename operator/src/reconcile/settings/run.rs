@@ -10,7 +10,7 @@ use xmpp_node_client::admin::ClientError;
 use super::hash;
 use crate::api::{NewEvent, to_json};
 use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
-use crate::settings::domains::Fault;
+use crate::settings::domains::Problem;
 
 /// The work of one topic in one reconciliation.
 pub(in crate::reconcile) struct Run<'a> {
@@ -21,7 +21,7 @@ pub(in crate::reconcile) struct Run<'a> {
     pub(in crate::reconcile) changed: bool,
     /// The topic must run again, even if its inputs stay the same.
     pub(in crate::reconcile) is_unfinished: bool,
-    pub(super) faults: Vec<Fault>,
+    pub(super) problems: Vec<Problem>,
     /// The erasures that wait for the level.
     pub(super) held_back: Vec<ErasureTarget>,
     pub(in crate::reconcile) events: Vec<NewEvent>,
@@ -43,7 +43,7 @@ impl<'a> Run<'a> {
             leader,
             changed: false,
             is_unfinished: false,
-            faults: Vec::new(),
+            problems: Vec::new(),
             held_back: Vec::new(),
             events: Vec::new(),
             slots,
@@ -53,7 +53,10 @@ impl<'a> Run<'a> {
 
     /// Whether the cluster was found in line with the spec.
     pub(super) fn is_settled(&self) -> bool {
-        !self.changed && !self.is_unfinished && self.faults.is_empty() && self.held_back.is_empty()
+        !self.changed
+            && !self.is_unfinished
+            && self.problems.is_empty()
+            && self.held_back.is_empty()
     }
 
     /// Sends a request without which the topic cannot continue.
@@ -75,19 +78,19 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Sends a change, and returns whether it was accepted. A refusal becomes a fault of `field`.
+    /// Sends a change, and returns whether it was accepted. A refusal becomes a problem of `field`.
     pub(super) async fn send(&mut self, field: &str, request: &Request) -> Result<bool> {
         let error = self.refusal(request).await?;
         self.changed |= error.is_none();
-        self.faults
+        self.problems
             .extend(error.iter().map(|it| refused(field, it)));
         Ok(error.is_none())
     }
 
-    /// Ends the topic's work with a fault.
+    /// Ends the topic's work with a problem.
     #[expect(clippy::result_large_err, reason = "the topics return it")]
     pub(super) fn fail(&mut self, reason: &'static str, message: String) -> Result<()> {
-        self.faults.push((reason, message));
+        self.problems.push((reason, message));
         Ok(())
     }
 
@@ -160,8 +163,8 @@ impl<'a> Run<'a> {
     }
 }
 
-/// The fault of a field whose request the leader has refused.
-pub(super) fn refused(field: &str, error: &AdminError) -> Fault {
+/// The problem of a field whose request the leader has refused.
+pub(super) fn refused(field: &str, error: &AdminError) -> Problem {
     let fix = error.fix.as_ref().map(|fix| format!("; {fix}"));
     (
         "Refused",

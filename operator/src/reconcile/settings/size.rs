@@ -19,10 +19,10 @@ impl ReconcileContext<'_> {
     }
 
     /// Why the size in the spec must change neither the pods nor the cluster.
-    pub(in crate::reconcile) fn size_fault(&self) -> Option<String> {
+    pub(in crate::reconcile) fn size_problem(&self) -> Option<String> {
         let statuses = self.view.statuses().into_iter();
         let held = statuses.filter_map(|it| it.size).max_by_key(|it| it.users);
-        limits::size_fault(&self.cluster.spec, held, self.manages_size())
+        limits::size_problem(&self.cluster.spec, held, self.manages_size())
     }
 
     /// Advice for volumes that are smaller than those of a new cluster with this spec.
@@ -45,7 +45,7 @@ pub(super) async fn apply(run: &mut Run<'_>) -> Result<()> {
     if !ctx.manages_size() {
         return Ok(());
     }
-    if let Some(message) = ctx.size_fault() {
+    if let Some(message) = ctx.size_problem() {
         return run.fail("InvalidSpec", message);
     }
 

@@ -21,7 +21,7 @@ use crate::settings::erasure::{DISABLING_LEVEL, some_of};
 use crate::settings::users::{Change, Held, age, changes, domain_of, spared};
 
 pub(super) struct Users {
-    /// Its faults grow by the users whom the leader refuses.
+    /// Its problems grow by the users whom the leader refuses.
     wanted: WantedUsers,
     /// The record as it should be, or why it cannot be read.
     record: Result<Record, String>,
@@ -94,11 +94,11 @@ impl Setting for Users {
         let mut progress = Progress {
             record,
             changed: BTreeMap::new(),
-            faults: &mut wanted.faults,
+            problems: &mut wanted.problems,
         };
         let result = progress.make(ctx, &leader.name, changes.now).await;
         self.left = changes.left + waiting;
-        run.is_unfinished = self.left > 0 || !progress.faults.is_empty();
+        run.is_unfinished = self.left > 0 || !progress.problems.is_empty();
 
         // Successful changes are recorded and reported even if a later one failed.
         for (reason, users) in &progress.changed {
@@ -122,11 +122,11 @@ impl Setting for Users {
             .extend(self.record.iter().flat_map(Record::held_back));
 
         results.users = match (self.record, state) {
-            (_, State::Failed(fault)) => failed(fault),
+            (_, State::Failed(problem)) => failed(problem),
             _ if wanted.unusable.len() == sources.len() => unusable.unwrap_or_default(),
             (Err(message), _) => failed(("RecordUnreadable", message)),
             (_, State::NoLeader) => UsersState::NoQuorum,
-            (Ok(record), _) => match unusable.or_else(|| faulty(cluster, &wanted.faults)) {
+            (Ok(record), _) => match unusable.or_else(|| faulty(cluster, &wanted.problems)) {
                 Some(faulty) => faulty,
                 None if self.left > 0 => UsersState::Changing { left: self.left },
                 None => UsersState::Settled {
@@ -182,7 +182,7 @@ struct Progress<'a> {
     /// Names of the changed users, by the reason of the event that reports them.
     changed: BTreeMap<&'static str, Vec<String>>,
     /// Users that could not be changed, each with the rule that its entry breaks.
-    faults: &'a mut BTreeMap<String, String>,
+    problems: &'a mut BTreeMap<String, String>,
 }
 
 impl Progress<'_> {
@@ -205,7 +205,7 @@ impl Progress<'_> {
                     error: ClientError::Refused(error),
                     ..
                 }) if is_of_user(&error) => {
-                    self.faults.insert(change.name, error.to_string());
+                    self.problems.insert(change.name, error.to_string());
                 }
                 Err(error) => return Err(error),
             }
@@ -272,9 +272,9 @@ fn event(reason: &str, users: &[String]) -> NewEvent {
 }
 
 /// Names the first faulty user, if there is one, and counts the others.
-fn faulty(cluster: &Cluster, faults: &BTreeMap<String, String>) -> Option<UsersState> {
-    let (name, rule) = faults.iter().next()?;
-    let more = match faults.len() {
+fn faulty(cluster: &Cluster, problems: &BTreeMap<String, String>) -> Option<UsersState> {
+    let (name, rule) = problems.iter().next()?;
+    let more = match problems.len() {
         1 => String::new(),
         more => format!(" (and {} more)", more - 1),
     };

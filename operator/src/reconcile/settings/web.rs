@@ -1,4 +1,4 @@
-//! `spec.web`: sends the changes of [`crate::settings::web`]. A fault affects only `WebReady`.
+//! `spec.web`: sends the changes of [`crate::settings::web`]. A problem affects only `WebReady`.
 
 use kube::ResourceExt as _;
 use ring::hmac;
@@ -82,9 +82,9 @@ impl Setting for WebAccounts {
         let mut pods = ctx.observed.pods.iter();
         let is_served = pods.all(|it| it.annotations().contains_key(SERVES_WEB));
         let says = |holds, reason, message: &str| (holds, (reason, message.to_owned()));
-        let fault = self.wanted.faults.into_iter().next();
-        let (holds, text) = match fault.map_or(state, State::Failed) {
-            State::Failed(fault) => (Some(false), fault),
+        let problem = self.wanted.problems.into_iter().next();
+        let (holds, text) = match problem.map_or(state, State::Failed) {
+            State::Failed(problem) => (Some(false), problem),
             _ if ctx.cluster.spec.web_port().is_none() => says(
                 Some(false),
                 "Disabled",

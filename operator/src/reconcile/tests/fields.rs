@@ -191,13 +191,13 @@ pub(super) fn effects(world: &World, member: &Member) -> BTreeMap<String, Value>
 pub(super) fn faults(world: &World) -> BTreeSet<String> {
     let status = world.server.get("xmppclusters", "xmpp")["status"].take();
     let conditions = status["conditions"].as_array().into_iter().flatten();
-    let is_fault = |it: &&Value| {
+    let is_problem = |it: &&Value| {
         let kind = it["type"].as_str().unwrap_or_default();
         let is_of_spec = kind == "Reconciled" || (kind.ends_with("Ready") && kind != "Ready");
         is_of_spec && it["status"] == "False" && it["reason"] != "NoProxy"
     };
     conditions
-        .filter(is_fault)
+        .filter(is_problem)
         .map(|it| it["message"].to_string())
         .collect()
 }

@@ -98,7 +98,7 @@ impl Upgraded {
             upgraded.world.reconciler.access.clone(),
             Metrics::default(),
             Dns::default(),
-            Turns::default(),
+            UpdateLock::default(),
         );
         upgraded.world.image = IMAGE;
         upgraded

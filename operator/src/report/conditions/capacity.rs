@@ -12,7 +12,7 @@ use crate::report::Findings;
 const KIND: &str = "CapacityAvailable";
 
 /// Names each resource that needs attention, with its fix.
-pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
+pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     let statuses = found.view.statuses();
     let mut low = BTreeSet::new();
     let mut worst = Pressure::Normal;

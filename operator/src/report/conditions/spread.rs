@@ -9,7 +9,7 @@ use crate::report::Findings;
 const KIND: &str = "MembersSpread";
 
 /// Names the machine without which there is no majority.
-pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
+pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     let wanted = found.cluster.spec.replicas;
     if wanted == 1 {
         return conditions.set(KIND, None, "OneMember", "spec.replicas is 1");

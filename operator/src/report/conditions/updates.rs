@@ -2,21 +2,21 @@
 
 use super::Conditions;
 use crate::model::names::UPDATE;
-use crate::plan::update::{Update, Waits};
+use crate::plan::update::{Update, WaitsFor};
 use crate::report::Findings;
 
 /// Tells of an update of the pods, and of what it waits for.
-pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
+pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     let kind = "UpdateAvailable";
     let names = &found.cluster.names;
     match (&found.update, conditions.old(kind).cloned()) {
-        (Some(Some(update)), _) if matches!(update.waits, Waits::Release) => {
+        (Some(Some(update)), _) if matches!(update.waits, WaitsFor::Release) => {
             conditions.set(kind, Some(false), "ReleaseTooOld", &update.change);
         }
         (
             Some(Some(Update {
                 change,
-                waits: Waits::Time(when),
+                waits: WaitsFor::Time(when),
                 ..
             })),
             _,

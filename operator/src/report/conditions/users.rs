@@ -3,7 +3,7 @@
 use super::{Conditions, Findings, UsersState};
 use crate::settings::erasure::some_of;
 
-pub(super) fn told(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
+pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     let (holds, reason, message) = match &found.users {
         UsersState::NotAsked => (
             Some(true),

@@ -11,21 +11,21 @@ use crate::model::{Verdict, pod_message};
 /// *Pure.* The condition `StoreReady`, if a member has a store.
 #[must_use]
 pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
-    let told = |holds, reason: &str, message| Verdict {
+    let verdict = |holds, reason: &str, message| Verdict {
         kind: "StoreReady",
         holds: Some(holds),
         reason: reason.to_owned(),
         message,
     };
     if let Some((reason, message)) =
-        store_trouble(names, view).or_else(|| fault(names, view, |_| true))
+        lasting_store_problem(names, view).or_else(|| problem(names, view, |_| true))
     {
-        return Some(told(false, reason, message));
+        return Some(verdict(false, reason, message));
     }
     let own = view.leader().and_then(|it| it.store.as_ref());
     let store = own.or_else(|| Some(stores(view).next()?.1))?;
     Some(match store.moving {
-        Some((to, _)) => told(
+        Some((to, _)) => verdict(
             true,
             "Moving",
             format!(
@@ -33,7 +33,7 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
                 store.backend
             ),
         ),
-        None => told(
+        None => verdict(
             true,
             "Complete",
             format!(
@@ -44,10 +44,10 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
     })
 }
 
-/// *Pure.* A fault of a store that does not end by itself: a reason in one word, and a message.
+/// *Pure.* A problem of a store that does not end by itself: a reason in one word, and a message.
 #[must_use]
-pub fn store_trouble(names: &Names, view: &View) -> Option<(&'static str, String)> {
-    let lasting = fault(names, view, |state| {
+pub fn lasting_store_problem(names: &Names, view: &View) -> Option<(&'static str, String)> {
+    let lasting = problem(names, view, |state| {
         matches!(
             state,
             StoreState::Full | StoreState::Failed | StoreState::Gap
@@ -68,7 +68,7 @@ fn stores(view: &View) -> impl Iterator<Item = (&NodeStatus, &StoreStatus)> {
         .filter_map(|node| Some((node, node.store.as_ref()?)))
 }
 
-fn fault(
+fn problem(
     names: &Names,
     view: &View,
     counts: impl Fn(StoreState) -> bool,

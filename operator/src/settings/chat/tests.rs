@@ -1,4 +1,4 @@
-//! `spec.chat` with its Secrets, and the requests, objects or faults that come of it.
+//! `spec.chat` with its Secrets, and the requests, objects or problems that come of it.
 
 use serde_json::{Value, json};
 use xmpp_node_client::issue::Authority;

@@ -3,7 +3,7 @@
 
 use xmpp_node_api::admin::{Directory, Hook, Ldap, LdapTls, Oidc};
 
-use super::{Fault, value};
+use super::{Problem, value};
 use crate::crd::{DirectorySpec, LdapTlsKind, TokenKeyRef};
 use crate::keyring::Secrets;
 
@@ -11,13 +11,13 @@ pub(super) fn directory(
     at: &str,
     asked: &DirectorySpec,
     secrets: &Secrets,
-) -> Result<Directory, Fault> {
-    let read = |field: &str, place: &TokenKeyRef| {
+) -> Result<Directory, Problem> {
+    let read = |field: &str, source: &TokenKeyRef| {
         value(
             &format!("{at}.directory.{field}"),
             secrets,
-            &place.name,
-            &place.key,
+            &source.name,
+            &source.key,
         )
     };
     let ca = asked

@@ -15,7 +15,7 @@ use xmpp_node_api::config::{self, Transport};
 use xmpp_node_api::status::{ClientRefusalCause, NodeStatus};
 
 use self::merge::{Merged, merge};
-use super::{Fault, directory, given, tokens, value};
+use super::{Problem, directory, given, tokens, value};
 use crate::crd::{AccountSource, JitsiLoginKind, JitsiSpec, RelayKind, RelaySpec, RelayTransport};
 use crate::keyring::Secrets;
 use crate::model::Verdict;
@@ -27,7 +27,7 @@ const AT: &str = "spec.jitsi";
 pub(crate) fn request(
     asked: &JitsiSpec,
     secrets: &Secrets,
-) -> Result<(Request, Option<Fault>), Fault> {
+) -> Result<(Request, Option<Problem>), Problem> {
     let merged = settings(asked, secrets)?;
     let request = Request::SetJitsi(Box::new(merged.jitsi));
     Ok((request, merged.contradiction))
@@ -43,17 +43,17 @@ pub fn adopted_variables(asked: &JitsiSpec, secrets: &Secrets) -> Vec<&'static s
         .unwrap_or_default()
 }
 
-fn settings(asked: &JitsiSpec, secrets: &Secrets) -> Result<Merged, Fault> {
+fn settings(asked: &JitsiSpec, secrets: &Secrets) -> Result<Merged, Problem> {
     let (chart, reading) = (&secrets.chart, secrets.chart.read());
     let own = of_spec(asked, secrets, &reading.jitsi.accounts)?;
     obstacles::check(asked, chart, &reading, &own)?;
     let fault_of = |it: &Jitsi| Request::SetJitsi(Box::new(it.clone())).fault();
     let own_fault = fault_of(&own);
     let merged = merge(asked, chart, own, reading.jitsi);
-    // The caller reports a fault that the spec has by itself.
+    // The caller reports a problem that the spec has by itself.
     match fault_of(&merged.jitsi).filter(|it| own_fault.is_none_or(|own| own.key != it.key)) {
-        Some(fault) => {
-            let refusal = xmpp_jitsi::blame(&chart.variables, &merged.jitsi, &fault);
+        Some(problem) => {
+            let refusal = xmpp_jitsi::blame(&chart.variables, &merged.jitsi, &problem);
             Err(obstacles::unsupported(&[refusal.to_string()]))
         }
         None => Ok(merged),
@@ -65,7 +65,7 @@ fn of_spec(
     asked: &JitsiSpec,
     secrets: &Secrets,
     of_chart: &[JitsiAccount],
-) -> Result<Jitsi, Fault> {
+) -> Result<Jitsi, Problem> {
     let mut jitsi = domains(asked);
     for source in asked.accounts() {
         // The chart may read a password from elsewhere, for example by `existingSecretName`.
@@ -134,7 +134,7 @@ fn domains(asked: &JitsiSpec) -> Jitsi {
 }
 
 /// The account of a program; `None` if the release does not have that program.
-fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAccount>, Fault> {
+fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAccount>, Problem> {
     let AccountSource {
         program,
         field,
@@ -172,13 +172,13 @@ fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAcco
         password: password.clone(),
         replace: true,
     };
-    if let Some(fault) = alone.fault() {
-        let end = if fault.key == "name" {
+    if let Some(problem) = alone.fault() {
+        let end = if problem.key == "name" {
             "USER"
         } else {
             "PASSWORD"
         };
-        let message = format!("{at}: Secret {secret}: {keys}_{end} {}", fault.reason);
+        let message = format!("{at}: Secret {secret}: {keys}_{end} {}", problem.reason);
         return Err(("SecretIncomplete", message));
     }
     Ok(Some(JitsiAccount {
@@ -188,7 +188,7 @@ fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAcco
     }))
 }
 
-fn relay(asked: &RelaySpec, secrets: &Secrets) -> Result<Relay, Fault> {
+fn relay(asked: &RelaySpec, secrets: &Secrets) -> Result<Relay, Problem> {
     let (kind, port, transport) = match asked.kind {
         RelayKind::Stun => (config::RelayKind::Stun, 3478, RelayTransport::Udp),
         RelayKind::Turn => (config::RelayKind::Turn, 3478, RelayTransport::Udp),
@@ -216,7 +216,7 @@ fn relay(asked: &RelaySpec, secrets: &Secrets) -> Result<Relay, Fault> {
     })
 }
 
-fn relay_secret(name: &str, secrets: &Secrets) -> Result<Secret, Fault> {
+fn relay_secret(name: &str, secrets: &Secrets) -> Result<Secret, Problem> {
     let has_ours = given(secrets, name).is_some_and(|data| data.contains_key("secret"));
     let key = if has_ours {
         "secret"
@@ -230,14 +230,14 @@ fn relay_secret(name: &str, secrets: &Secrets) -> Result<Secret, Fault> {
 /// statuses of all members.
 #[must_use]
 pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStatus]) -> Verdict {
-    let told = |holds, reason: &str, message| Verdict {
+    let verdict = |holds, reason: &str, message| Verdict {
         kind: "JitsiConnected",
         holds,
         reason: reason.to_owned(),
         message,
     };
     let Some(jitsi) = jitsi else {
-        return told(
+        return verdict(
             None,
             "NotKnown",
             "no leader has confirmed the Jitsi configuration".to_owned(),
@@ -247,7 +247,7 @@ pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStat
     let (reason, what) = match (jitsi.focus_connected, bridges().next()) {
         (true, _) if bridges().any(|it| it.seen_by_focus) => {
             let message = "jicofo is connected, and a videobridge is available".to_owned();
-            return told(Some(true), "Connected", message);
+            return verdict(Some(true), "Connected", message);
         }
         (true, Some(bridge)) => {
             let message = format!(
@@ -255,7 +255,7 @@ pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStat
                  for jicofo and the videobridges, or restart jicofo",
                 bridge.brewery
             );
-            return told(Some(false), "OtherBrewery", message);
+            return verdict(Some(false), "OtherBrewery", message);
         }
         (true, None) => ("NoVideobridge", "no videobridge is connected"),
         (false, _) => ("NoJicofo", "jicofo is not connected"),
@@ -265,14 +265,14 @@ pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStat
         Some(refusal) => {
             let remedy = "restart its pod, because the Secret is read only at startup";
             let message = format!("{what}: {}; {remedy}", refusal.detail.trim_end_matches('.'));
-            told(Some(false), "WrongPassword", message)
+            verdict(Some(false), "WrongPassword", message)
         }
         None => {
             let map = names.jitsi();
             let message = format!(
                 "{what}: check that its pod is running and uses XMPP_SERVER from ConfigMap {map}"
             );
-            told(Some(false), reason, message)
+            verdict(Some(false), reason, message)
         }
     }
 }

@@ -17,18 +17,18 @@ const REMOVALS: usize = 256;
 /// The record. It has no secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Rows", into = "Rows")]
-pub struct Record(pub BTreeMap<Thing, Origin>);
+pub struct Record(pub BTreeMap<Item, Origin>);
 
 /// Something that the spec can ask for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Thing {
+pub struct Item {
     /// Its kind.
     pub kind: Kind,
     /// Its domain; empty for Jitsi.
     pub name: String,
 }
 
-/// The kinds of things, in the order in which they are removed.
+/// The kinds of items, in the order in which they are removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Kind {
     /// Jitsi Meet.
@@ -39,7 +39,7 @@ pub enum Kind {
     Domain,
 }
 
-/// Who has made a thing.
+/// Who has made an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Origin {
     /// It was there before the spec named it.
@@ -55,17 +55,17 @@ pub enum Origin {
 }
 
 impl Record {
-    /// The things that the operator has removed.
-    pub fn removed(&self) -> impl Iterator<Item = &Thing> {
+    /// The items that the operator has removed.
+    pub fn removed(&self) -> impl Iterator<Item = &Item> {
         let all = self.0.iter();
-        all.filter_map(|(thing, origin)| (*origin == Origin::Removed).then_some(thing))
+        all.filter_map(|(item, origin)| (*origin == Origin::Removed).then_some(item))
     }
 
-    /// Notes that the operator has removed a thing. A full record forgets another removal for it.
-    pub fn note_removal(&mut self, thing: Thing) {
+    /// Notes that the operator has removed an item. A full record forgets another removal for it.
+    pub fn note_removal(&mut self, item: Item) {
         let surplus = self.removed().nth(REMOVALS - 1).cloned();
         self.0.retain(|it, _| Some(it) != surplus.as_ref());
-        self.0.insert(thing, Origin::Removed);
+        self.0.insert(item, Origin::Removed);
     }
 
     /// Notes that the state has gone back in time, so that what was removed may be there again.
@@ -81,7 +81,7 @@ type Rows = Vec<(Kind, String, Origin)>;
 
 impl From<Rows> for Record {
     fn from(rows: Rows) -> Self {
-        let entry = |(kind, name, origin)| (Thing { kind, name }, origin);
+        let entry = |(kind, name, origin)| (Item { kind, name }, origin);
         Self(rows.into_iter().map(entry).collect())
     }
 }
@@ -93,7 +93,7 @@ impl From<Record> for Rows {
     }
 }
 
-impl Thing {
+impl Item {
     /// Identifies a domain or a room service by its name, or Jitsi by an empty name.
     #[must_use]
     pub fn new(kind: Kind, name: &str) -> Self {
@@ -134,7 +134,7 @@ impl Thing {
     }
 }
 
-impl fmt::Display for Thing {
+impl fmt::Display for Item {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.kind {
             Kind::Jitsi => f.write_str("Jitsi"),
@@ -145,7 +145,7 @@ impl fmt::Display for Thing {
 }
 
 impl Kind {
-    /// The type of the condition about things of this kind.
+    /// The type of the condition about items of this kind.
     #[must_use]
     pub const fn condition(self) -> &'static str {
         match self {

@@ -1,4 +1,4 @@
-//! Entries of the spec with their Secrets, and the requests or faults that come of them.
+//! Entries of the spec with their Secrets, and the requests or problems that come of them.
 
 use serde_json::{Value, json};
 use xmpp_node_api::admin::{Jitsi, JitsiLogin, JitsiStatus, RelayLogin, Videobridge};
@@ -47,18 +47,18 @@ fn entries(fields: &Value, secrets: &Secrets) -> Vec<Wanted> {
     found
 }
 
-fn jitsi(asked: &Value, secrets: &Secrets) -> Result<Jitsi, Fault> {
+fn jitsi(asked: &Value, secrets: &Secrets) -> Result<Jitsi, Problem> {
     match entries(&json!({ "jitsi": asked }), secrets).remove(0) {
         Wanted {
             request: Some(Request::SetJitsi(jitsi)),
-            fault: None,
+            problem: None,
             ..
         } => Ok(*jitsi),
         Wanted {
             request: None,
-            fault: Some(fault),
+            problem: Some(problem),
             ..
-        } => Err(fault),
+        } => Err(problem),
         other => panic!("{other:?}"),
     }
 }
@@ -188,8 +188,11 @@ fn a_fault_of_jitsi_names_its_field_and_sends_nothing() {
         ),
     ] {
         asked["release"] = "jitsi".into();
-        let fault = jitsi(&asked, &secrets).expect_err("faulty");
-        assert!(fault.0 == reason && fault.1.contains(words), "{fault:?}");
+        let problem = jitsi(&asked, &secrets).expect_err("faulty");
+        assert!(
+            problem.0 == reason && problem.1.contains(words),
+            "{problem:?}"
+        );
     }
 }
 
@@ -206,11 +209,11 @@ fn a_faulty_entry_holds_back_no_other() {
     assert!(
         found
             .iter()
-            .all(|it| it.request.is_some() != it.fault.is_some())
+            .all(|it| it.request.is_some() != it.problem.is_some())
     );
     let reasons: Vec<&str> = found
         .iter()
-        .map(|it| it.fault.as_ref().map_or("", |it| it.0))
+        .map(|it| it.problem.as_ref().map_or("", |it| it.0))
         .collect();
     assert_eq!(
         reasons,
@@ -245,7 +248,7 @@ fn a_faulty_certificate_leaves_the_last_one_and_holds_back_no_other_setting() {
         let Some(Request::PutDomain { domain, keep }) = found.request else {
             panic!("no request")
         };
-        assert_eq!(found.fault.map(|it| it.0), reason);
+        assert_eq!(found.problem.map(|it| it.0), reason);
         assert_eq!(keep == [DomainPart::Certificate], reason.is_some());
         let chain = domain.certificate.map(|it| it.chain);
         assert_eq!(chain, reason.is_none().then_some(pair.certificate));
@@ -294,14 +297,15 @@ fn a_directory_takes_its_password_from_a_secret() {
     let mut ldap = json!({ "urls": ["ldaps://a.test"], "base": "o=x", "activeDirectory": true, "bindDn": "cn=xmpp" });
     let asked = |ldap: &Value| json!({ "release": "jitsi", "login": "Directory", "directory": { "ldap": ldap } });
     let mut secrets = of_chart();
-    let fault =
+    let problem =
         |ldap: &Value, secrets: &Secrets| jitsi(&asked(ldap), secrets).expect_err("a fault").1;
-    assert!(fault(&ldap, &secrets).starts_with(
+    assert!(problem(&ldap, &secrets).starts_with(
         "spec.jitsi.directory.ldap.bindPasswordRef: must be set together with bind_dn"
     ));
     ldap["bindPasswordRef"] = json!({ "name": "ad", "key": "password" });
     assert!(
-        fault(&ldap, &secrets).starts_with("spec.jitsi.directory.ldap.bindPasswordRef: Secret ad ")
+        problem(&ldap, &secrets)
+            .starts_with("spec.jitsi.directory.ldap.bindPasswordRef: Secret ad ")
     );
     secrets
         .given

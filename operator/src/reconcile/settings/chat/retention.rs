@@ -3,7 +3,7 @@
 use xmpp_node_api::admin::{Chat, ErasureTarget, call};
 
 use super::Run;
-use crate::settings::domains::Fault;
+use crate::settings::domains::Problem;
 use crate::settings::erasure::{self, Method};
 
 /// The longest retention, in days.
@@ -12,7 +12,7 @@ const LONGEST: u32 = 36_500;
 impl Run<'_> {
     /// Schedules the erasure of what `wanted` keeps for a shorter time than `held`. Returns the
     /// settings that may be sent now.
-    pub(super) async fn shorten(&mut self, wanted: &Chat, held: &Chat) -> Result<Chat, Fault> {
+    pub(super) async fn shorten(&mut self, wanted: &Chat, held: &Chat) -> Result<Chat, Problem> {
         let mut allowed = wanted.clone();
         if self.leader.store.is_none() {
             return Ok(allowed);
@@ -38,7 +38,7 @@ impl Run<'_> {
     pub(super) async fn keep(
         &mut self,
         is_dropped: fn(&ErasureTarget) -> bool,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), Problem> {
         if self.leader.erasures.is_some() {
             let all = self.query(call::ListErasures {}).await?;
             for target in all.into_iter().map(|it| it.target).filter(is_dropped) {
@@ -48,7 +48,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn may_shorten(&mut self, target: ErasureTarget) -> Result<bool, Fault> {
+    async fn may_shorten(&mut self, target: ErasureTarget) -> Result<bool, Problem> {
         match self.ctx.erasure_policy(self.leader).method(target.clone()) {
             Method::Schedule(request) => self.ask("spec.chat", &request).await.map(|_| true),
             Method::Immediate => Ok(true),
@@ -61,7 +61,7 @@ impl Run<'_> {
 
     /// The days for which the cluster may keep its files; `None` if it has none to lose. It does
     /// not show them while upload is off.
-    async fn file_days(&self, held: &Chat) -> Result<Option<u32>, Fault> {
+    async fn file_days(&self, held: &Chat) -> Result<Option<u32>, Problem> {
         if let Some(upload) = &held.upload {
             return Ok(Some(upload.days));
         }

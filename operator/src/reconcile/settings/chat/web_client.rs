@@ -6,14 +6,14 @@ use xmpp_node_api::status::NodeStatus;
 
 use crate::crd::XmppClusterSpec;
 use crate::reconcile::settings::{Run, level};
-use crate::settings::domains::Fault;
+use crate::settings::domains::Problem;
 
 /// The cluster level that stores these settings.
 const LEVEL: Level = Level::WEB_CLIENT;
 
 impl Run<'_> {
     /// Sends the values of the spec, or the defaults.
-    pub(super) async fn set_web_client(&mut self) -> Result<(), Fault> {
+    pub(super) async fn set_web_client(&mut self) -> Result<(), Problem> {
         let spec = &self.ctx.cluster.spec;
         if level(self.leader) < LEVEL.0 {
             return field(spec).map_or(Ok(()), |field| {

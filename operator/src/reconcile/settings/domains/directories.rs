@@ -19,7 +19,7 @@ use xmpp_node_client::admin::ClientError;
 use crate::api::to_json;
 use crate::build::port_of;
 use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
-use crate::settings::domains::{Fault, Kind, Wanted, field_of};
+use crate::settings::domains::{Kind, Problem, Wanted, field_of};
 
 const RETRY: Duration = Duration::from_secs(30);
 /// Key of the cluster's record: the ports of the directories in force.
@@ -29,8 +29,8 @@ const NOTE: &str = "directoryPorts";
 pub(in crate::reconcile) type Trials = BTreeMap<u64, (Instant, Option<DirectoryFault>)>;
 
 impl Reconciler {
-    /// *Reads.* Gives each entry whose directory fails its trial a fault, and a request that leaves
-    /// the directory in force as it is.
+    /// *Reads.* Gives each entry whose directory fails its trial a problem, and a request that
+    /// leaves the directory in force as it is.
     pub(super) async fn try_directories(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -98,7 +98,7 @@ async fn vet(
         let status = node.domains.iter().find(|it| it.name == domain)?;
         status.directory.clone()
     };
-    let at = entry.thing.field();
+    let at = entry.item.field();
     let has_one = in_force(leader).is_some();
     let Some(failure) = failure else {
         // A member notices the end of a failure only when it calls the directory.
@@ -122,12 +122,12 @@ async fn vet(
         }
         request => {
             *request = None;
-            format!("{} is not updated", entry.thing)
+            format!("{} is not updated", entry.item)
         }
     };
-    // An outage leaves `Ready` true, so it must not hide another fault.
-    if !is_outage || entry.fault.is_none() {
-        entry.fault = Some((reason, format!("{what}; until this is fixed, {kept}")));
+    // An outage leaves `Ready` true, so it must not hide another problem.
+    if !is_outage || entry.problem.is_none() {
+        entry.problem = Some((reason, format!("{what}; until this is fixed, {kept}")));
     }
     Ok(trials)
 }
@@ -156,7 +156,9 @@ impl Trial<'_> {
         (to_json(&request.0).to_string(), (!is_new).then_some(pod)).hash(&mut hasher);
         let key = hasher.finish();
         let outcome = match self.known.get(&key) {
-            Some(known @ (at, fault)) if at.elapsed() < RETRY || (is_new && fault.is_none()) => {
+            Some(known @ (at, problem))
+                if at.elapsed() < RETRY || (is_new && problem.is_none()) =>
+            {
                 known.clone()
             }
             _ => (Instant::now(), self.ask(pod, request).await?),
@@ -192,22 +194,22 @@ fn directory_of(request: &Request) -> Option<(String, Directory)> {
     }
 }
 
-/// *Pure.* The fault of a member whose last call to the directory of an entry has failed.
-pub(super) fn failing(entry: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Fault)> {
-    let domain = entry.things().find(|it| it.kind == Kind::Domain)?;
+/// *Pure.* The problem of a member whose last call to the directory of an entry has failed.
+pub(super) fn failing(entry: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
+    let domain = entry.items().find(|it| it.kind == Kind::Domain)?;
     members
         .iter()
-        .filter(|_| entry.fault.is_none())
+        .filter(|_| entry.problem.is_none())
         .find_map(|node| {
             let status = node.domains.iter().find(|it| it.name == domain.name)?;
-            let fault = status.directory.as_ref()?.fault.as_ref()?;
-            let what = described(&entry.thing.field(), fault);
+            let problem = status.directory.as_ref()?.fault.as_ref()?;
+            let what = described(&entry.item.field(), problem);
             let message = format!("{what} (reported by {})", node.name);
-            Some((entry.thing.kind, ("DirectoryUnavailable", message)))
+            Some((entry.item.kind, ("DirectoryUnavailable", message)))
         })
 }
 
-fn described(at: &str, fault: &DirectoryFault) -> String {
-    let field = field_of(format!("directory.{}", fault.field).trim_end_matches('.'));
-    format!("{at}.{field}: {}; {}", fault.what, fault.fix)
+fn described(at: &str, problem: &DirectoryFault) -> String {
+    let field = field_of(format!("directory.{}", problem.field).trim_end_matches('.'));
+    format!("{at}.{field}: {}; {}", problem.what, problem.fix)
 }

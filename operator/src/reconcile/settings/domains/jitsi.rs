@@ -9,7 +9,7 @@
 //! - When an object of the chart is deleted, its rules must not vanish with it.
 //!
 //! An installation of release 0.3.0 runs as its spec says even if the chart is not applied. So a
-//! second note keeps the faults of the chart out of `Ready`, until they are fixed or the owner
+//! second note keeps the problems of the chart out of `Ready`, until they are fixed or the owner
 //! changes `spec.jitsi`.
 
 use std::collections::BTreeSet;
@@ -23,26 +23,26 @@ use crate::crd::JitsiSpec;
 use crate::keyring::jitsi_chart::shown;
 use crate::model::names::APPLY_JITSI_CHART;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
-use crate::settings::domains::{self, Fault, Kind, Origin, Wanted, field_of};
+use crate::settings::domains::{self, Kind, Origin, Problem, Wanted, field_of};
 
 /// Key of the cluster's record: the objects of Jitsi's chart that were found.
 const NOTE: &str = "jitsiChart";
 /// Key of the cluster's record: the hash of `spec.jitsi` when the operator found an installation of
-/// release 0.3.0 with a fault.
+/// release 0.3.0 with a problem.
 const INHERITED: &str = "jitsiInherited";
 
 impl Reconciler {
-    /// *Writes.* Replaces the request for Jitsi by a fault if it must wait, and keeps the notes up
-    /// to date. Returns whether the installation is one of release 0.3.0 whose spec is
+    /// *Writes.* Replaces the request for Jitsi by a problem if it must wait, and keeps the notes
+    /// up to date. Returns whether the installation is one of release 0.3.0 whose spec is
     /// unchanged.
-    pub(super) async fn vet_jitsi(
+    pub(super) async fn check_jitsi_change(
         &self,
         ctx: &ReconcileContext<'_>,
         wanted: &mut [Wanted],
     ) -> Result<bool> {
         let noted: Option<BTreeSet<String>> = ctx.noted(NOTE);
         let inherited: Option<String> = ctx.noted(INHERITED);
-        let entry = wanted.iter_mut().find(|it| it.thing.kind == Kind::Jitsi);
+        let entry = wanted.iter_mut().find(|it| it.item.kind == Kind::Jitsi);
         let Some((asked, entry)) = ctx.cluster.spec.jitsi.as_ref().zip(entry) else {
             for (key, exists) in [(NOTE, noted.is_some()), (INHERITED, inherited.is_some())] {
                 if exists {
@@ -54,7 +54,7 @@ impl Reconciler {
 
         let (found, absent) = chart_objects(ctx, asked);
         let is_set_up = matches!(
-            record(ctx).0.get(&entry.thing),
+            record(ctx).0.get(&entry.item),
             Some(Origin::Making | Origin::Made | Origin::Found)
         );
         let is_of_0_3 = is_set_up && noted.is_none();
@@ -66,14 +66,14 @@ impl Reconciler {
         // Without a request, what the chart would change is not known yet.
         let is_accepted = obstacle.is_none() && !(is_of_0_3 && entry.request.is_none());
         let waits = || needs_level(ctx, settings(entry)?).or_else(|| chart_needs_level(ctx));
-        if let Some(fault) = obstacle.or_else(waits) {
-            entry.hold_back(fault);
+        if let Some(problem) = obstacle.or_else(waits) {
+            entry.hold_back(problem);
         }
 
         // This note comes first, because the other one erases the sign of release 0.3.0.
         let spec = hash(&to_json(asked));
         let first = inherited.as_ref().or_else(|| is_of_0_3.then_some(&spec));
-        let first = first.filter(|_| entry.fault.is_some());
+        let first = first.filter(|_| entry.problem.is_some());
         if first != inherited.as_ref() {
             self.write_note(ctx, INHERITED, first).await?;
         }
@@ -115,7 +115,7 @@ fn chart_objects(
     (those(true), those(false))
 }
 
-fn lost(object: &str) -> Fault {
+fn lost(object: &str) -> Problem {
     let message = format!(
         "spec.jitsi.release: {object} of Jitsi's chart no longer exists, so its access rules are unknown: restore it with `helm upgrade`, \
          or replace release and fullname with spec.jitsi.secrets and write all settings into spec.jitsi"
@@ -123,7 +123,7 @@ fn lost(object: &str) -> Fault {
     ("ChartIncomplete", message)
 }
 
-fn unapproved(ctx: &ReconcileContext<'_>, asked: &JitsiSpec) -> Option<Fault> {
+fn unapproved(ctx: &ReconcileContext<'_>, asked: &JitsiSpec) -> Option<Problem> {
     let cluster = ctx.cluster;
     let names = &ctx.cluster.names;
     let is_approved = cluster
@@ -144,7 +144,7 @@ fn unapproved(ctx: &ReconcileContext<'_>, asked: &JitsiSpec) -> Option<Fault> {
 }
 
 /// Members of release 0.3.0 would reject the whole request as malformed.
-fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Fault> {
+fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
     let feature = jitsi.features.needing_level_6()?;
     let current = Some(level(ctx.started_leader()?)).filter(|it| *it < Level::JITSI_RULES.0)?;
     let chart = &ctx.observed.secrets.chart;
@@ -166,8 +166,8 @@ fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Fault> {
 }
 
 /// The members would accept the request, but not enforce a module of the chart.
-fn chart_needs_level(ctx: &ReconcileContext<'_>) -> Option<Fault> {
+fn chart_needs_level(ctx: &ReconcileContext<'_>) -> Option<Problem> {
     let report = ctx.observed.secrets.chart.read().report;
-    let fault = report.level_fault(level(ctx.started_leader()?))?;
-    Some(("WaitsForLevel", format!("spec.jitsi.release: {fault}")))
+    let problem = report.level_fault(level(ctx.started_leader()?))?;
+    Some(("WaitsForLevel", format!("spec.jitsi.release: {problem}")))
 }

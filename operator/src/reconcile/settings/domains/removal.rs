@@ -10,12 +10,12 @@ use crate::keyring;
 use crate::model::users::Removal;
 use crate::reconcile::erasure::Pending;
 use crate::reconcile::{ReconcileContext, Result};
-use crate::settings::domains::{self, Fault, Kind, Origin, Thing, Wanted};
+use crate::settings::domains::{self, Item, Kind, Origin, Problem, Wanted};
 use crate::settings::erasure::{self, Method};
 use crate::settings::users::domain_of;
 
 impl Progress {
-    /// Notes of each thing that the spec names for the first time, or again, whether it is there
+    /// Notes of each item that the spec names for the first time, or again, whether it is there
     /// already.
     pub(super) async fn note_new(
         &mut self,
@@ -24,57 +24,55 @@ impl Progress {
         pending: &Pending,
     ) -> Result<()> {
         let sent = wanted.iter().filter(|it| it.request.is_some());
-        let things = sent.flat_map(Wanted::things);
-        let new: Vec<&Thing> = things
+        let items = sent.flat_map(Wanted::items);
+        let new: Vec<&Item> = items
             .filter(|it| matches!(self.record.0.get(it), None | Some(Origin::Removed)))
             .collect();
         let held = in_service(run, &new).await?;
-        for thing in new {
-            let is_pending = thing.target().is_some_and(|it| pending.contains(&it));
-            let is_foreign = is_pending && !self.record.0.contains_key(thing);
-            let origin = match held.contains(thing) || is_foreign {
-                true if self.ceded.contains_key(&thing.field()) => Origin::Made,
+        for item in new {
+            let is_pending = item.target().is_some_and(|it| pending.contains(&it));
+            let is_foreign = is_pending && !self.record.0.contains_key(item);
+            let origin = match held.contains(item) || is_foreign {
+                true if self.ceded.contains_key(&item.field()) => Origin::Made,
                 true => Origin::Found,
                 false => Origin::Making,
             };
-            self.record.0.insert(thing.clone(), origin);
+            self.record.0.insert(item.clone(), origin);
         }
         Ok(())
     }
 
-    /// Forgets the removal of things that are in service nevertheless. They belong to the
+    /// Forgets the removal of items that are in service nevertheless. They belong to the
     /// administrator who has put them back.
     pub(super) async fn forget_returned(&mut self, run: &Run<'_>) -> Result<()> {
-        let removed: Vec<&Thing> = self.record.removed().collect();
+        let removed: Vec<&Item> = self.record.removed().collect();
         let held = in_service(run, &removed).await?;
-        let is_back = |thing: &Thing, origin| origin == Origin::Removed && held.contains(thing);
-        self.record
-            .0
-            .retain(|thing, origin| !is_back(thing, *origin));
+        let is_back = |item: &Item, origin| origin == Origin::Removed && held.contains(item);
+        self.record.0.retain(|item, origin| !is_back(item, *origin));
         Ok(())
     }
 
-    /// Cancels the erasure of everything that the spec names, even if its entry has a fault.
+    /// Cancels the erasure of everything that the spec names, even if its entry has a problem.
     pub(super) async fn put_back(
         &mut self,
         run: &mut Run<'_>,
         wanted: &[Wanted],
         pending: &Pending,
     ) -> Result<()> {
-        for thing in wanted.iter().flat_map(Wanted::things) {
-            if let Some(target) = thing.target().filter(|it| pending.contains(it)) {
+        for item in wanted.iter().flat_map(Wanted::items) {
+            if let Some(target) = item.target().filter(|it| pending.contains(it)) {
                 run.ctx
                     .ask(&run.leader.name, &erasure::cancel(target))
                     .await?;
                 if let Some(origin) = self
                     .record
                     .0
-                    .get_mut(thing)
+                    .get_mut(item)
                     .filter(|it| **it != Origin::Found)
                 {
                     *origin = Origin::Made;
                 }
-                announce(run, thing, true);
+                announce(run, item, true);
             }
         }
         Ok(())
@@ -85,49 +83,44 @@ impl Progress {
     pub(super) async fn remove(&mut self, run: &mut Run<'_>, wanted: &[Wanted]) -> Result<()> {
         let taken = domains::taken(&run.ctx.cluster.spec);
         let of_jitsi = run.leader.jitsi.as_ref();
-        let of_jitsi = of_jitsi.map(|it| Thing::new(Kind::Domain, &it.domain));
-        for (thing, origin) in self.record.0.clone() {
+        let of_jitsi = of_jitsi.map(|it| Item::new(Kind::Domain, &it.domain));
+        for (item, origin) in self.record.0.clone() {
             // Jitsi's former domain has its turn once Jitsi has left it.
-            let mut needed = wanted.iter().flat_map(Wanted::things).chain(&of_jitsi);
-            if origin == Origin::Removed || needed.any(|it| *it == thing) {
+            let mut needed = wanted.iter().flat_map(Wanted::items).chain(&of_jitsi);
+            if origin == Origin::Removed || needed.any(|it| *it == item) {
                 continue;
             }
-            if origin == Origin::Found || taken.contains(&thing.name) {
+            if origin == Origin::Found || taken.contains(&item.name) {
                 if origin == Origin::Made {
                     self.ceded
-                        .insert(thing.field(), format!("{:.0}", run.ctx.now));
+                        .insert(item.field(), format!("{:.0}", run.ctx.now));
                 }
-                self.record.0.remove(&thing);
-            } else if self.remove_one(run, &thing, origin).await? {
-                self.ceded.remove(&thing.field());
-                self.record.note_removal(thing);
+                self.record.0.remove(&item);
+            } else if self.remove_one(run, &item, origin).await? {
+                self.ceded.remove(&item.field());
+                self.record.note_removal(item);
             }
         }
         Ok(())
     }
 
-    /// Returns whether the thing is out of service.
-    async fn remove_one(
-        &mut self,
-        run: &mut Run<'_>,
-        thing: &Thing,
-        origin: Origin,
-    ) -> Result<bool> {
+    /// Returns whether the item is out of service.
+    async fn remove_one(&mut self, run: &mut Run<'_>, item: &Item, origin: Origin) -> Result<bool> {
         let policy = match origin {
             Origin::Restored => run.ctx.erasure_policy(run.leader).cautious(),
             _ => run.ctx.erasure_policy(run.leader),
         };
         // The first domain only gets the settings of the members' files back.
-        let is_first = thing.kind == Kind::Domain && thing.name == run.ctx.cluster.spec.domain;
-        let target = thing.target().filter(|_| !is_first);
+        let is_first = item.kind == Kind::Domain && item.name == run.ctx.cluster.spec.domain;
+        let target = item.target().filter(|_| !is_first);
         let method = target.clone().map(|it| policy.method(it));
         let is_unsure = matches!(origin, Origin::Making | Origin::Restored);
-        if is_unsure && !in_service(run, &[thing]).await?.contains(thing) {
+        if is_unsure && !in_service(run, &[item]).await?.contains(item) {
             return Ok(true);
         }
 
         // The operator's own users go first, since a domain with users cannot be removed.
-        match removal_of_users(run.ctx, thing) {
+        match removal_of_users(run.ctx, item) {
             Removal::Due => return Ok(false),
             Removal::HeldBack => {
                 run.held_back.extend(target);
@@ -144,24 +137,24 @@ impl Progress {
         let request = match method {
             Some(Method::Schedule(request)) => request,
             // A domain is only removed if it has no users, and so no data.
-            Some(Method::HoldBack) if thing.kind == Kind::RoomService => {
+            Some(Method::HoldBack) if item.kind == Kind::RoomService => {
                 run.held_back.extend(target);
                 return Ok(false);
             }
-            _ => thing.removal(),
+            _ => item.removal(),
         };
-        if let Some(fault) = self.spare_rooms(run, thing, &request).await? {
-            self.faults.push((thing.kind, fault));
+        if let Some(problem) = self.spare_rooms(run, item, &request).await? {
+            self.problems.push((item.kind, problem));
             return Ok(false);
         }
 
         match run.refusal(&request).await? {
-            None => announce(run, thing, false),
+            None => announce(run, item, false),
             Some(refused) if refused.code == ErrorCode::UnknownDomain => {}
             Some(refused) if refused.code == ErrorCode::Conflict && is_first => {}
             Some(refused) => {
-                self.faults
-                    .push((thing.kind, stays(run, thing, &refused).await?));
+                self.problems
+                    .push((item.kind, stays(run, item, &refused).await?));
                 return Ok(false);
             }
         }
@@ -177,9 +170,9 @@ impl Progress {
     pub(super) async fn spare_rooms(
         &mut self,
         run: &Run<'_>,
-        thing: &Thing,
+        item: &Item,
         request: &Request,
-    ) -> Result<Option<Fault>> {
+    ) -> Result<Option<Problem>> {
         let may_erase = matches!(
             request,
             Request::PutRoomService(_) | Request::SetJitsi(_) | Request::RemoveJitsi {}
@@ -197,9 +190,9 @@ impl Progress {
         Ok((!lost.is_empty()).then(|| {
             let message = format!(
                 "{}: this change would erase the persistent rooms {}: revert the change, or \
-                 first erase the rooms with `xmpp room remove`; until this is fixed, {thing} is \
+                 first erase the rooms with `xmpp room remove`; until this is fixed, {item} is \
                  not updated",
-                thing.field(),
+                item.field(),
                 erasure::some_of(lost.iter().cloned(), lost.len())
             );
             ("WouldEraseRooms", message)
@@ -207,32 +200,32 @@ impl Progress {
     }
 }
 
-/// *Reads.* What is in service, of the kinds of these things.
-async fn in_service(run: &Run<'_>, things: &[&Thing]) -> Result<BTreeSet<Thing>> {
+/// *Reads.* What is in service, of the kinds of these items.
+async fn in_service(run: &Run<'_>, items: &[&Item]) -> Result<BTreeSet<Item>> {
     let mut held = BTreeSet::new();
     held.extend(
         run.leader
             .jitsi
             .as_ref()
-            .map(|_| Thing::new(Kind::Jitsi, "")),
+            .map(|_| Item::new(Kind::Jitsi, "")),
     );
-    if things.iter().any(|it| it.kind == Kind::Domain) {
+    if items.iter().any(|it| it.kind == Kind::Domain) {
         let all = run.request(call::ListDomains {}).await?;
         let replicated = all.iter().filter(|it| it.replicated);
-        held.extend(replicated.map(|it| Thing::new(Kind::Domain, &it.name)));
+        held.extend(replicated.map(|it| Item::new(Kind::Domain, &it.name)));
     }
-    if things.iter().any(|it| it.kind == Kind::RoomService) {
+    if items.iter().any(|it| it.kind == Kind::RoomService) {
         let rooms = run.request(call::ListRooms {}).await?;
         let services = rooms.services.iter();
-        held.extend(services.map(|it| Thing::new(Kind::RoomService, &it.domain)));
+        held.extend(services.map(|it| Item::new(Kind::RoomService, &it.domain)));
     }
     Ok(held)
 }
 
 /// Why something stays that the spec no longer names.
-async fn stays(run: &Run<'_>, thing: &Thing, refused: &AdminError) -> Result<Fault> {
-    let what = format!("{thing} is no longer in the spec, but cannot be removed: {refused}");
-    if refused.code != ErrorCode::Conflict || !has_users(run, thing).await? {
+async fn stays(run: &Run<'_>, item: &Item, refused: &AdminError) -> Result<Problem> {
+    let what = format!("{item} is no longer in the spec, but cannot be removed: {refused}");
+    if refused.code != ErrorCode::Conflict || !has_users(run, item).await? {
         return Ok(("Refused", what));
     }
     let names = &run.ctx.cluster.names;
@@ -241,19 +234,19 @@ async fn stays(run: &Run<'_>, thing: &Thing, refused: &AdminError) -> Result<Fau
          running `kubectl exec -it -n {} {} -- xmpp domain remove {} --users`",
         names.namespace,
         names.pod(0),
-        thing.name
+        item.name
     );
     Ok(("DomainHasUsers", message))
 }
 
-/// *Reads.* Whether the thing is a domain with a user whose erasure is not pending.
-async fn has_users(run: &Run<'_>, thing: &Thing) -> Result<bool> {
-    if thing.kind != Kind::Domain {
+/// *Reads.* Whether the item is a domain with a user whose erasure is not pending.
+async fn has_users(run: &Run<'_>, item: &Item) -> Result<bool> {
+    if item.kind != Kind::Domain {
         return Ok(false);
     }
 
     let search = Search {
-        domain: Some(thing.name.clone()),
+        domain: Some(item.name.clone()),
         limit: Some(MAX_PAGE),
         ..Search::default()
     };
@@ -267,14 +260,14 @@ async fn has_users(run: &Run<'_>, thing: &Thing) -> Result<bool> {
 }
 
 /// The earliest stage among the operator's users that leave together with a domain.
-fn removal_of_users(ctx: &ReconcileContext<'_>, thing: &Thing) -> Removal {
+fn removal_of_users(ctx: &ReconcileContext<'_>, item: &Item) -> Removal {
     let record = keyring::user_record(ctx.cluster, &ctx.observed.secrets);
     let users = record.iter().flat_map(|it| &it.users);
-    let users = users
-        .filter(|(name, it)| domain_of(name) == Some(&thing.name) && it.unused_since.is_none());
+    let users =
+        users.filter(|(name, it)| domain_of(name) == Some(&item.name) && it.unused_since.is_none());
     let stages = users.filter_map(|(_, it)| it.made.then_some(Removal::Due).or(it.removal));
     stages
         .min()
-        .filter(|_| thing.kind == Kind::Domain)
+        .filter(|_| item.kind == Kind::Domain)
         .unwrap_or(Removal::Done)
 }

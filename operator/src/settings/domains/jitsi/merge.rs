@@ -18,21 +18,21 @@ use super::AT;
 use crate::api::to_json;
 use crate::crd::JitsiSpec;
 use crate::keyring::jitsi_chart::Chart;
-use crate::settings::domains::{Fault, field_of};
+use crate::settings::domains::{Problem, field_of};
 
 pub(super) struct Merged {
     pub(super) jitsi: Jitsi,
     /// The variables whose values were taken over.
     pub(super) adopted: BTreeSet<&'static str>,
     /// The first one.
-    pub(super) contradiction: Option<Fault>,
+    pub(super) contradiction: Option<Problem>,
 }
 
 struct Merge<'a> {
     asked: &'a JitsiSpec,
     chart: &'a Chart,
     adopted: BTreeSet<&'static str>,
-    contradiction: Option<Fault>,
+    contradiction: Option<Problem>,
 }
 
 /// Completes `ours`, the settings that the spec alone gives, with `theirs`, those of the chart.
@@ -64,8 +64,8 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
     }
 }
 
-/// The fault of a field that contradicts a variable.
-pub(super) fn differs(chart: &Chart, field: &str, variable: &str, fix: &str) -> Fault {
+/// The problem of a field that contradicts a variable.
+pub(super) fn differs(chart: &Chart, field: &str, variable: &str, fix: &str) -> Problem {
     let place = match chart.variables.get(variable).map(|it| &it.place) {
         Some(xmpp_jitsi::Place::Object(object)) => format!("{object} of "),
         _ => String::new(),

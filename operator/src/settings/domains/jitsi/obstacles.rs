@@ -9,7 +9,7 @@ use super::AT;
 use super::merge::differs;
 use crate::crd::JitsiSpec;
 use crate::keyring::jitsi_chart::{Chart, shown};
-use crate::settings::domains::Fault;
+use crate::settings::domains::Problem;
 
 /// The maximum number of refusals that one message shows.
 const SHOWN: usize = 3;
@@ -20,7 +20,7 @@ pub(super) fn check(
     chart: &Chart,
     reading: &Reading,
     own: &Jitsi,
-) -> Result<(), Fault> {
+) -> Result<(), Problem> {
     complete(asked, chart)?;
     let set = asked.prosody().unwrap_or_default();
     let mounts = chart.mounts.iter().map(|path| {
@@ -38,7 +38,7 @@ pub(super) fn check(
     login(asked, chart, own, &reading.jitsi.login)
 }
 
-pub(super) fn unsupported(refusals: &[String]) -> Fault {
+pub(super) fn unsupported(refusals: &[String]) -> Problem {
     let first = refusals[..refusals.len().min(SHOWN)].join(". ");
     let more = match refusals.len().saturating_sub(SHOWN) {
         0 => String::new(),
@@ -48,7 +48,7 @@ pub(super) fn unsupported(refusals: &[String]) -> Fault {
     ("UnsupportedInChart", message)
 }
 
-fn complete(asked: &JitsiSpec, chart: &Chart) -> Result<(), Fault> {
+fn complete(asked: &JitsiSpec, chart: &Chart) -> Result<(), Problem> {
     if let Some(missing) = chart.missing.first() {
         let message = format!(
             "{AT}: Prosody in Jitsi's chart reads its settings from {missing}, which does not exist: create it, or remove it from \
@@ -91,7 +91,7 @@ fn is_replaced(asked: &JitsiSpec, refusal: &Refusal) -> bool {
 }
 
 /// The domains are not taken over, because users and other fields of the spec depend on them.
-fn same_domains(chart: &Chart, own: &Jitsi) -> Result<(), Fault> {
+fn same_domains(chart: &Chart, own: &Jitsi) -> Result<(), Problem> {
     let all = own.domains();
     for (field, name, ours) in [
         ("domain", "XMPP_DOMAIN", &own.domain),
@@ -116,7 +116,12 @@ fn same_domains(chart: &Chart, own: &Jitsi) -> Result<(), Fault> {
     Ok(())
 }
 
-fn login(asked: &JitsiSpec, chart: &Chart, own: &Jitsi, theirs: &JitsiLogin) -> Result<(), Fault> {
+fn login(
+    asked: &JitsiSpec,
+    chart: &Chart,
+    own: &Jitsi,
+    theirs: &JitsiLogin,
+) -> Result<(), Problem> {
     let fix = match (&own.login, theirs) {
         (_, JitsiLogin::Anonymous) => return Ok(()),
         // jicofo takes every address at the domain for logged in, and would make everybody a

@@ -1,4 +1,4 @@
-//! Variables of the chart and fields of the spec, and the settings or faults that come of both.
+//! Variables of the chart and fields of the spec, and the settings or problems that come of both.
 
 use serde_json::{Value, json};
 use xmpp_node_api::admin::{Directory, TokenKeys};
@@ -28,7 +28,7 @@ fn merged_from(
     fields: &Value,
     container: Option<Value>,
     objects: &[(&str, &str)],
-) -> Result<Merged, Fault> {
+) -> Result<Merged, Problem> {
     let mut asked = fields.clone();
     asked["fullname"] = "j".into();
     let asked: JitsiSpec = serde_json::from_value(asked).expect("a spec");
@@ -55,14 +55,14 @@ fn merged_from(
         .collect();
     secrets.chart = sources.assemble(&contents);
     let found = settings(&asked, &secrets);
-    let fault = found
+    let problem = found
         .as_ref()
         .map_or_else(Some, |it| it.contradiction.as_ref());
-    assert!(!format!("{fault:?}").contains("hunter2"), "{fault:?}");
+    assert!(!format!("{problem:?}").contains("hunter2"), "{problem:?}");
     found
 }
 
-fn merged(fields: &Value, variables: &str) -> Result<Merged, Fault> {
+fn merged(fields: &Value, variables: &str) -> Result<Merged, Problem> {
     merged_from(fields, None, &[("j-prosody", variables)])
 }
 
@@ -300,8 +300,11 @@ fn a_rule_that_cannot_be_taken_over_holds_everything_back() {
             "treats every participant as authenticated",
         ),
     ] {
-        let fault = merged(&fields, variables).err().expect(variables);
-        assert!(fault.0 == reason && fault.1.contains(words), "{fault:?}");
+        let problem = merged(&fields, variables).err().expect(variables);
+        assert!(
+            problem.0 == reason && problem.1.contains(words),
+            "{problem:?}"
+        );
     }
 }
 
@@ -374,17 +377,20 @@ fn the_stateful_set_decides_where_variables_come_from() {
     ] {
         let mut container = container.clone();
         container[field].as_array_mut().expect("a list").push(entry);
-        let fault = merged_from(&json!({}), Some(container), &objects)
+        let problem = merged_from(&json!({}), Some(container), &objects)
             .err()
             .expect(words);
-        assert!(fault.0 == reason && fault.1.contains(words), "{fault:?}");
+        assert!(
+            problem.0 == reason && problem.1.contains(words),
+            "{problem:?}"
+        );
     }
 }
 
 #[test]
 fn a_wrong_release_name_is_noticed_also_if_the_spec_names_the_accounts() {
     let fields = json!({ "secrets": { "jicofo": "j-jicofo-secret", "jvb": "j-jvb-secret" } });
-    let fault = merged_from(&fields, None, &[]).err().expect("no chart");
-    assert_eq!(fault.0, "ChartIncomplete");
+    let problem = merged_from(&fields, None, &[]).err().expect("no chart");
+    assert_eq!(problem.0, "ChartIncomplete");
     assert!(merged(&fields, "").is_ok());
 }

@@ -11,12 +11,12 @@ use tokio::time::Instant;
 use crate::model::cluster::Cluster;
 
 /// Time after the start of the operator in which no update begins. A cluster whose pods were being
-/// replaced when the last operator stopped takes its turn back meanwhile.
+/// replaced when the last operator stopped acquires the lock again meanwhile.
 const SETTLING: Duration = Duration::from_secs(30);
 
-/// The turn. Clones share it.
+/// The lock that a cluster holds during its automatic update. Clones share it.
 #[derive(Clone, Debug)]
-pub struct Turns {
+pub struct UpdateLock {
     holder: Arc<Mutex<Option<Holder>>>,
     since: Instant,
 }
@@ -32,16 +32,16 @@ struct Holder {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Progress {
     /// An update waits for it.
-    Waits,
+    Pending,
     /// Its pods are being replaced.
-    Rolls,
-    /// A member is not well.
-    Recovers,
-    /// Its members are well, and nothing waits.
-    Rests,
+    Rolling,
+    /// A member is not healthy.
+    Recovering,
+    /// Its members are healthy, and no update is pending.
+    Idle,
 }
 
-impl Default for Turns {
+impl Default for UpdateLock {
     fn default() -> Self {
         Self {
             holder: Arc::default(),
@@ -50,12 +50,12 @@ impl Default for Turns {
     }
 }
 
-impl Turns {
+impl UpdateLock {
     /// Whether a cluster may update itself now.
     ///
     /// # Errors
     /// What it waits for, in words.
-    pub(super) fn ask(&self, cluster: &Cluster, progress: Progress) -> Result<(), String> {
+    pub(super) fn try_acquire(&self, cluster: &Cluster, progress: Progress) -> Result<(), String> {
         let mut holder = self.holder.lock();
         match (holder.as_ref(), progress) {
             (Some(other), _) if other.uid != cluster.uid => {
@@ -64,25 +64,26 @@ impl Turns {
                 } = other;
                 return Err(format!("once {namespace}/{name} is updated"));
             }
-            (Some(_), Progress::Rests) => *holder = None,
-            (None, Progress::Waits) if self.since.elapsed() < SETTLING => {
+            (Some(_), Progress::Idle) => *holder = None,
+            (None, Progress::Pending) if self.since.elapsed() < SETTLING => {
                 return Err("once the operator has checked all clusters".to_owned());
             }
-            (None, Progress::Waits | Progress::Rolls) => {
+            (None, Progress::Pending | Progress::Rolling) => {
                 *holder = Some(Holder {
                     uid: cluster.uid.clone(),
                     namespace: cluster.names.namespace.clone(),
                     name: cluster.names.cluster.clone(),
                 });
             }
-            (Some(_), Progress::Waits | Progress::Rolls | Progress::Recovers)
-            | (None, Progress::Recovers | Progress::Rests) => {}
+            (Some(_), Progress::Pending | Progress::Rolling | Progress::Recovering)
+            | (None, Progress::Recovering | Progress::Idle) => {}
         }
         Ok(())
     }
 
-    /// Gives the turn of a cluster to others: it sleeps, is paused, or no longer updates itself.
-    pub(super) fn give_up(&self, cluster: &Cluster) {
+    /// Releases the lock if this cluster holds it: the cluster is hibernated or paused, or no
+    /// longer updates itself.
+    pub(super) fn release(&self, cluster: &Cluster) {
         let mut holder = self.holder.lock();
         holder.take_if(|holder| holder.uid == cluster.uid);
     }
@@ -99,7 +100,7 @@ impl Turns {
 
 #[cfg(test)]
 mod tests {
-    use super::Progress::{Recovers, Rests, Rolls, Waits};
+    use super::Progress::{Idle, Pending, Recovering, Rolling};
     use super::*;
     use crate::build::tests::cluster;
 
@@ -113,36 +114,38 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn clusters_update_themselves_one_after_another() {
         let (one, two) = two();
-        let turns = Turns::default();
+        let lock = UpdateLock::default();
         tokio::time::advance(SETTLING).await;
-        let may = |cluster, progress| turns.ask(cluster, progress).is_ok();
-        assert!(may(&two, Rests), "it has nothing to do");
-        assert!(may(&two, Recovers), "it has nothing to do either");
-        assert!(may(&one, Waits));
-        let other = turns.ask(&two, Waits).expect_err("the first has its turn");
+        let may = |cluster, progress| lock.try_acquire(cluster, progress).is_ok();
+        assert!(may(&two, Idle), "it has nothing to do");
+        assert!(may(&two, Recovering), "it has nothing to do either");
+        assert!(may(&one, Pending));
+        let other = lock
+            .try_acquire(&two, Pending)
+            .expect_err("the first has its turn");
         assert!(other.contains("a/xmpp"), "{other}");
-        assert!(may(&one, Rolls), "its members are being replaced");
-        assert!(may(&one, Recovers), "the last one is about to be well");
-        assert!(!may(&two, Waits));
-        assert!(may(&one, Rests), "it is done");
-        assert!(may(&two, Waits));
-        turns.keep_only(Some("a"), &BTreeSet::new());
-        assert!(!may(&one, Waits), "the other is in another namespace");
-        turns.keep_only(Some("b"), &BTreeSet::new());
-        assert!(may(&one, Waits), "the other one was deleted");
-        turns.give_up(&one);
-        assert!(may(&two, Waits), "the first one sleeps");
+        assert!(may(&one, Rolling), "its members are being replaced");
+        assert!(may(&one, Recovering), "the last one is about to be well");
+        assert!(!may(&two, Pending));
+        assert!(may(&one, Idle), "it is done");
+        assert!(may(&two, Pending));
+        lock.keep_only(Some("a"), &BTreeSet::new());
+        assert!(!may(&one, Pending), "the other is in another namespace");
+        lock.keep_only(Some("b"), &BTreeSet::new());
+        assert!(may(&one, Pending), "the other one was deleted");
+        lock.release(&one);
+        assert!(may(&two, Pending), "the first one sleeps");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_new_operator_first_goes_on_with_what_the_last_one_began() {
         let (one, two) = two();
-        let turns = Turns::default();
-        assert!(turns.ask(&two, Waits).is_err());
-        assert!(turns.ask(&one, Rolls).is_ok());
+        let lock = UpdateLock::default();
+        assert!(lock.try_acquire(&two, Pending).is_err());
+        assert!(lock.try_acquire(&one, Rolling).is_ok());
         tokio::time::advance(SETTLING).await;
-        assert!(turns.ask(&two, Waits).is_err());
-        assert!(turns.ask(&one, Rests).is_ok());
-        assert!(turns.ask(&two, Waits).is_ok());
+        assert!(lock.try_acquire(&two, Pending).is_err());
+        assert!(lock.try_acquire(&one, Idle).is_ok());
+        assert!(lock.try_acquire(&two, Pending).is_ok());
     }
 }
