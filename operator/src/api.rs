@@ -130,6 +130,7 @@ impl Access {
         if found.is_some_and(|found| is_applied(wanted, found)) {
             return Ok(false);
         }
+
         let (kind, namespace, name) = identify(wanted);
         if found.is_none() && self.find(kind, namespace, name).await?.is_some() {
             // The object is not one of the cluster's, or was created only now. The next
@@ -149,6 +150,7 @@ impl Access {
         self.metrics.written();
         let patched = api.patch(name, &params, &Patch::Apply(&patch)).await;
         let patched = patched.map_err(failed("patch", kind, name))?;
+
         let version = patched.metadata.resource_version.as_deref();
         let same = |found: &Object| found.meta().resource_version.as_deref() == version;
         let changed = !found.is_some_and(same);

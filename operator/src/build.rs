@@ -86,20 +86,24 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Object>
     let cluster = as_known.as_ref().unwrap_or(cluster);
     let (config, configuration) = config::config_map(cluster, &inputs.cas, release)?;
     let complete = inputs.cas.are_known() && !inputs.lacks_keys;
+
     let mut objects = Vec::new();
     objects.extend(complete.then_some(config));
     objects.extend(inputs.trust.as_ref().map(|trust| {
         let metadata = cluster.owned_meta(&cluster.names.trust());
         parts::config_map(metadata, parts::string_map(&[("ca.crt", trust)]))
     }));
+
     let mut services = vec![services::governing(cluster), services::clients(cluster)];
     services.extend(services::web_socket(cluster));
     // A cluster without pods keeps its addresses.
-    let addresses = match cluster.spec.hibernated {
-        true => cluster.spec.replicas,
-        false => inputs.replicas,
+    let addresses = if cluster.spec.hibernated {
+        cluster.spec.replicas
+    } else {
+        inputs.replicas
     };
     services.extend(external::services(cluster, addresses));
+
     let given = cluster.spec.service_template.as_ref();
     let given = given.and_then(|template| template.metadata.as_ref());
     for service in &mut services {
@@ -109,6 +113,7 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Object>
         }
     }
     objects.extend(services);
+
     if cluster.spec.has_network_policy() {
         objects.push(network::policy(cluster, &inputs.outgoing));
     }
@@ -118,13 +123,14 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Object>
     Ok(objects)
 }
 
-/// *Pure.* The cluster without what members of an older release do not know, if the spec asks for
-/// any of it. They would not start.
+/// *Pure.* The cluster without the fields that members of this release do not know, and with which
+/// they would not start. `None` if the spec has no such field.
 fn known(cluster: &Cluster, release: Option<Release>) -> Option<Cluster> {
     newer_field(cluster, release)?;
     let mut known = cluster.clone();
     known.spec.config = None;
     known.spec.jitsi = None;
+
     let Some(clients) = &mut known.spec.clients else {
         return Some(known);
     };
@@ -169,6 +175,7 @@ pub fn unknown_field(cluster: &Cluster, release: Option<Release>) -> Option<&'st
     if release.is_none_or(|release| release >= Release::BROWSERS) {
         return None;
     }
+
     let spec = &cluster.spec;
     let clients = spec.clients.as_ref().filter(|clients| clients.enabled)?;
     let asked = [

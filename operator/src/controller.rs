@@ -97,6 +97,7 @@ pub async fn run(
         settings,
         watched: Mutex::default(),
     });
+
     let (trigger, triggered) = mpsc::channel(64);
     let config = ControllerConfig::default()
         .debounce(DEBOUNCE)
@@ -106,10 +107,12 @@ pub async fn run(
         None => Api::all(client.clone()),
     };
     let controller = Controller::new(clusters, watcher::Config::default()).with_config(config);
+
     let store = controller.store();
     let known = store.clone();
     let maps = store.clone();
     let [of_sets, of_maps, of_secrets] = [(); 3].map(|()| Arc::clone(&context));
+
     // Only metadata is watched. The content is read in each reconciliation, so memory does not grow
     // with it.
     let controller = controller
@@ -181,6 +184,7 @@ pub async fn run(
         )
         .reconcile_on(triggered)
         .graceful_shutdown_on(stop);
+
     let running = controller
         .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |done| {
@@ -208,8 +212,10 @@ async fn reconcile(
         context.watched.lock().remove(&key);
         return Ok(Action::await_change());
     }
+
     let cluster = Cluster::new(&resource, &context.settings);
     let outcome = context.reconciler.run(&resource, &cluster).await?;
+
     let (result, wait) = match outcome.requeue {
         Requeue::Soon => ("goes_on", CHANGING),
         Requeue::Later => ("waits", WAITING),
@@ -218,6 +224,7 @@ async fn reconcile(
     };
     let result = if outcome.refused { "failed" } else { result };
     context.reconciler.metrics.passed(result);
+
     context.watched.lock().insert(
         key,
         Watched {
@@ -248,6 +255,7 @@ fn error_policy(
         debug!(cluster = %key, %error, "reconciliation is requeued");
         return Action::requeue(with_jitter(CHANGING));
     }
+
     warn!(cluster = %key, %error, "reconciliation failed");
     let mut watched = context.watched.lock();
     let watched = watched.entry(key).or_insert_with(|| Watched {
@@ -292,6 +300,7 @@ async fn poll_members(
         sleep(with_jitter(POLL_INTERVAL)).await;
         let uids = known.state().iter().filter_map(|one| one.uid()).collect();
         context.reconciler.keep_only(namespace, &uids);
+
         let due: Vec<_> = {
             let mut watched = context.watched.lock();
             // No reconciliation follows the deletion of a resource, so its cluster is forgotten
@@ -305,6 +314,7 @@ async fn poll_members(
             })
             .collect()
         };
+
         let ask = async |(key, members, before): (ObjectRef<XmppCluster>, Members, u64)| {
             (fingerprint(&members.statuses().await) != before).then_some(key)
         };
@@ -363,6 +373,7 @@ where
     let naming = store.state().into_iter();
     let naming = naming.filter(|one| one.namespace() == namespace && names(one, &name));
     let naming = naming.map(|cluster| ObjectRef::from_obj(&*cluster));
+
     let managed = object
         .labels()
         .get("app.kubernetes.io/managed-by")

@@ -76,6 +76,7 @@ impl Members {
                 (pod, answer)
             }
         };
+
         join_all(addresses.iter().map(ask))
             .await
             .into_iter()

@@ -142,12 +142,13 @@ pub async fn serve(listener: TcpListener, metrics: Metrics) {
 }
 
 async fn ready(State(metrics): State<Metrics>) -> impl IntoResponse {
-    match metrics.reached.load(Ordering::Relaxed) {
-        true => (StatusCode::OK, "ok\n"),
-        false => (
+    if metrics.reached.load(Ordering::Relaxed) {
+        (StatusCode::OK, "ok\n")
+    } else {
+        (
             StatusCode::SERVICE_UNAVAILABLE,
             "the API server has not been reached yet\n",
-        ),
+        )
     }
 }
 

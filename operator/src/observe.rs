@@ -62,6 +62,7 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, Api
         list("PersistentVolumeClaim"),
         access.pods(namespace, &labels),
     )?;
+
     let mut observed = Observed {
         claims,
         pods,
@@ -73,6 +74,7 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, Api
             .own
             .insert(secret.name().to_owned(), content(secret));
     }
+
     for name in cluster.spec.given_secrets() {
         if let Entry::Vacant(entry) = observed.secrets.given.entry(name) {
             let found = access.find("Secret", namespace, entry.key()).await?;
@@ -88,6 +90,7 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, Api
         observed.secrets.maps.insert(name, found);
     }
     observed.secrets.chart = chart(access, cluster, &observed.secrets).await?;
+
     let lists = [maps, secrets, services, sets, budgets, policies];
     for object in lists.into_iter().flatten() {
         let kind = object.kind().to_owned();
@@ -95,6 +98,7 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<Observed, Api
             .objects
             .insert((kind, object.name().to_owned()), object);
     }
+
     for about in observed.unexplained(cluster) {
         let (kind, name) = &about;
         let events = access.events(namespace, kind, name).await?;
@@ -112,10 +116,12 @@ async fn chart(access: &Access, cluster: &Cluster, known: &Secrets) -> Result<Ch
     let Some((asked, name)) = asked.and_then(|it| Some((it, it.prosody()?))) else {
         return Ok(Chart::default());
     };
+
     let set = access.find("StatefulSet", namespace, &name).await?;
     let Some(sources) = Sources::new(asked, set.as_ref(), &cluster.names.jitsi()) else {
         return Ok(Chart::default());
     };
+
     let mut contents = Contents::new();
     for (kind, name) in sources.objects() {
         let is_secret = kind == "Secret";

@@ -58,6 +58,7 @@ pub fn plan(names: &Names, view: &View) -> Plan {
     if !matches!(view.record, Record::New(_)) && view.group().is_none() {
         keep = keep.max(view.pods_for_all_volumes());
     }
+
     let (step, why) = next(names, view);
     let replicas = match step {
         Step::Wait(Waiting::Paused) if view.replicas > 0 => view.replicas,
@@ -111,12 +112,14 @@ fn next(names: &Names, view: &View) -> Next {
     if let Some((what, why)) = &view.copy_waits {
         return wait(*what, why);
     }
+
     if let Some(next) = restart_broken(view) {
         return next;
     }
     if let Some(next) = foreign_volume(view) {
         return next;
     }
+
     let id = match &view.record {
         Record::Started(id) => id,
         Record::New(id) => {
@@ -129,6 +132,7 @@ fn next(names: &Names, view: &View) -> Next {
         let next = surviving.or_else(|| repair::without_leader(view));
         return next.unwrap_or_else(|| leaderless(names, view, id));
     };
+
     let steps = [
         group::remove_orphan,
         repair::before_join,
@@ -139,6 +143,7 @@ fn next(names: &Names, view: &View) -> Next {
         rolling::roll,
         group::serve,
     ];
+
     // A step that is possible now comes before one that has to wait. Otherwise two steps could wait
     // for each other for ever.
     let mut waits = None;
@@ -153,12 +158,16 @@ fn next(names: &Names, view: &View) -> Next {
         }
     }
 
+    // The step with the fewest failures is retried, so that failing steps alternate.
     let retry = failing
         .into_iter()
         .min_by_key(|it| view.failures.count(&it.0));
-    retry.or(waits).unwrap_or_else(|| match view.unobserved {
-        true => wait(Waiting::Controllers, UNOBSERVED),
-        false => (Step::Rest, "the cluster is in the desired state".to_owned()),
+    retry.or(waits).unwrap_or_else(|| {
+        if view.unobserved {
+            wait(Waiting::Controllers, UNOBSERVED)
+        } else {
+            (Step::Rest, "the cluster is in the desired state".to_owned())
+        }
     })
 }
 
@@ -210,6 +219,7 @@ fn first_start(view: &View, id: &str) -> Next {
             format!("{} reports that the cluster has been initialized", pod.name),
         );
     }
+
     match view.pod(0) {
         Some(pod) if pod.is_empty() => match &view.restoring {
             Some(restoring) => restoring.next(&pod.name),
@@ -240,6 +250,7 @@ fn recover_record(view: &View) -> Next {
             "the stored cluster ID was lost; recovering it from a member's volume".to_owned(),
         );
     }
+
     if all_empty(view) {
         return match &view.noted_id {
             // The cluster had data, so it starts empty only after a confirmation.
@@ -253,6 +264,7 @@ fn recover_record(view: &View) -> Next {
             ),
         };
     }
+
     wait(
         Waiting::Pods,
         "the stored cluster ID was lost, and some members are not reachable yet",
@@ -284,6 +296,7 @@ fn leaderless(names: &Names, view: &View, id: &str) -> Next {
             ),
         );
     }
+
     let silent: Vec<String> = view
         .pods
         .iter()

@@ -30,7 +30,7 @@
 //!
 //! A reconciliation may end after any write, and the next one goes on from what it then finds. At
 //! most one step that cannot be undone is taken, and none in a reconciliation that has just changed
-//! an object on which the plan stands. What the API server refuses, or what cannot be built from
+//! an object on which the plan was based. What the API server refuses, or what cannot be built from
 //! the spec, holds back only what depends on it: the reconciliation goes on, and reports it.
 
 use std::collections::BTreeSet;
@@ -181,7 +181,7 @@ pub enum Requeue {
 }
 
 impl Reconciler {
-    /// A reconciler that remembers nothing yet. All of a process share `update_lock`.
+    /// A reconciler that remembers nothing yet. All reconcilers of a process share `update_lock`.
     #[must_use]
     pub const fn new(access: Access, metrics: Metrics, dns: Dns, update_lock: UpdateLock) -> Self {
         Self {
@@ -237,9 +237,11 @@ impl Reconciler {
         if cluster.spec.paused && observed.record(cluster).is_none() {
             return Err(ReconcileError::Paused);
         }
+
         let keyring = Keyring::load(cluster, &observed.secrets)?;
         let members = Members::new(keyring.caller(now)?, observed.addresses());
         let answers = members.statuses().await;
+
         let mut view = judge(cluster, &observed, &answers, now);
         let backup_jobs = backup::observe(&self.access, cluster).await?;
         let secrets = &observed.secrets;
@@ -247,6 +249,7 @@ impl Reconciler {
         view.surviving = recovery::ask(cluster, &members, &view).await;
         view.copy_waits = crate::plan::copies::obstacle(cluster, &observed);
         view.failures = self.memory.of(cluster, |memory| memory.failures.clone());
+
         let plan = plan(&cluster.names, &view);
         let ctx = ReconcileContext {
             resource,
@@ -262,14 +265,18 @@ impl Reconciler {
         if !cluster.spec.paused && done.note(self.rewind(&ctx, &plan).await)? == Some(true) {
             return Ok(Outcome::incomplete());
         }
+
         let plan = self.write(&ctx, plan, &mut done).await?;
+
         let changed = done.changed();
-        let dns = match !changed && plan.step == Step::Rest {
-            true => Some(self.look_up(&ctx).await),
-            false => None,
+        let dns = if !changed && plan.step == Step::Rest {
+            Some(self.look_up(&ctx).await)
+        } else {
+            None
         };
         let findings = conclude(&ctx, &plan, done, dns);
         let complete = self.report(&ctx, &findings).await?;
+
         Ok(Outcome {
             requeue: requeue(&findings, changed, complete),
             refused: findings.refused_object.is_some(),
@@ -282,6 +289,7 @@ impl Reconciler {
     /// The steps from *label* to *take*. Returns the plan with what has become of it.
     async fn write(&self, ctx: &ReconcileContext<'_>, plan: Plan, done: &mut Done) -> Result<Plan> {
         done.note(self.label_pods(ctx).await)?;
+
         let cluster = ctx.cluster;
         let secrets = &ctx.observed.secrets;
         let mut secrets = ctx.keyring.renewed(cluster, secrets, ctx.now)?;
@@ -292,31 +300,37 @@ impl Reconciler {
             done.note(self.correct_trust(ctx).await)?;
             return Ok(plan);
         }
+
         done.note(self.withdraw_host_names(ctx).await)?;
         let mut built = self.build(ctx, &plan, secrets);
         volumes::note_claim_template(ctx, &mut built.objects);
+
         self.reconcile_retention(ctx, done).await?;
         self.apply_templates(ctx, done).await?;
-        done.applied = match built.complete {
-            true => {
-                self.apply_with_node_ports(ctx, &mut built.objects, done)
-                    .await?
-            }
-            false => self.apply(ctx, &built.objects).await?,
+        done.applied = if built.complete {
+            self.apply_with_node_ports(ctx, &mut built.objects, done)
+                .await?
+        } else {
+            self.apply(ctx, &built.objects).await?
         };
         let refusal = done.applied.refusals.first().cloned();
         done.refused = done.refused.take().or(refusal);
+
+        // An incomplete list lacks objects that are still needed, so nothing is deleted then.
         if built.complete {
             let renewed = self.renew_claims(ctx, built.update.is_some()).await;
             if done.note(renewed)? == Some(true) {
-                (done.applied.changed, done.applied.affects_pods) = (true, true);
+                done.applied.changed = true;
+                done.applied.affects_pods = true;
             }
             done.update = Some(built.update);
             done.note(self.delete_unneeded(ctx, &built.objects).await)?;
         }
+
         done.note(self.correct_trust(ctx).await)?;
         done.note(self.correct_application_urls(ctx).await)?;
         done.volumes = self.grow_volumes(ctx).await?;
+
         let bridges = self.reconcile_bridges(ctx, done).await;
         done.bridges = done.note(bridges)?.unwrap_or_default();
         self.reconcile_settings(ctx, done).await?;
@@ -327,19 +341,22 @@ impl Reconciler {
         done.integrations = self.reconcile_integrations(ctx).await?;
         done.proxy = self.reconcile_proxy(ctx).await?;
         done.refused = done.refused.take().or(built.refused);
+
         if done.applied.changed {
-            // A new operator brings objects up to date that nobody has asked for. That must not end
-            // `Ready`.
+            // The plan was based on the objects before this change, so its step waits. A new
+            // operator may update objects although the spec is unchanged, which must not make
+            // `Ready` false.
             let is_upkeep = ctx.spec_was_seen() && !done.applied.affects_pods;
             return Ok(match plan.step {
                 Step::Rest if is_upkeep => plan,
                 _ => plan.after_changes(),
             });
         }
-        // Of two operators, one has to stand back.
+        // If two operators manage the cluster, only one of them takes steps.
         if defers_to_other_operator(cluster, &done.applied.conflicts) {
             return Ok(plan);
         }
+
         let taken = done.note(self.take_step(ctx, plan.clone()).await)?;
         let (plan, step) = taken.unwrap_or((plan, false));
         done.step = step;

@@ -90,7 +90,7 @@ pub struct Findings<'a> {
     pub update: Option<Option<Update>>,
     /// Bridges with two accepted secrets, each with the time since when.
     pub rotating: BTreeMap<String, Timestamp>,
-    /// What there is to say about backups.
+    /// The state of backups, and the conditions of all optional features.
     pub backup_findings: BackupFindings,
     /// Jitsi runs as the spec says, and as it was set up by release 0.3.0, which ignored the
     /// settings of its chart.
@@ -122,14 +122,15 @@ impl Findings<'_> {
 
     /// Why there is no leader, in one word and in a sentence.
     fn leaderless(&self) -> (&'static str, &'static str) {
-        match self.cluster.spec.hibernated {
-            true => ("Hibernated", "spec.hibernated is true"),
-            false => ("NoQuorum", "the cluster has no leader"),
+        if self.cluster.spec.hibernated {
+            ("Hibernated", "spec.hibernated is true")
+        } else {
+            ("NoQuorum", "the cluster has no leader")
         }
     }
 }
 
-/// What there is to say about backups.
+/// The state of backups, and the conditions of all optional features.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BackupFindings {
     /// The last backup, if the spec asks for any.
@@ -187,6 +188,7 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
         .iter()
         .filter(|bridge| bridge.state == "Registered")
         .count();
+
     let names = &found.cluster.names;
     XmppClusterStatus {
         observed_generation: Some(found.cluster.generation),
@@ -275,6 +277,7 @@ fn members(found: &Findings<'_>, group: Option<&Group>) -> Vec<MemberStatus> {
             Some(NodeRole::Uninitialized) => "Uninitialized",
             None => "Unreachable",
         };
+
         let known = group.and_then(|group| group.member(&name));
         let address = found.outside.iter().find(|member| member.pod == name);
         MemberStatus {

@@ -29,7 +29,7 @@ pub(super) struct End {
     pub(super) succeeded: bool,
 }
 
-/// Whether a Job is for this.
+/// Whether a Job or CronJob has this component label.
 pub(super) fn has_component(job: &Object, component: &str) -> bool {
     job.label("app.kubernetes.io/component") == Some(component)
 }
@@ -68,8 +68,8 @@ pub(super) fn end(job: &Object) -> Option<End> {
     })
 }
 
-/// Why a Job failed, or does not get on: the last words of its newest pod, or the trouble of that
-/// pod, or what Kubernetes says.
+/// Why a Job failed, or makes no progress: the termination message of its newest pod, or the
+/// diagnosis of that pod, or what Kubernetes says.
 pub(super) fn failure_message(job: &Object, pods: &[Pod], now: Timestamp) -> String {
     if let Some(cause) = job.annotation(NOT_STARTED) {
         return cause.to_owned();

@@ -137,7 +137,7 @@ fn cron_job(
         concurrency_policy: Some("Forbid".to_owned()),
         successful_jobs_history_limit: Some(1),
         failed_jobs_history_limit: Some(1),
-        // Nobody would answer, and nothing changes.
+        // A hibernated cluster has no member to ask, and its data does not change.
         suspend: cluster.spec.hibernated.then_some(true),
         job_template: JobTemplateSpec {
             metadata: Some(of_job),
@@ -178,12 +178,14 @@ pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Re
     let claim = claim.map(|claim| (claim.to_owned(), true));
     pod.location(restore.s3.as_ref(), claim, restore.name.as_deref());
     pod.args(["--id", id]);
+
     if let Some(given) = &restore.identity_ref {
         pod.encryption_option("--identity", Named::secret("", given));
     }
     if let Some(given) = &restore.passphrase_ref {
         pod.encryption_option("--passphrase-file", Named::secret("", given));
     }
+
     if let Some((url, ca)) = cluster.spec.postgresql().map(PostgresqlSpec::named) {
         let file = pod.file("database", url, DATABASE_DIR);
         pod.variable("XMPP_RESTORE_POSTGRESQL_URL_FILE", &file);
@@ -192,6 +194,7 @@ pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Re
             pod.variable("XMPP_RESTORE_POSTGRESQL_CA_FILE", &file);
         }
     }
+
     let template = pod.template(RESTORE)?;
     let name = format!("{}-{}", names.restore(), &hash(&template)[..8]);
     let mut job = Object::new(&Job {
@@ -225,7 +228,7 @@ pub fn claim(cluster: &Cluster) -> Option<Object> {
     Some(Object::new(&parts::claim(metadata, size, class)))
 }
 
-/// Name of the claim for backups, and that it is written to.
+/// The name of the claim for backups, and whether it is mounted read-only.
 fn backup_claim(cluster: &Cluster, backup: &BackupSpec) -> Option<(String, bool)> {
     let volume = backup.volume.as_ref()?;
     let named = volume.claim_name.clone();

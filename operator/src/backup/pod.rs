@@ -120,14 +120,14 @@ impl<'a> PodBuilder<'a> {
         }
     }
 
-    /// The option for what seals or opens a backup.
+    /// Adds an option that names the file with a passphrase or an identity.
     pub(super) fn encryption_option(&mut self, option: &str, named: Named<'_>) {
         let file = self.file("seal", named, SEAL_DIR);
         self.args([option, &file]);
     }
 
-    /// The place of backups, or of the one with this name: a bucket, or a claim and whether it is
-    /// only read.
+    /// Adds the location of all backups, or of the one with this name: a bucket, or a claim and
+    /// whether it is only read.
     pub(super) fn location(
         &mut self,
         s3: Option<&S3Spec>,
@@ -154,13 +154,14 @@ impl<'a> PodBuilder<'a> {
             // The API server refuses a spec with neither.
             (None, None) => BACKUPS_DIR.to_owned(),
         };
+
         match name {
             Some(name) => self.args([&format!("{folder}/{name}")]),
             None => self.args([&folder]),
         }
     }
 
-    /// The options and variables for a bucket. Returns the place in it.
+    /// The options and variables for a bucket. Returns the URL of the backups.
     fn bucket(&mut self, s3: &S3Spec) -> String {
         let secret = |key: &str, optional: bool| EnvVar {
             name: key.to_owned(),
@@ -179,6 +180,7 @@ impl<'a> PodBuilder<'a> {
             self.env.extend(needed);
             self.env.push(secret("AWS_SESSION_TOKEN", true));
         }
+
         if let Some(ca) = &s3.ca {
             let file = self.file("store-ca", Named::ca("", ca), CA_DIR);
             self.variable("AWS_CA_BUNDLE", &file);
@@ -188,12 +190,14 @@ impl<'a> PodBuilder<'a> {
             self.env.retain(|known| known.name != *name);
             self.variable(name, value);
         }
+
         if let Some(endpoint) = &s3.endpoint {
             self.args(["--endpoint", endpoint]);
         }
         if let Some(region) = &s3.region {
             self.args(["--region", region]);
         }
+
         match &s3.prefix {
             Some(prefix) => format!("s3://{}/{prefix}", s3.bucket),
             None => format!("s3://{}", s3.bucket),

@@ -38,6 +38,7 @@ pub fn progress(
     let Record::New(id) = record else {
         return None;
     };
+
     let database = cluster
         .spec
         .postgresql()
@@ -47,6 +48,7 @@ pub fn progress(
     if let Some((_, message)) = missing(restore.named().chain(database), secrets) {
         return Some(Restoring::Failed(message));
     }
+
     let wanted = match objects::restore(cluster, restore, id) {
         Ok(job) => job,
         Err(error) => return Some(Restoring::Failed(format!("{error:#}"))),
@@ -55,12 +57,14 @@ pub fn progress(
     let Some(job) = jobs.find(|job| wanted.name() == job.name()) else {
         return Some(Restoring::Due);
     };
+
     let name = job.name();
     if let Some(obstacle) = obstacle(job, found, now) {
         let message = format!("Job {name} has not started: {}", obstacle.cause);
-        return Some(match obstacle.is_problem {
-            true => Restoring::Failed(format!("spec.restoreFrom: {message}")),
-            false => Restoring::Running(message),
+        return Some(if obstacle.is_problem {
+            Restoring::Failed(format!("spec.restoreFrom: {message}"))
+        } else {
+            Restoring::Running(message)
         });
     }
 

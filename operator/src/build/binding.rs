@@ -57,6 +57,7 @@ impl Binding<'_> {
             type_: Some("servicebinding.io/xmpp-component".to_owned()),
             ..Secret::default()
         };
+
         let copied_since = self.found.and_then(|it| it.annotation(COPIED_SINCE));
         let own = self.held(copied_since.map_or(SECRET, |_| SET_ASIDE));
         let own = self.moved.clone().or(own);

@@ -35,6 +35,7 @@ pub(super) fn written(
 ) -> anyhow::Result<String> {
     let spec = &cluster.spec;
     let mut clients = Table::new();
+
     let is_proxied = spec
         .web_socket()
         .is_some_and(|it: &WebSocketSpec| it.is_proxied() || it.plain_http)
@@ -50,6 +51,7 @@ pub(super) fn written(
         let origins = Value::try_from(&asked.origins)?;
         clients.insert("websocket_origins".to_owned(), origins);
     }
+
     if spec.jitsi.is_some() {
         let asked = spec
             .clients
@@ -58,6 +60,7 @@ pub(super) fn written(
         let users = asked.unwrap_or(JITSI_PARTICIPANTS);
         clients.insert("anonymous_users".to_owned(), users.into());
     }
+
     // A member that cannot check tokens as the spec asks must not admit anybody without one.
     let knows_token = spec
         .token()
@@ -78,11 +81,13 @@ pub(super) fn written(
     if let Some(asked) = spec.token().filter(|_| knows_token) {
         clients.insert("token".to_owned(), Value::try_from(token(asked))?);
     }
+
     let relays = spec.relays().iter().map(relay);
     let relays = relays.collect::<Result<Vec<_>, _>>()?;
     if clients.is_empty() && relays.is_empty() {
         return Ok(toml::to_string(config)?);
     }
+
     let mut all = Table::try_from(config)?;
     if let Some(Value::Table(known)) = all.get_mut("clients") {
         known.extend(clients);

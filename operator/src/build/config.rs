@@ -45,6 +45,7 @@ pub(super) fn config_map(
             Release::FEDERATION
         );
     }
+
     let mut files = StringMap::new();
     for ordinal in 0..MOST_MEMBERS {
         let pod = cluster.names.pod(ordinal);
@@ -56,12 +57,14 @@ pub(super) fn config_map(
         let text = overrides::applied(cluster, text)?;
         files.insert(format!("{pod}.toml"), text);
     }
+
     let read_once = hash(&to_json(&files));
     for (key, ca) in [(BRIDGES_CA, &cas.bridges), (CLIENTS_CA, &cas.clients)] {
         if let Some(pem) = ca.pem() {
             files.insert(key.to_owned(), pem.into());
         }
     }
+
     let metadata = cluster.owned_meta(&cluster.names.config());
     Ok((parts::config_map(metadata, files), read_once))
 }
@@ -74,12 +77,14 @@ fn unset_keys(cluster: &Cluster) -> Vec<(&'static str, &'static str)> {
     if leaves_detach_timeout_unset(cluster) {
         keys.push(("timing", "detach_timeout"));
     }
+
     // This does not depend on `spec.chat`, so that enabling chat replaces no pod.
     if spec.serves_clients()
         && Release::of_image(cluster.image()).is_none_or(|it| it >= Release::PHONES)
     {
         keys.push(("timing", "idle_timeout"));
     }
+
     // Where the size has no effect, the files keep its keys, so that no pod is replaced for them.
     let is_older = Release::of_image(cluster.image()).is_some_and(|it| it < Release::SIZES);
     if (spec.serves_clients() || spec.expected_users.is_some()) && !is_older {
@@ -129,6 +134,7 @@ pub(super) fn node(cluster: &Cluster, pod: &str) -> anyhow::Result<Config> {
     let listen = |port| (std::net::Ipv6Addr::UNSPECIFIED, port).into();
     let advertise = cluster.names.address(pod, PEER_PORT);
     let (limits, timing) = limits(cluster);
+
     Ok(Config {
         store: Default::default(),
         node: Node {
@@ -196,6 +202,7 @@ fn clients(cluster: &Cluster) -> Option<Clients> {
             .filter(|it| it.plain_http == plain);
         asked.map(|it| listen(it.port()))
     };
+
     Some(Clients {
         websocket_listen: for_browsers(false),
         http_listen: for_browsers(true).or_else(|| cluster.jitsi_port().map(listen)),
@@ -217,6 +224,7 @@ fn limits(cluster: &Cluster) -> (Limits, Timing) {
     let Some(asked) = &cluster.spec.limits else {
         return (limits, timing);
     };
+
     let set = |value: &mut usize, asked: Option<i64>| {
         // The bounds of the CRD rule out a number that does not fit.
         if let Some(asked) = asked.and_then(|asked| usize::try_from(asked).ok()) {
@@ -230,6 +238,7 @@ fn limits(cluster: &Cluster) -> (Limits, Timing) {
         asked.session_queue_stanzas,
     );
     set(&mut limits.session_queue_bytes, asked.session_queue_bytes);
+
     if let Some(seconds) = asked
         .detach_timeout_seconds
         .and_then(|s| u64::try_from(s).ok())

@@ -72,12 +72,14 @@ pub fn integrations(
     let web_socket = cluster.spec.web_socket();
     let ingress = web_socket.and_then(|asked| asked.ingress.as_ref());
     let route = web_socket.and_then(|asked| asked.http_route.as_ref());
+
     let one = |kind, name: &str, field: Option<&'static str>, object| Integration {
         kind,
         name: name.to_owned(),
         field,
         object,
     };
+
     let browsers = names.web_socket();
     let at = |asked: bool, field: &'static str| asked.then_some(field);
     let of_route = at(route.is_some(), "spec.clients.webSocket.httpRoute");
@@ -202,6 +204,7 @@ fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Object {
     let matches = PATHS.map(|path| json!({ "path": { "type": "Exact", "value": path } }));
     let backends = json!([{ "name": name, "port": port(cluster) }]);
     let mut rules = vec![json!({ "matches": matches, "backendRefs": backends })];
+
     let below: Vec<Value> = prefixes(cluster)
         .map(|it| json!({ "path": { "type": "PathPrefix", "value": it } }))
         .collect();
@@ -213,6 +216,7 @@ fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Object {
             "timeouts": { "request": "1h" },
         }));
     }
+
     if let Some((part, _)) = cluster.spec.exposed_api() {
         rules.push(json!({
             "matches": [{ "path": { "type": "PathPrefix", "value": part.path() } }],
@@ -235,13 +239,12 @@ fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Object {
 fn policy(cluster: &Cluster, trusted: bool) -> Object {
     let name = cluster.names.web_socket();
     let mut validation = json!({ "hostname": cluster.spec.domain });
-    match trusted {
-        true => {
-            let trust = cluster.names.trust();
-            let authority = json!({ "group": "", "kind": "ConfigMap", "name": trust });
-            validation["caCertificateRefs"] = json!([authority]);
-        }
-        false => validation["wellKnownCACertificates"] = "System".into(),
+    if trusted {
+        let trust = cluster.names.trust();
+        let authority = json!({ "group": "", "kind": "ConfigMap", "name": trust });
+        validation["caCertificateRefs"] = json!([authority]);
+    } else {
+        validation["wellKnownCACertificates"] = "System".into();
     }
 
     let spec = json!({
@@ -279,6 +282,7 @@ fn records(cluster: &Cluster, outside: &[ExternalAddress]) -> Option<Object> {
     if !cluster.spec.publishes_dns() || outside.is_empty() {
         return None;
     }
+
     let mut records: BTreeMap<(String, String), Vec<String>> = BTreeMap::new();
     for line in zone_lines(cluster, outside) {
         // `<owner>. <ttl> IN <type> <data>`
@@ -290,6 +294,7 @@ fn records(cluster: &Cluster, outside: &[ExternalAddress]) -> Option<Object> {
         let key = (owner.trim_end_matches('.').to_owned(), kind.to_owned());
         records.entry(key).or_default().push(value.to_owned());
     }
+
     let endpoints = records.into_iter().map(|((name, kind), targets)| {
         json!({ "dnsName": name, "recordType": kind, "recordTTL": 60, "targets": targets })
     });

@@ -201,6 +201,7 @@ fn to_other_servers(cluster: &Cluster) -> Vec<NetworkPolicyEgressRule> {
     else {
         return Vec::new();
     };
+
     let mut ports: BTreeSet<u16> = usual.iter().map(|it| it.1).collect();
     ports.extend(asked.addresses.iter().map(RemoteAddressSpec::port));
 

@@ -338,6 +338,7 @@ fn resources(cluster: &Cluster, inputs: &Inputs) -> ResourceRequirements {
     let asked = cluster.spec.resources.clone().unwrap_or_default();
     let requests = asked.requests.unwrap_or_default();
     let limits = asked.limits.unwrap_or_default();
+
     // Kubernetes refuses a request above the limit.
     let request = |asked: Option<String>, default: &str, limit: Option<&str>| {
         let lower = limit.filter(|limit| quantity(limit) < quantity(default));

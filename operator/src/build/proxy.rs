@@ -57,6 +57,7 @@ pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
         .as_ref()
         .map(|it| it.proxy.clone().unwrap_or_default());
     let config = configuration(cluster);
+
     let mut problem = None;
     let mut checked = |built: anyhow::Result<Object>| {
         let refused = |error| problem = Some(format!("{error:#}"));
@@ -131,6 +132,7 @@ fn configuration(cluster: &Cluster) -> String {
     let members = servers(METRICS_PORT, &|_| "check inter 1s fall 6 rise 1".to_owned());
     let programs = servers(CLIENT_PORT, &track);
     let browsers = servers(cluster.jitsi_port().unwrap_or(JITSI_HTTP_PORT), &track);
+
     format!(
         r#"global
     nbthread 2

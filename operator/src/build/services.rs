@@ -42,13 +42,14 @@ pub(super) fn clients(cluster: &Cluster) -> Object {
     service(cluster.owned_meta(cluster.names.cluster()), spec)
 }
 
-/// The Service for proxies in front of the port for browsers. It has an address, as not every proxy
-/// can do without.
+/// The Service for proxies in front of the port for browsers. It has a cluster IP, because some
+/// proxies cannot use a headless Service.
 pub(super) fn web_socket(cluster: &Cluster) -> Option<Object> {
     let asked = cluster.spec.web_socket()?;
     let name = cluster.names.web_socket();
     let mut selector = cluster.names.selector();
     selector.insert(SERVING.to_owned(), "true".to_owned());
+
     let mut meta = cluster.owned_meta(&name);
     if asked.ingress.is_some() && !asked.plain_http {
         // Traefik reads these from the Service, and the manual has the ServersTransport.
@@ -64,10 +65,12 @@ pub(super) fn web_socket(cluster: &Cluster) -> Option<Object> {
             ),
         ]));
     }
+
     let mut port = service_port(WEB_SOCKET_PORT_NAME, asked.port());
-    let usual = match asked.plain_http {
-        true => "kubernetes.io/ws",
-        false => "kubernetes.io/wss",
+    let usual = if asked.plain_http {
+        "kubernetes.io/ws"
+    } else {
+        "kubernetes.io/wss"
     };
     port.app_protocol = Some(asked.app_protocol.as_deref().unwrap_or(usual).to_owned());
 
@@ -90,12 +93,14 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
     for name in cluster.spec.federated_names() {
         records.extend(cluster.server_ports().iter().map(|it| record(&name, it.0)));
     }
+
     if !records.iter().any(|(_, port)| cluster.exposes(port)) {
         let line = |(owner, port): &(String, &str)| {
             format!("{owner} 60 IN CNAME {}.", cluster.names.srv_of(port))
         };
         return records.iter().map(line).collect();
     }
+
     let mut lines = Vec::new();
     for member in outside {
         let target = match member.host.parse::<std::net::IpAddr>() {
@@ -107,6 +112,7 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
                 target
             }
         };
+
         for (owner, port) in &records {
             if let Some(number) = member.port(port) {
                 let priority = match SERVER_PORTS.map(|(name, _)| name == *port) {

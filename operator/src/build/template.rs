@@ -241,6 +241,7 @@ fn check(ours: &PodSpec, given: &Value) -> anyhow::Result<()> {
         }
     }
     check_kept(given, at, ["containers", "volumes"])?;
+
     let grace = given.get("terminationGracePeriodSeconds");
     if grace.is_some_and(|grace| grace.as_i64().is_none_or(|grace| grace < GRACE_SECONDS)) {
         bail!(
@@ -301,6 +302,7 @@ fn check_member(ours: &Container, given: &Value) -> anyhow::Result<()> {
             bail!("{at}.env: {name} cannot be set: the variable is reserved for the server");
         }
     }
+
     for mount in items(given, "volumeMounts") {
         let path = mount["mountPath"].as_str().unwrap_or_default();
         let within = |outer: &str, inner: &str| {

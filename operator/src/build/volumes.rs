@@ -72,6 +72,7 @@ impl<'a> Wanted<'a> {
         let name = claim.name();
         let has = capacity(claim)?;
         let asked = request(claim);
+
         if quantity(has) < quantity(size) {
             let conditions = claim.claim_status().and_then(|it| it.conditions.as_ref());
             let mut detail = conditions.into_iter().flatten();
@@ -81,6 +82,7 @@ impl<'a> Wanted<'a> {
                 format!("claim {name} has a capacity of {has}, but {size} is requested: {detail}");
             return Some(("VolumeGrowing", message));
         }
+
         if quantity(asked) > quantity(has) {
             let message = format!(
                 "claim {name} has a capacity of {has} and still requests {asked}: Kubernetes requires a lowered request to stay \
@@ -88,6 +90,7 @@ impl<'a> Wanted<'a> {
             );
             return Some(("VolumeGrowing", message));
         }
+
         // A provisioner may give more than was requested.
         (self.is_explicit && quantity(size) < quantity(asked)).then(|| {
             let message = format!(
@@ -111,12 +114,14 @@ pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
         sizes.into_iter().min_by_key(|it| quantity(it))
     });
     let granted = granted.max_by_key(|it| quantity(it));
+
     let first = spec.recommended_volume().filter(|_| !wanted.is_explicit);
     let sizes = granted
         .or(first.as_deref())
         .into_iter()
         .chain([wanted.size]);
     let size = sizes.max_by_key(|it| quantity(it));
+
     let given = spec.volume_claim_template.as_ref();
     ClaimTemplate {
         size: size.unwrap_or(wanted.size).to_owned(),

@@ -49,9 +49,10 @@ impl BridgeWatch {
         let mut cache = BridgeCache::default();
         let changes = Changes::new(256);
         for namespace in namespaces {
-            let bridges = match all {
-                true => Api::all(client.clone()),
-                false => Api::namespaced(client.clone(), namespace),
+            let bridges = if all {
+                Api::all(client.clone())
+            } else {
+                Api::namespaced(client.clone(), namespace)
             };
             let secrets = metadata_api::<Secret>(client, (!all).then_some(namespace));
 
@@ -85,7 +86,8 @@ impl BridgeWatch {
 
 async fn watch_bridges(api: Api<XmppBridge>, writer: Writer<XmppBridge>, changes: Changes) {
     let events = paced(watcher(api, Config::default())).modify(|it| {
-        (it.metadata.managed_fields, it.metadata.annotations) = (None, None);
+        it.metadata.managed_fields = None;
+        it.metadata.annotations = None;
     });
     let mut events = pin!(events.reflect(writer));
 

@@ -147,13 +147,14 @@ impl TokensSpec {
     #[must_use]
     pub fn first_release(&self) -> Release {
         let has_lists = !self.issuers.is_empty() || !self.audiences.is_empty();
-        match self.key_source().is_none()
+        if self.key_source().is_none()
             || self.algorithm.is_some()
             || self.room_optional
             || has_lists
         {
-            true => Release::TOKEN_RULES,
-            false => Release::BROWSERS,
+            Release::TOKEN_RULES
+        } else {
+            Release::BROWSERS
         }
     }
 

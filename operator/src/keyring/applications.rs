@@ -84,9 +84,10 @@ pub(crate) fn corrections(
     found: &Data,
 ) -> BTreeMap<&'static str, Option<String>> {
     let is_hook = application.post_to.is_some();
-    let path = match is_hook {
-        true => format!("{HOOK_PATH}{}", text(found, TOKEN).unwrap_or("").trim()),
-        false => API_PATH.trim_end_matches('/').to_owned(),
+    let path = if is_hook {
+        format!("{HOOK_PATH}{}", text(found, TOKEN).unwrap_or("").trim())
+    } else {
+        API_PATH.trim_end_matches('/').to_owned()
     };
 
     let url = cluster.spec.web_socket().map(|it| {

@@ -27,10 +27,7 @@ pub struct ClientKeys {
 /// Name of the file with the key of tokens, or with the key set.
 #[must_use]
 pub const fn token_file(is_set: bool) -> &'static str {
-    match is_set {
-        true => "token.jwks",
-        false => "token.key",
-    }
+    if is_set { "token.jwks" } else { "token.key" }
 }
 
 /// Name of the file with the secret of a relay. A file is named after its Secret, so that its

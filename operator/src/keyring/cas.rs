@@ -115,14 +115,16 @@ pub fn ca_problem(
 pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str, String)> {
     let (kind, name, key) = asked.source();
     let of_secret = kind == "Secret";
-    let found = match of_secret {
-        true => &secrets.given,
-        false => &secrets.maps,
+    let found = if of_secret {
+        &secrets.given
+    } else {
+        &secrets.maps
     };
     let Some(data) = found.get(name).and_then(Option::as_ref) else {
-        let reason = match of_secret {
-            true => "SecretMissing",
-            false => "ConfigMapMissing",
+        let reason = if of_secret {
+            "SecretMissing"
+        } else {
+            "ConfigMapMissing"
         };
         return Err((
             reason,
@@ -130,9 +132,10 @@ pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str
         ));
     };
     let Some(bytes) = data.get(key).filter(|bytes| !bytes.is_empty()) else {
-        let reason = match of_secret {
-            true => "SecretIncomplete",
-            false => "ConfigMapIncomplete",
+        let reason = if of_secret {
+            "SecretIncomplete"
+        } else {
+            "ConfigMapIncomplete"
         };
         let what =
             format!("has no {key}: add the PEM-encoded CA under that key, or specify another key");
@@ -153,11 +156,12 @@ pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str
             Ok(all) => all,
             Err(problem) => return unreadable(&problem.to_string()),
         };
-        match all.into_iter().all(|one| roots.add(one).is_ok()) {
-            true => Ok(pem.clone()),
-            false => unreadable(
+        if all.into_iter().all(|one| roots.add(one).is_ok()) {
+            Ok(pem.clone())
+        } else {
+            unreadable(
                 "contains something other than certificates in PEM format: remove everything except the CA",
-            ),
+            )
         }
     })
 }

@@ -42,9 +42,10 @@ pub fn certificate_problem(
         return Some((NOT_ISSUED, message));
     }
     let (reason, what) = problem(given, &cluster.spec.domain, now)?;
-    let after = match secrets.own.contains_key(&cluster.names.certificate()) {
-        true => "members keep using the last valid certificate",
-        false => "members cannot start until this is fixed",
+    let after = if secrets.own.contains_key(&cluster.names.certificate()) {
+        "members keep using the last valid certificate"
+    } else {
+        "members cannot start until this is fixed"
     };
     let message = format!("{}: Secret {name}: {what}; {after}", field(cluster));
     Some((reason, message))
@@ -145,9 +146,10 @@ fn problem(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'stat
         return Some(("CertificateNotYetValid", what));
     }
     if !facts.covers(domain) {
-        let names = match facts.names.is_empty() {
-            true => "no DNS name".to_owned(),
-            false => facts.names.join(", "),
+        let names = if facts.names.is_empty() {
+            "no DNS name".to_owned()
+        } else {
+            facts.names.join(", ")
         };
         let what = format!(
             "tls.crt is for {names} and not for {domain}: issue a certificate with the DNS name \

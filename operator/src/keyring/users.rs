@@ -83,9 +83,10 @@ impl WantedUsers {
                 .domain
                 .map_or_else(|| key.clone(), |domain| format!("{key}@{domain}"));
             let name = key.to_ascii_lowercase();
-            let password = match self.users.contains_key(&name) {
-                true => Err(format!("another key also defines the user {name}")),
-                false => password_of(password),
+            let password = if self.users.contains_key(&name) {
+                Err(format!("another key also defines the user {name}"))
+            } else {
+                password_of(password)
             };
             // A user is not removed because of a problem, and keeps the present password.
             let known = password.as_ref().ok().cloned();

@@ -37,7 +37,8 @@ pub fn of_pod(
 ) -> Option<Diagnosis> {
     let status = pod.status.as_ref()?;
     if pod.metadata.deletion_timestamp.is_some() {
-        // Its containers end because they were told to, if their Node is there to tell them.
+        // The containers of a deleted pod are expected to exit, so only a pod that lingers or an
+        // unreachable Node is reported.
         let lost = !answers && machine_is_silent(status);
         return overdue(pod, now).or_else(|| silent(pod, now).filter(|_| lost));
     }
@@ -123,6 +124,7 @@ fn unbound(claim: &Object, events: &[SeenEvent]) -> Option<Diagnosis> {
     if phase == Some("Bound") {
         return None;
     }
+
     let message = match (volumes::class(claim), events.first()) {
         (None | Some(""), _) => format!(
             "claim {name} cannot be bound: it has no storage class, and the Kubernetes cluster has no \
@@ -178,6 +180,7 @@ fn container(status: &ContainerStatus, now: Timestamp) -> Option<Diagnosis> {
             other => Some(diagnosis(other, short(text))),
         };
     }
+
     if let Some(ended) = &state.terminated {
         return failed(ended).then(|| crash(ended));
     }
@@ -216,6 +219,7 @@ fn crash(ended: &ContainerStateTerminated) -> Diagnosis {
                 .to_owned(),
         );
     }
+
     let output = ended.message.as_deref().unwrap_or_default();
     let message = if output.trim().is_empty() {
         format!(

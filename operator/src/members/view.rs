@@ -40,7 +40,7 @@ pub struct View {
     pub volumes: Vec<Volume>,
     /// Why the StatefulSet's controller cannot create a missing pod, according to its events.
     pub creation_diagnosis: Option<Diagnosis>,
-    /// How far the backup is restored with which the cluster is to begin.
+    /// The progress of `spec.restoreFrom`.
     pub restoring: Option<Restoring>,
     /// What is left of a cluster that cannot get its majority back.
     pub surviving: Option<SurvivingMembers>,
@@ -127,7 +127,7 @@ impl Member {
         self.votes && self.reachable && self.caught_up && self.impairment.is_none()
     }
 
-    /// Why it is not good, as words that follow its name.
+    /// Why it is not healthy, as words that follow its name.
     #[must_use]
     pub fn health_problem(&self) -> &'static str {
         self.impairment
@@ -168,13 +168,13 @@ impl Group {
         self.members.iter().filter(|member| member.votes)
     }
 
-    /// Every voter except this one is good.
+    /// Every voter except this one is healthy.
     #[must_use]
     pub fn others_are_healthy(&self, name: &str) -> bool {
         self.unhealthy_voter_except(name).is_none()
     }
 
-    /// A voter other than this one that is not good.
+    /// A voter other than this one that is not healthy.
     #[must_use]
     pub fn unhealthy_voter_except(&self, name: &str) -> Option<&Member> {
         self.voters()
@@ -189,7 +189,7 @@ impl View {
         self.pods.iter().find(|pod| pod.ordinal == ordinal)
     }
 
-    /// Number of pods by which every volume has one.
+    /// The number of replicas that gives every volume a pod.
     #[must_use]
     pub fn pods_for_all_volumes(&self) -> i32 {
         let ordinals = self.volumes.iter().map(|volume| volume.ordinal);
@@ -221,6 +221,7 @@ impl View {
         {
             return None;
         }
+
         let own = Member {
             name: node.name.clone(),
             id: node.id,
@@ -242,6 +243,7 @@ impl View {
                 health.as_ref().and_then(impairment)
             },
         });
+
         let mut members: Vec<Member> = std::iter::once(own).chain(others).collect();
         members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
         Some(Group {

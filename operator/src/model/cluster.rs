@@ -107,9 +107,10 @@ impl Cluster {
     /// Services refer to them by number.
     #[must_use]
     pub fn server_ports(&self) -> &'static [(&'static str, u16)] {
-        match self.spec.federated_names().is_empty() {
-            true => &[],
-            false => &SERVER_PORTS,
+        if self.spec.federated_names().is_empty() {
+            &[]
+        } else {
+            &SERVER_PORTS
         }
     }
 

@@ -43,12 +43,13 @@ impl Origin {
     #[must_use]
     pub fn verdict(&self, names: &Names) -> Verdict {
         let original = &self.original;
-        let (reason, message) = match self.has_taken_over {
-            true => (
+        let (reason, message) = if self.has_taken_over {
+            (
                 "TakenOver",
                 format!("this cluster has taken the place of XmppCluster {original}"),
-            ),
-            false => (
+            )
+        } else {
+            (
                 "RestoredCopy",
                 format!(
                     "this cluster is a copy of XmppCluster {original}, so it makes no backups to a \
@@ -57,7 +58,7 @@ impl Origin {
                      server. {}",
                     self.advice(names)
                 ),
-            ),
+            )
         };
 
         Verdict {

@@ -57,6 +57,7 @@ fn obstacle(view: &View, group: Option<&Group>, pod: &Pod) -> Option<Obstacle> {
     let Some(node) = pod.node.as_ref().filter(|node| node.ready.ok && pod.ready) else {
         return unready("is not ready");
     };
+
     // By id: a pod with a new volume has the name of a voter before it is one.
     let mut members = group.into_iter().flat_map(|group| &group.members);
     let Some(member) = members.find(|member| member.id == node.id && member.votes) else {
@@ -65,6 +66,7 @@ fn obstacle(view: &View, group: Option<&Group>, pod: &Pod) -> Option<Obstacle> {
     if !member.is_healthy() {
         return unready(member.health_problem());
     }
+
     if !view.has_embedded_store() {
         return None;
     }
@@ -182,7 +184,8 @@ mod tests {
         let mut view = with([Complete; 3]);
         view.pods.truncate(1);
         node(&mut view, 0).peers.clear();
-        (view.wanted, view.replicas) = (1, 1);
+        view.wanted = 1;
+        view.replicas = 1;
         assert_eq!(labels(&view), "b");
         crash(&mut view, 0);
         assert_eq!(labels(&view), "a");

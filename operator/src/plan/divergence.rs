@@ -11,9 +11,10 @@ pub(super) fn guard(names: &Names, view: &View, next: Next) -> Next {
         return next;
     };
     let rescued = view.named(name).is_some_and(|pod| pod.rescued);
-    match differing(view).any(|member| member == name) && !rescued {
-        true => wait(Waiting::Members, advice(names, view, name)),
-        false => next,
+    if differing(view).any(|member| member == name) && !rescued {
+        wait(Waiting::Members, advice(names, view, name))
+    } else {
+        next
     }
 }
 
@@ -48,6 +49,7 @@ fn advice(names: &Names, view: &View, pod: &str) -> String {
         Some(_) => "",
         None => "raise spec.replicas until the member has a pod, ",
     };
+
     format!(
         "the state of {pod} differs from that of other members, and it may hold the only copy of \
          accepted stanzas: {absent}save the stanzas with `(umask 077; kubectl exec {pod} -n \

@@ -41,10 +41,12 @@ pub(super) fn join(_: &Names, view: &View, group: &Group) -> Option<Next> {
             }
             continue;
         };
+
         let member = group.members.iter().find(|member| member.id == node.id);
         if member.is_some_and(|member| member.votes) {
             continue;
         }
+
         let why = match group.member(&pod.name) {
             Some(old) if old.id != node.id => {
                 format!(
@@ -70,6 +72,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
     if view.replicas <= view.wanted {
         return None;
     }
+
     let is_leaving = |member: &Member| {
         names
             .ordinal(&member.name)
@@ -79,6 +82,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         .voters()
         .filter(|member| !is_leaving(member))
         .collect();
+
     if group.voters().any(is_leaving) {
         let enough = i32::try_from(stay.len()).is_ok_and(|count| count == view.wanted);
         if let Some(unhealthy) = stay.iter().find(|member| !member.is_healthy()) {
@@ -105,6 +109,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
             );
             return Some(wait(Waiting::Members, why));
         }
+
         let surplus: Vec<&Pod> = view
             .pods
             .iter()
@@ -121,6 +126,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
             );
             return Some((Step::Transfer { to }, why));
         }
+
         return Some((
             Step::ChangeVoters {
                 ids: stay.iter().map(|member| member.id).collect(),
@@ -128,6 +134,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
             format!("the desired number of members is {}", view.wanted),
         ));
     }
+
     if let Some(member) = group.members.iter().find(|member| is_leaving(member)) {
         return Some((
             Step::Remove {
@@ -137,6 +144,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
             format!("{} is no longer a voter and will be removed", member.name),
         ));
     }
+
     Some((
         Step::Shrink,
         "all surplus members have left the cluster".to_owned(),
@@ -151,6 +159,7 @@ pub(super) fn delete_volume(names: &Names, view: &View, group: &Group) -> Option
         let is_member = group.member(&names.pod(volume.ordinal)).is_some();
         volume.ordinal >= last && view.pod(volume.ordinal).is_none() && !is_member
     })?;
+
     let pod = names.pod(volume.ordinal);
     group.others_are_healthy(&group.leader).then(|| {
         let why = format!(
@@ -173,6 +182,7 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
             .iter()
             .filter(|pod| pod.replace && !pod.terminating)
     };
+
     // A pod whose volume belongs to no member comes first, whatever state the others are in. The
     // group does not need it, and no other pod may go before it is back as a voter.
     let is_member = |id| group.members.iter().any(|member| member.id == id);
@@ -186,6 +196,7 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
             )
         })?,
     };
+
     let member = group.member(&pod.name).filter(|_| non_member.is_none());
     let Some(member) = member else {
         return Some((
@@ -199,6 +210,7 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
             ),
         ));
     };
+
     let asked = format!("an administrator asked for {} to be replaced", pod.name);
     if member.votes && group.voters().count() == 1 {
         return Some(wait(
@@ -226,6 +238,7 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
             format!("{asked}, but another member must join first"),
         ));
     }
+
     if let Some(drain) = drain(view, &[pod]) {
         return Some(drain);
     }
@@ -277,6 +290,7 @@ pub(super) fn drain(view: &View, leaving: &[&Pod]) -> Option<Next> {
     if !view.pods.iter().any(|pod| !is_leaving(pod) && serves(pod)) {
         return None;
     }
+
     if let Some(pod) = leaving.iter().find(|pod| serves(pod)) {
         return Some((
             Step::Drain {
@@ -289,6 +303,7 @@ pub(super) fn drain(view: &View, leaving: &[&Pod]) -> Option<Next> {
             ),
         ));
     }
+
     let fresh = |pod: &&&Pod| !pod.serving && !pod.drained && pod.node.is_some();
     let pod = leaving.iter().find(fresh)?;
     let why = format!(

@@ -1,4 +1,4 @@
-//! Restarts outdated pods that the cluster gains nothing from, so that a corrected template reaches
+//! Restarts outdated pods that do not serve the cluster, so that a corrected template reaches
 //! them even while a rolling update is impossible.
 
 use super::{Next, Step, why_unavailable};
@@ -14,7 +14,7 @@ pub(super) fn without_leader(view: &View) -> Option<Next> {
             !matches!(view.restoring, Some(Restoring::Running(_)))
                 && view.pods.iter().all(|pod| pod.cluster_id().is_none())
         }
-        // A template with which a member does not come back reaches no further pod.
+        // Every member must answer, so that a broken template stops after one pod.
         Record::Started(_) | Record::Lost => (0..view.replicas).all(|ordinal| {
             let pod = view.pod(ordinal);
             pod.is_some_and(|it| it.node.is_some() && !it.terminating)

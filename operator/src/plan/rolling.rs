@@ -12,11 +12,13 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
     if outdated.is_empty() {
         return None;
     }
+
     // While a member is still to join there are too few voters. `join` names it.
     let is_stuck = repair::join_is_stuck(view, group);
     if !all_vote(names, view, group) && !is_stuck {
         return None;
     }
+
     // A silent pod comes first, then one that is not ready or whose disk hangs, then one whose
     // store is not complete, and the leader last; the others follow from the highest ordinal
     // down.
@@ -34,12 +36,15 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
         )
     });
     let pod = *outdated.first()?;
+
+    // At most one member stops at a time.
     if let Some(other) = view.pods.iter().find(|pod| pod.terminating) {
         return Some(wait(
             Waiting::Pods,
             format!("{} is terminating", other.name),
         ));
     }
+
     // A group has two voters only on its way to one or to three, and that change comes first.
     let voter = group.member(&pod.name).is_some_and(|member| member.votes);
     if voter && group.voters().count() == 2 {
@@ -62,6 +67,7 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             ),
         ));
     }
+
     let unready = view.pods.iter().find(|other| {
         let ready = other.node.as_ref().is_some_and(|node| node.ready.ok);
         // A container beside the member can keep a pod out of the Services. A template that does so
@@ -79,6 +85,7 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             ),
         ));
     }
+
     if let Some(drain) = drain(view, &[pod]) {
         return Some(drain);
     }
@@ -91,6 +98,7 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             ),
         ));
     }
+
     Some((
         Step::Restart {
             pod: pod.name.clone(),

@@ -11,6 +11,7 @@ pub(super) fn guard(view: &View, group: &Group, next: Next) -> Next {
     if !view.has_embedded_store() {
         return next;
     }
+
     let stores = Stores { view, group };
     let is_surplus = |pod: &Pod| pod.ordinal >= view.wanted;
     let obstacle = match (&next.0, next.0.pod().and_then(|name| view.named(name))) {
@@ -41,8 +42,8 @@ struct Stores<'a> {
 }
 
 impl Stores<'_> {
-    /// The journal needs a majority of complete stores. A store that is not complete takes nothing
-    /// with it.
+    /// The journal needs a majority of complete stores. Restarting a member with an incomplete
+    /// store does not reduce their number.
     fn restart_obstacle(&self, pod: &Pod) -> Option<String> {
         let incomplete_stores = self.incomplete_stores(|it| it.name == pod.name);
         let incomplete = incomplete_stores
@@ -62,6 +63,7 @@ impl Stores<'_> {
             .filter(|pod| is_leaving(pod))
             .filter(is_ours);
         let leaving = leaving.max_by_key(|pod| pod.has_complete_store())?;
+
         let incomplete_stores = self.incomplete_stores(&is_leaving);
         // A store that is full, has failed or does not answer may still be the best one.
         let is_best =

@@ -3,16 +3,16 @@
 //! The template of the pods and the configuration files come from the owner's spec, and from the
 //! operator: from its default image, and from how its release builds them. Each change of them
 //! replaces all pods, one after the other. What the owner changes takes effect at once. What only a
-//! new operator would change is an [`Update`], and waits until the owner lets it: otherwise a new
-//! operator would restart every cluster that it serves.
+//! new operator would change is an [`Update`], and waits until the owner approves it: otherwise a
+//! new operator would restart every cluster that it serves.
 //!
-//! An update that the cluster could not take back, or that nobody can have meant, needs the owner's
-//! consent in any case: to an older release, or past one. To a release that does not support the
-//! cluster's level there is no way at all, as its nodes would not start.
+//! An update that the cluster could not take back, or that is probably a mistake, needs the owner's
+//! consent in any case: a downgrade, or one that skips a release. A release that does not support
+//! the cluster's level is always refused, because its nodes would not start.
 //!
-//! Two annotations of the StatefulSet tell one from the other: [`ASKED`] is the hash of what the
-//! spec said about pods, and [`BUILT`] that of the template as the operator had built it. Operators
-//! before 0.2.0 wrote neither.
+//! Two annotations of the StatefulSet tell the owner's changes from the operator's: [`ASKED`] is
+//! the hash of what the spec said about pods, and [`BUILT`] that of the template as the operator
+//! had built it. Operators before 0.2.0 wrote neither.
 
 use anyhow::Result;
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec};
@@ -42,7 +42,7 @@ const ID_DIGITS: usize = 8;
 /// What the operator would change about the pods of running members.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Update {
-    /// Names the update when the owner lets it.
+    /// Names the update when the owner approves it.
     pub id: String,
     /// What it would change.
     pub change: String,
@@ -57,7 +57,7 @@ pub struct Update {
 pub enum WaitsFor {
     /// It may be made now.
     Nothing,
-    /// The owner lets it.
+    /// The owner's approval.
     Owner,
     /// Another operator: members of this release would not start.
     Release,
@@ -65,7 +65,7 @@ pub enum WaitsFor {
     Time(String),
 }
 
-/// The objects on which members run that have been started.
+/// The present objects of a cluster that has been started.
 #[derive(Clone, Copy, Debug)]
 pub struct Running<'a> {
     /// The StatefulSet.
@@ -88,6 +88,8 @@ pub fn build(
     running: Option<Running<'_>>,
     build: impl Fn(&Cluster) -> Result<Vec<Object>>,
 ) -> Result<(Vec<Object>, Option<Update>)> {
+    // If the members cannot run `spec.image`, the rest of the spec applies with their present
+    // image.
     let mut possible = cluster.clone();
     if let Some(running) = running.filter(|running| running.refuses(cluster).is_some()) {
         possible.spec.image = Some(running.image().to_owned());
@@ -110,10 +112,12 @@ pub fn build(
     else {
         return Ok((objects, None));
     };
+
     if running.was_built_for(&asked, cluster) {
         running.keep(&mut objects, &asked);
         return Ok((objects, Some(update)));
     }
+
     // The owner has changed something else that replaces the pods. It takes effect without another
     // image.
     let mut as_asked = cluster.clone();
@@ -154,29 +158,31 @@ pub fn former_set(image: &str) -> Object {
 }
 
 impl Running<'_> {
-    /// The update, if the template would change and its owner has not let it yet.
+    /// The update, if the template would change and its owner has not approved it yet.
     fn update(&self, cluster: &Cluster, objects: &mut [Object], built: &str) -> Option<Update> {
         let wanted = stateful_set(objects)?;
         let same = match self.set.annotation(BUILT) {
             Some(before) => before == built,
             None => covers(wanted.raw_pod_template(), self.set.raw_pod_template()),
         };
+
         let id = &built[..ID_DIGITS];
         let old = self.image();
         let new = image(wanted.pod_spec());
         let impossible = self.lacks_level(new);
         let risk = impossible.clone().or_else(|| risk(old, new));
+
         let automatic = cluster.spec.update_policy == Some(UpdatePolicy::Automatic);
         let given = cluster.annotations.get(UPDATE);
         let consented = given.is_some_and(|given| given == id) && impossible.is_none();
         if same || consented || (automatic && risk.is_none()) {
             return None;
         }
-        let mut change = match old == new {
-            true => "this operator version uses a different pod configuration".to_owned(),
-            false => {
-                format!("the members run the image {old}, and the operator's default is {new}")
-            }
+
+        let mut change = if old == new {
+            "this operator version uses a different pod configuration".to_owned()
+        } else {
+            format!("the members run the image {old}, and the operator's default is {new}")
         };
         if let Some(risk) = &risk {
             change = format!("{change}, {risk}");
@@ -225,7 +231,7 @@ impl Running<'_> {
         }
     }
 
-    /// Puts the present template and configuration files into the place of those that were built.
+    /// Replaces the built template and configuration files with the present ones.
     fn keep(&self, objects: &mut [Object], asked: &str) {
         let template = without_nulls(self.set.raw_pod_template());
         let built = self
@@ -237,6 +243,7 @@ impl Running<'_> {
             set.annotate(ASKED, asked);
             set.annotate(BUILT, &built);
         }
+
         let Some(config) = self.config else { return };
         let same = |one: &&mut Object| one.kind() == "ConfigMap" && one.name() == config.name();
         let Some(map) = objects.iter_mut().find(same) else {
@@ -269,7 +276,7 @@ pub fn has_same_pods(built: &Object, found: &Object) -> bool {
         && covers(built.raw_pod_template(), found.raw_pod_template())
 }
 
-/// Why an update to another image can hardly be meant.
+/// Why an update to another image is probably a mistake.
 fn risk(old: &str, new: &str) -> Option<String> {
     let old = Release::of_image(old)?;
     let new = Release::of_image(new)?;
@@ -314,6 +321,7 @@ fn pod_fields(spec: &XmppClusterSpec) -> Value {
     if is_proxied {
         spec[PROXIED] = true.into();
     }
+
     if let Some(fields) = spec.as_object_mut() {
         for other in NOT_OF_PODS {
             fields.remove(*other);
@@ -322,11 +330,13 @@ fn pod_fields(spec: &XmppClusterSpec) -> Value {
     if let Some(limits) = spec.get_mut("limits").and_then(Value::as_object_mut) {
         limits.remove("budgets");
     }
+
     for field in ["jitsi", "web"] {
         if let Some(enabled) = spec.get_mut(field) {
             *enabled = true.into();
         }
     }
+
     let browsers = spec.pointer_mut("/clients/webSocket");
     if let Some(browsers) = browsers.and_then(Value::as_object_mut) {
         browsers.remove("ingress");

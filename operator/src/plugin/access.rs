@@ -272,9 +272,10 @@ impl Access {
         let output = self.xmpp(pod, arguments).await?;
         serde_json::from_str(&output.stdout).map_err(|_| {
             let err = output.stderr.trim();
-            let why = match err.is_empty() {
-                true => "the response cannot be parsed",
-                false => err,
+            let why = if err.is_empty() {
+                "the response cannot be parsed"
+            } else {
+                err
             };
             let message = format!("pod {pod}: xmpp {}: {why}", arguments.join(" "));
             Failure::refused(

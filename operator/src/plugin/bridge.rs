@@ -122,12 +122,13 @@ fn location(cluster: &Cluster, bridge: &str) -> Result<SecretLocation, Failure> 
     let spec = bridges.find(|spec| spec.name == bridge).ok_or_else(|| {
         let names = cluster.spec.bridges.iter().map(|spec| spec.name.as_str());
         let names: Vec<&str> = names.collect();
-        let fix = match names.is_empty() {
-            true => "add the bridge to spec.bridges".to_owned(),
-            false => format!(
+        let fix = if names.is_empty() {
+            "add the bridge to spec.bridges".to_owned()
+        } else {
+            format!(
                 "add the bridge to spec.bridges, or specify one of {}",
                 names.join(", ")
-            ),
+            )
         };
         Failure::refused(
             format!(

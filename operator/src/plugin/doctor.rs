@@ -160,12 +160,13 @@ fn merged(found: Vec<Finding>) -> Vec<Finding> {
 fn render(picture: &Picture, found: &[Finding]) -> String {
     let mut text = xmpp_doctor::report::text(found);
     if found.is_empty() {
-        text += &match picture.unseen.is_empty() {
-            true => format!("{}: no problems found\n", picture.title()),
-            false => format!(
+        text += &if picture.unseen.is_empty() {
+            format!("{}: no problems found\n", picture.title())
+        } else {
+            format!(
                 "{}: no problems found in the readable objects\n",
                 picture.title()
-            ),
+            )
         };
     }
     text + &unseen(picture)

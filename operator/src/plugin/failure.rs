@@ -136,9 +136,10 @@ impl Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "Error: {}", self.message)?;
-        match self.fix.is_empty() {
-            true => Ok(()),
-            false => writeln!(f, "Fix: {}", self.fix),
+        if self.fix.is_empty() {
+            Ok(())
+        } else {
+            writeln!(f, "Fix: {}", self.fix)
         }
     }
 }

@@ -104,9 +104,10 @@ impl Remote<'_> {
 
     pub(super) async fn import(&self, import: Import) -> Result<u8, Failure> {
         let source = &import.source;
-        let input = match source.is_dir() {
-            true => Input::Stream(pack(source).map_err(|it| unusable(source, &it))?.into()),
-            false => open(source)?,
+        let input = if source.is_dir() {
+            Input::Stream(pack(source).map_err(|it| unusable(source, &it))?.into())
+        } else {
+            open(source)?
         };
         let mut arguments = words(&["data", "import", "-", "--temp-dir", TEMP_DIR]);
         arguments.extend(import.dry_run.then(|| "--dry-run".to_owned()));
@@ -133,9 +134,10 @@ pub(super) fn open(path: &Path) -> Result<Input, Failure> {
     if path == Path::new("-") {
         return Ok(Input::Stream(Stdio::inherit()));
     }
-    let file = match path.is_dir() {
-        true => Err(io::ErrorKind::IsADirectory.into()),
-        false => File::open(path),
+    let file = if path.is_dir() {
+        Err(io::ErrorKind::IsADirectory.into())
+    } else {
+        File::open(path)
     };
     Ok(Input::Stream(
         file.map_err(|it| unusable(path, &it))?.into(),
@@ -183,9 +185,10 @@ fn pack(directory: &Path) -> io::Result<File> {
 /// Replaces the argument that names an input file with `-`, and returns the file.
 fn take_file(arguments: &mut [String]) -> Option<PathBuf> {
     let is_import = arguments.starts_with(&words(&["user", "import"]));
-    let option = match arguments.starts_with(&words(&["federation"])) {
-        true => "--file",
-        false => "--password-file",
+    let option = if arguments.starts_with(&words(&["federation"])) {
+        "--file"
+    } else {
+        "--password-file"
     };
     let mut is_next = false;
     for argument in arguments.iter_mut().skip(2) {

@@ -130,10 +130,7 @@ async fn logs(access: &Access, pods: &[Pod]) -> (Vec<File>, Vec<Failure>) {
     }
     let read = async |(pod, previous): (String, bool)| {
         let found = access.log(&pod, previous).await?;
-        let end = match previous {
-            true => ".previous",
-            false => "",
-        };
+        let end = if previous { ".previous" } else { "" };
         Ok::<File, Failure>(File::new(&format!("logs/{pod}{end}.log"), found))
     };
     let mut files = Vec::new();

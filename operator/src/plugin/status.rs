@@ -201,9 +201,10 @@ fn members_table(picture: &Picture, view: &View) -> String {
                 node.leader
                     .as_ref()
                     .map_or_else(dash, |one| one.name.clone()),
-                match node.ready.ok {
-                    true => "yes".to_owned(),
-                    false => "no".to_owned(),
+                if node.ready.ok {
+                    "yes".to_owned()
+                } else {
+                    "no".to_owned()
                 },
                 node.applied.to_string(),
                 node.version.clone(),
@@ -230,10 +231,7 @@ pub(super) fn unseen(picture: &Picture) -> String {
             let _ = write!(text, "; {}", failure.fix);
         }
     }
-    match text.is_empty() {
-        true => text,
-        false => text + "\n",
-    }
+    if text.is_empty() { text } else { text + "\n" }
 }
 
 fn dash() -> String {

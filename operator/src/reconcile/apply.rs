@@ -16,7 +16,7 @@ use crate::plan::update;
 /// The objects after this step.
 #[derive(Default)]
 pub(super) struct Applied {
-    /// An object was changed on which the plan stands.
+    /// An object was changed on which the plan was based.
     pub(super) changed: bool,
     /// Kubernetes' controllers will create, remove or outdate pods because of such a change.
     pub(super) affects_pods: bool,
@@ -40,6 +40,7 @@ impl Reconciler {
             })
         };
         let defers = defers_to_other_operator(ctx.cluster, &conflicts());
+
         let mut incomplete = false;
         for object in objects {
             let kind = object.kind();
@@ -47,11 +48,13 @@ impl Reconciler {
             if (kind == "StatefulSet" && incomplete) || (kind != "StatefulSet" && defers) {
                 continue;
             }
+
             let name = object.name();
             let found = ctx.observed.object(kind, name);
             if found.is_some_and(|found| is_applied(object, found)) {
                 continue;
             }
+
             match self.write_object(ctx.cluster, object, found).await {
                 Ok(changed) => {
                     applied.changed |= changed;
@@ -66,6 +69,7 @@ impl Reconciler {
                 Err(error) => return Err(error.into()),
             }
         }
+
         applied.conflicts = conflicts();
         Ok(applied)
     }

@@ -54,9 +54,10 @@ impl Reconciler {
         for job in &found.jobs {
             let name = job.name();
             let uid = job.uid();
-            let remedy = match outdated.iter().any(|it| it.name() == name) {
-                true => Some(Remedy::Delete),
-                false => remedy(cluster, job, found, ctx.now),
+            let remedy = if outdated.iter().any(|it| it.name() == name) {
+                Some(Remedy::Delete)
+            } else {
+                remedy(cluster, job, found, ctx.now)
             };
             match remedy {
                 Some(Remedy::Patch(patch)) => {
@@ -133,6 +134,7 @@ pub(super) fn backup_findings(
         ctx.now,
     );
     let (last, verdicts) = backup.unzip();
+
     let mut before = ctx.resource.status.iter().flat_map(|it| &it.conditions);
     let before = before.find(|condition| condition.type_ == "Restored");
     let report = restoring::report(&ctx.backup_jobs, before.map(|it| &*it.message));
@@ -143,6 +145,7 @@ pub(super) fn backup_findings(
         report.as_deref(),
         &plan.why,
     );
+
     BackupFindings {
         may_change: may_change(&ctx.backup_jobs, last.as_ref(), ctx.now),
         last: last.filter(|last| *last != BackupStatus::default()),

@@ -82,7 +82,8 @@ impl Reconciler {
         let revoked = revocation::revoked(ctx, &read, &decision.granted, &pass.holders);
         for name in revoked.keys() {
             let holder = pass.holder(name);
-            (holder.generation, holder.has_moved) = (None, false);
+            holder.generation = None;
+            holder.has_moved = false;
         }
         self.record_holders(ctx, &mut pass).await?;
 

@@ -55,7 +55,10 @@ impl Reconciler {
         if let Some(problem) = ctx.size_problem().or_else(|| malformed_key_url(ctx)) {
             anyhow::bail!(problem);
         }
+
+        // The first build keeps the running pods, and so shows whether an update is pending.
         let (mut built, mut update) = build(ctx, plan, false)?;
+
         let mut refused = None;
         if ctx.cluster.spec.update_policy != Some(UpdatePolicy::Automatic)
             || ctx.cluster.spec.hibernated
@@ -70,6 +73,7 @@ impl Reconciler {
                 (Err(problem), _) => refused = Some(("InvalidSpec".to_owned(), problem)),
             }
         }
+
         let refused = refused
             .or_else(|| too_old(ctx))
             .or_else(|| too_new(ctx.cluster, &built, &releases(ctx)))
@@ -84,7 +88,7 @@ impl Reconciler {
 }
 
 impl Reconciler {
-    /// What the update of a cluster waits for that updates itself.
+    /// What the update waits for in a cluster with `updatePolicy: Automatic`.
     ///
     /// # Errors
     /// The window is not valid.
@@ -101,6 +105,7 @@ impl Reconciler {
             Some(window) if !window::is_open(window, ctx.now)? => Some(window),
             _ => None,
         };
+
         let progress = match automatic {
             Some(_) if closed.is_none() => Progress::Pending,
             _ if ctx.view.pods.iter().any(|pod| pod.outdated) => Progress::Rolling,
@@ -108,6 +113,7 @@ impl Reconciler {
             _ => Progress::Idle,
         };
         let lock = self.update_lock.try_acquire(ctx.cluster, progress);
+
         Ok(match (automatic, closed, lock) {
             (None, ..) => WaitsFor::Owner,
             (_, Some(window), _) => WaitsFor::Time(format!(
@@ -185,7 +191,7 @@ fn running<'a>(ctx: &'a ReconcileContext<'_>, set: &'a Object) -> Running<'a> {
     }
 }
 
-/// An image of the spec that the members cannot go back to, as a refusal.
+/// Refuses `spec.image` if its release does not support the cluster's level.
 fn too_old(ctx: &ReconcileContext<'_>) -> Option<(String, String)> {
     let set = stateful_set(ctx)?;
     let message = running(ctx, &set).refuses(ctx.cluster)?;
@@ -221,6 +227,7 @@ fn too_new(
     let image = update::image(set.pod_spec());
     let run = releases.get(image).copied();
     let release = run.or_else(|| Release::of_image(image))?;
+
     if let Some(needed) = cluster
         .spec
         .token()
@@ -234,6 +241,7 @@ fn too_new(
         );
         return Some(("NeedsUpdate".to_owned(), message));
     }
+
     let (field, needed) = build::newer_field(cluster, Some(release))?;
     let message = format!(
         "{field}: members of release {release} do not support this field, so it has no effect yet: upgrade \
@@ -242,7 +250,8 @@ fn too_new(
     Some(("NeedsUpdate".to_owned(), message))
 }
 
-/// *Pure.* Builds all objects but Secrets. `automatic` lets an update without the owner's request.
+/// *Pure.* Builds all objects but Secrets. `automatic` allows an update without the owner's
+/// approval.
 fn build(
     ctx: &ReconcileContext<'_>,
     plan: &Plan,
@@ -268,10 +277,12 @@ fn build(
         releases: releases(ctx),
         outgoing: super::settings::outgoing_ports(ctx),
     };
+
     let set = stateful_set(ctx);
     let running = set.as_deref().map(|set| running(ctx, set));
     let (mut objects, update) =
         update::build(cluster, running, |cluster| build::objects(cluster, &inputs))?;
+
     let mut sets = objects.iter_mut();
     if let Some(set) = sets.find(|one| one.kind() == "StatefulSet") {
         // The template has been hashed by now, so this causes no update.

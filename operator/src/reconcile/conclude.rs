@@ -14,8 +14,8 @@ use crate::report::refusals::{self, Refused};
 use crate::report::{Findings, UsersState};
 use crate::settings::chat::store_condition;
 
-/// Rest of the validity of a member's internal certificate that shows that it gets no new one:
-/// seven days. The operator renews them a month before.
+/// A member whose internal certificate expires within these seven days has missed its renewal. The
+/// operator renews them a month before.
 const LATE_MS: i64 = 7 * 86_400_000;
 
 /// *Pure.* Collects the findings that status and events report.
@@ -29,6 +29,7 @@ pub(super) fn conclude<'a>(
     let secrets = &ctx.observed.secrets;
     let now = ctx.now;
     let cas = ctx.observed.cas(cluster);
+
     let mut backup_findings = backups::backup_findings(ctx, plan, &done.backups);
     backup_findings
         .conditions
@@ -43,6 +44,7 @@ pub(super) fn conclude<'a>(
     backup_findings.conditions.extend(copies::conditions(ctx));
     backup_findings.conditions.extend(done.proxy);
     backup_findings.conditions.extend(done.integrations.route);
+
     Findings {
         cluster,
         view: &ctx.view,
@@ -56,9 +58,10 @@ pub(super) fn conclude<'a>(
         certificate_ends: keyring::certificate_ends(cluster, secrets, now)
             .or_else(|| member_certificate_ends(&ctx.view, now)),
         bridge_problems: done.bridges.problems,
-        users: match cluster.spec.manages_users() && cluster.spec.paused {
-            true => UsersState::Paused,
-            false => done.settings.users,
+        users: if cluster.spec.manages_users() && cluster.spec.paused {
+            UsersState::Paused
+        } else {
+            done.settings.users
         },
         refused: refused(ctx, &done.bridges.claims.moved),
         claims: done.bridges.claims,
@@ -84,8 +87,8 @@ fn with_reason(problem: (&'static str, String), detail: Option<&str>) -> (&'stat
     }
 }
 
-/// Warns of a member whose internal certificate ends although it was renewed long ago: its machine
-/// does not bring it new files.
+/// Warns of a member whose internal certificate expires soon although it was renewed long ago: its
+/// kubelet does not refresh the mounted Secret.
 fn member_certificate_ends(view: &View, now: Timestamp) -> Option<String> {
     let ends = |pod: &Pod| {
         let node = pod.node.as_ref()?;

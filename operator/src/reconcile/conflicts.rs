@@ -3,8 +3,8 @@
 //!
 //! A change by others is undone at once. If it comes back, the operator tries again after ever
 //! longer pauses, goes on with all other steps meanwhile, and reports the field and who changes it.
-//! If two operators serve a cluster, one of them stands back: it applies only the StatefulSet, by
-//! whose annotation they notice each other, and takes no step.
+//! If two operators serve a cluster, one of them defers to the other: it applies only the
+//! StatefulSet, by whose annotation they notice each other, and takes no step.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -49,7 +49,7 @@ struct Write {
 
 impl Writes {
     /// Notes that an object is to be written, as it is not as wanted. Returns `false` if that must
-    /// wait, since it was written in vain.
+    /// wait, because the previous writes were undone.
     pub(super) fn may_write(
         &mut self,
         wanted: &Object,
@@ -64,11 +64,13 @@ impl Writes {
             .as_ref()
             .map_or((0, now), |write| (write.tries, write.at));
         let due = now - at >= pause(tries);
+
         // Before the first write, the object differs because the spec has changed.
         let conflict = found
             .filter(|_| before.is_some())
             .and_then(|found| conflict(wanted, found))
             .or_else(|| before?.conflict);
+
         let write = Write {
             hash,
             tries: tries + u32::from(due),
@@ -129,6 +131,7 @@ fn conflict(wanted: &Object, found: &Object) -> Option<Conflict> {
             operator: Some(theirs.to_owned()),
         });
     }
+
     let field = difference(&wanted.to_json(), &found.to_json())?;
     let by = match field.manager(found.meta(), MANAGER) {
         Some(manager) => format!("the field manager {manager}"),

@@ -28,6 +28,7 @@ impl Reconciler {
         if cluster.spec.paused {
             return Ok(false);
         }
+
         let mut missing = keyring::missing(cluster, &observed.secrets, now)?;
         if observed.record(cluster).is_none() {
             // A resource that was restored without its data knows the cluster that it had, which
@@ -53,6 +54,7 @@ impl Reconciler {
                 other => other,
             };
             created |= result.is_ok();
+
             if object.label(BRIDGE).is_some() || object.label(APPLICATION).is_some() {
                 done.note(result.map_err(ReconcileError::Api))?;
             } else {

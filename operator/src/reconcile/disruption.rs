@@ -17,12 +17,14 @@ impl Reconciler {
             let Some(pod) = pod.filter(|pod| !pod.terminating) else {
                 continue;
             };
+
             let present = meta.labels.as_ref().and_then(|it| it.get(DISRUPTION));
             let wanted = label(names, &ctx.view, pod);
             if present.map(String::as_str) != wanted {
                 changes.push((wanted, pod));
             }
         }
+
         changes.sort_by_key(|(wanted, _)| *wanted);
         for (wanted, pod) in changes {
             let label = (DISRUPTION, wanted);

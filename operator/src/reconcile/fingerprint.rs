@@ -26,6 +26,7 @@ pub fn fingerprint(answers: &Answers) -> u64 {
         )
             .hash(&mut hasher);
         (&node.certificate.serial, &node.peer_certificate.serial).hash(&mut hasher);
+
         let store = node.store.as_ref();
         store
             .map(|it| {
@@ -37,6 +38,7 @@ pub fn fingerprint(answers: &Answers) -> u64 {
             })
             .hash(&mut hasher);
         node.filling_journal().is_some().hash(&mut hasher);
+
         for peer in &node.peers {
             (peer.id.0, peer.role, peer.reachable, peer.caught_up).hash(&mut hasher);
         }
@@ -45,6 +47,7 @@ pub fn fingerprint(answers: &Answers) -> u64 {
             let what = refusal.map(|refusal| (refusal.reason, &refusal.from));
             (&bridge.name, what).hash(&mut hasher);
         }
+
         if let Some(federation) = &node.federation {
             for name in &federation.names {
                 (&name.name, name.lacks_certificate).hash(&mut hasher);
@@ -56,6 +59,7 @@ pub fn fingerprint(answers: &Answers) -> u64 {
         for stranger in &node.strangers {
             stranger.name.hash(&mut hasher);
         }
+
         for domain in &node.domains {
             let fails = domain.directory.as_ref().map(|it| it.fault.is_some());
             (&domain.name, domain.keys_fault.is_some(), fails).hash(&mut hasher);
@@ -64,6 +68,7 @@ pub fn fingerprint(answers: &Answers) -> u64 {
         causes
             .any(|it| it == ClientRefusalCause::JitsiPassword)
             .hash(&mut hasher);
+
         // Only the leader's report counts here, since the other members may be behind for a moment.
         if node.role == NodeRole::Leader {
             node.level

@@ -32,11 +32,13 @@ impl Reconciler {
         let cluster = ctx.cluster;
         let trusted = keyring::trust(cluster, &ctx.observed.secrets).is_some();
         let mut result = IntegrationsResult::default();
-        // Once the others are known to be gone, nobody has to ask for them again.
+
+        // An unwanted object that is known to be absent needs no further request.
         let known_absent = self.memory.of(cluster, |memory| {
             std::mem::take(&mut memory.absent_integrations)
         });
         let mut absent = known_absent.clone();
+
         let mut found_ingress = None;
         let mut found_route = None;
         let mut found_policy = None;
@@ -49,6 +51,7 @@ impl Reconciler {
                 continue;
             };
             absent.remove(one.kind);
+
             // Volumes without a record may be a copy. Members need their certificate to tell.
             if ctx.view.record == Record::Lost && one.kind != "Certificate" {
                 continue;
@@ -70,6 +73,7 @@ impl Reconciler {
         }
         self.memory
             .of(cluster, |memory| memory.absent_integrations = absent);
+
         let asked = cluster
             .spec
             .web_socket()
@@ -114,6 +118,7 @@ impl Reconciler {
                 name: one.name.clone(),
             });
         }
+
         if let Some(object) = &one.object
             && !found
                 .as_ref()
@@ -166,9 +171,10 @@ fn refusal(one: &Integration, error: ApiError) -> Result<(String, String), ApiEr
         );
         return Ok(("KindMissing".to_owned(), what));
     }
-    match error.is_refusal() {
-        true => Ok((error.reason().to_owned(), error.to_string())),
-        false => Err(error),
+    if error.is_refusal() {
+        Ok((error.reason().to_owned(), error.to_string()))
+    } else {
+        Err(error)
     }
 }
 

@@ -22,13 +22,15 @@ impl Reconciler {
         let was_gone = self
             .memory
             .of(cluster, |memory| std::mem::take(&mut memory.has_no_proxy));
-        // Once its objects are known to be gone, nobody has to ask for them again.
-        let result = match is_asked || !was_gone {
-            true => self.put_proxy(cluster).await?,
-            false => Ok(None),
+        // Unwanted objects that are known to be absent need no further requests.
+        let result = if is_asked || !was_gone {
+            self.put_proxy(cluster).await?
+        } else {
+            Ok(None)
         };
         self.memory
             .of(cluster, |memory| memory.has_no_proxy = !is_asked);
+
         let (holds, reason, message) = match result {
             _ if !is_asked => return Ok(None),
             Err((reason, message)) => (Some(false), reason, message),
@@ -49,6 +51,7 @@ impl Reconciler {
     ) -> Result<Result<Option<Object>, (&'static str, String)>> {
         let (objects, problem) = jitsi_proxy(cluster);
         let mut refused = problem.map(|message| ("InvalidSpec", message));
+
         let mut set = None;
         for one in &objects {
             let Some(field) = one.field else {
@@ -77,6 +80,7 @@ fn state(cluster: &Cluster, set: Option<&Object>) -> (Option<bool>, &'static str
     let status = set.and_then(Object::daemon_set_status);
     let ready = status.map_or(0, |it| it.number_ready);
     let nodes = status.map_or(0, |it| it.desired_number_scheduled);
+
     let names = &cluster.names;
     let name = names.jitsi_proxy();
     let look = format!(
@@ -84,6 +88,7 @@ fn state(cluster: &Cluster, set: Option<&Object>) -> (Option<bool>, &'static str
          they can reach a member",
         names.namespace
     );
+
     match ready {
         0 => (
             Some(false),

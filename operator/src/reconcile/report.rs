@@ -16,8 +16,8 @@ use crate::report::dns::{self, DnsFinding};
 use crate::report::refusals;
 use crate::report::{self, Findings};
 
-/// Least time between two writes of the status if only bridges have changed: bridges come and go as
-/// they like.
+/// Least time between two writes of the status if only bridges have changed: bridges may connect
+/// and disconnect at any rate.
 const BRIDGES_EVERY: Duration = Duration::from_secs(10);
 /// Most unknown bridges of one cluster for which events are written, in the life of this process:
 /// anybody who can connect can invent names.
@@ -44,16 +44,19 @@ impl Reconciler {
         if defers_to_other_operator(cluster, &found.conflicts) {
             return Ok(true);
         }
+
         let before = resource.status.as_ref();
         let status = report::status(found, before);
         let only_bridges =
             before.is_some_and(|before| *before != status && differ_in_bridges(before, &status));
         let complete = !(only_bridges && self.wrote_lately(cluster));
+
         if complete && self.write_status(resource, cluster, &status).await? {
             for event in report::events(found, before, &status) {
                 self.access.publish(resource, event).await;
             }
         }
+
         self.report_unknown_bridges(ctx).await;
         Ok(complete)
     }
@@ -72,6 +75,7 @@ impl Reconciler {
         if let Err(error) = self.write_status(resource, cluster, &status).await {
             warn!(%error, "cannot update the XmppCluster status");
         }
+
         let event = NewEvent {
             warning: true,
             reason: reason.to_owned(),
@@ -92,6 +96,7 @@ impl Reconciler {
         if resource.status.as_ref() == Some(status) {
             return Ok(false);
         }
+
         let names = &cluster.names;
         self.access
             .write_status(&names.namespace, &names.cluster, status)
@@ -102,7 +107,8 @@ impl Reconciler {
         Ok(true)
     }
 
-    /// Writes an event for each bridge that tried to connect and is not in the spec, once a name.
+    /// Writes an event for each bridge that tried to connect and is not in the spec, once for each
+    /// name.
     async fn report_unknown_bridges(&self, ctx: &ReconcileContext<'_>) {
         let statuses = ctx.view.statuses();
         for (name, note) in refusals::unknown_bridges(ctx.cluster, &statuses, ctx.now) {

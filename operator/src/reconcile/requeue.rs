@@ -20,15 +20,16 @@ pub(super) fn requeue(found: &Findings<'_>, changed: bool, complete: bool) -> Re
             || applications_wait(it)
             || (SERVED.contains(&it.kind) && it.holds == Some(false))
     };
+
     match &found.plan.step {
         _ if changed => Requeue::Soon,
         _ if found.refused_object.is_some() || !found.conflicts.is_empty() => Requeue::Slowly,
-        // Time alone turns these into trouble.
+        // Such a pod gets a diagnosis after a timeout, which no watch reports.
         Step::Rest | Step::Wait(Waiting::Paused) if starting || ending => Requeue::Later,
         Step::Wait(Waiting::Paused) => Requeue::Rest,
         Step::Wait(Waiting::Hibernated) if found.view.pods.is_empty() => Requeue::Rest,
         Step::Rest if found.backup_findings.may_change => Requeue::Later,
-        // Nobody tells of an open window, or of the end of another cluster's update.
+        // No watch reports that the window opens, or that another cluster's update ends.
         Step::Rest if found.waits_for_time() => Requeue::Slowly,
         Step::Rest if !found.rotating.is_empty() || !complete => Requeue::Later,
         Step::Rest if dns.is_some_and(|dns| dns.holds != Some(true)) => Requeue::Slowly,

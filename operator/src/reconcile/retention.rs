@@ -58,10 +58,12 @@ impl Reconciler {
         let Record::Started(id) = &ctx.view.record else {
             return Ok(());
         };
+
         let record = observed.object("ConfigMap", &cluster.names.record());
         if record.is_some_and(|record| record.text(Record::DOMAIN_KEY).is_none()) {
             self.write_record(ctx, id, true).await?;
         }
+
         if cluster.annotations.get(CLUSTER_ID) != Some(id) {
             let what = ("XmppCluster", namespace, cluster.names.cluster());
             let metadata = json!({ "annotations": { CLUSTER_ID: id } });
@@ -69,6 +71,7 @@ impl Reconciler {
                 .patch(what, &cluster.uid, json!({ "metadata": metadata }))
                 .await?;
         }
+
         if let Some(record) = record {
             let mut data = release(ctx);
             data.insert(HOME.to_owned(), cluster.names.resource());
@@ -134,6 +137,7 @@ fn correction(cluster: &Cluster, object: &Object) -> Option<ObjectMeta> {
     if object.is_terminating() {
         return None;
     }
+
     let kept = is_kept(cluster, object);
     let dies_with_resource = kept && cluster.spec.retention() == Retention::Delete;
     let ours = |owner: &OwnerReference| owner.uid == cluster.uid;
@@ -144,6 +148,7 @@ fn correction(cluster: &Cluster, object: &Object) -> Option<ObjectMeta> {
         "StatefulSet" | "Pod" => !kept,
         _ => true,
     });
+
     if dies_with_resource && !owners.iter().any(ours) {
         let mut owner = cluster.owner();
         // An object can have only one controller.

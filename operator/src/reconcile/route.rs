@@ -17,11 +17,13 @@ pub(super) fn condition(route: Option<&Object>, policy: Option<&Object>) -> Verd
         reason: reason.to_owned(),
         message,
     };
+
     let of_route = route.and_then(|it| refusal(it, "parents", "parentRef"));
     let of_policy = || policy.and_then(|it| refusal(it, "ancestors", "ancestorRef"));
     if let Some((reason, message)) = of_route.or_else(of_policy) {
         return verdict(Some(false), reason, message);
     }
+
     let Some(route) = route else {
         return verdict(None, "Pending", "there is no HTTPRoute yet".to_owned());
     };

@@ -191,10 +191,12 @@ impl<'a> Driver<'a> {
         let cache = self.take_cache(S::NAME);
         let mut run = Run::new(reconciler, ctx, leader, &mut self.notes, cache.slots);
 
-        let result = match inputs.is_some() && inputs == cache.settled {
-            true => Ok(()),
-            false => setting.apply(&mut run).await,
+        let result = if inputs.is_some() && inputs == cache.settled {
+            Ok(())
+        } else {
+            setting.apply(&mut run).await
         };
+
         let settled = inputs.filter(|_| result.is_ok() && run.is_settled());
         let cache = Cache {
             settled,
@@ -203,6 +205,7 @@ impl<'a> Driver<'a> {
         reconciler
             .memory
             .of(ctx.cluster, |it| it.settings.insert(S::NAME, cache));
+
         for event in run.events {
             reconciler.access.publish(ctx.resource, event).await;
         }

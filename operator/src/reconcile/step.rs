@@ -85,6 +85,7 @@ impl Reconciler {
         let namespace = names.namespace.as_str();
         let leader = ctx.view.group().map(|group| group.leader);
         let leader = leader.unwrap_or_default();
+
         match step {
             Step::Rest | Step::Wait(_) => return Ok(Taken::No),
             // The step *apply* lowers the StatefulSet's number of replicas.

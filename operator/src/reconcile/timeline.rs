@@ -24,6 +24,7 @@ impl Reconciler {
         let noted: Option<Mark> = ctx.noted(NOTE);
         let users = keyring::user_record(ctx.cluster, &ctx.observed.secrets).ok();
         let users = users.filter(|it| !it.users.is_empty());
+
         // The record of users can outlast that of the cluster.
         let begins = matches!(ctx.view.record, Record::New(_)) && users.is_some();
         if begins || matches!(plan.step, Step::Recover { .. }) {
@@ -32,11 +33,13 @@ impl Reconciler {
             }
             return Ok(false);
         }
+
         let Some(leader) = ctx.started_leader().filter(|it| knows_its_log(it)) else {
             return Ok(false);
         };
         let now = mark(ctx, leader);
         let is_lost = noted.as_ref().is_some_and(|it| it.is_lost_at(&now));
+
         if is_lost {
             if let Some(mut users) = users {
                 users.rewind();
@@ -47,6 +50,7 @@ impl Reconciler {
             self.rewind_web(ctx).await?;
             self.rewind_groups(ctx).await?;
             self.memory.of(ctx.cluster, Remembered::forget_state);
+
             let event = NewEvent {
                 warning: false,
                 reason: "StateRewound".to_owned(),
@@ -56,6 +60,7 @@ impl Reconciler {
             };
             self.access.publish(ctx.resource, event).await;
         }
+
         let lacks_volume = |noted: &Mark| {
             let mut all = now.volumes.iter();
             all.any(|(member, claim)| noted.volumes.get(member) != Some(claim))

@@ -66,6 +66,7 @@ impl Reconciler {
             } else {
                 continue;
             };
+
             let wrong = match known {
                 Some(ca) => held != Some(ca.as_bytes()),
                 // A certificate of the same CA may come without `ca.crt`, and bridges then still

@@ -31,6 +31,7 @@ impl Reconciler {
         let namespace = &ctx.cluster.names.namespace;
         let claims = ctx.observed.claims.iter();
         let claims = claims.map(|claim| (Wanted::of_members(spec), claim));
+
         let mut problem = None;
         for (wanted, claim) in claims.chain(backup_claim(ctx)) {
             if !wanted.resizes(claim) {
@@ -58,18 +59,21 @@ impl Reconciler {
         let cluster = ctx.cluster;
         let view = &ctx.view;
         let namespace = &cluster.names.namespace;
+
         if let Some((wanted, claim)) = backup_claim(ctx)
             && is_blank(claim)
             && (wanted.has_other_class(claim) || quantity(request(claim)) != quantity(wanted.size))
         {
             self.access.delete_claim(namespace, claim).await?;
         }
+
         let Some(set) = ctx.observed.stateful_set(cluster) else {
             return Ok(false);
         };
         if set.is_terminating() {
             return Ok(true);
         }
+
         if is_template_outdated(cluster, &ctx.observed) {
             // The new StatefulSet has the replicas of the spec, and starts pods as this operator
             // does.
@@ -80,6 +84,7 @@ impl Reconciler {
             }
             return Ok(may);
         }
+
         let mut changed = false;
         for pod in view.pods.iter().filter(|pod| pod.diagnosis.is_some()) {
             let name = cluster.names.claim(pod.ordinal);
@@ -139,9 +144,10 @@ fn created_for(cluster: &Cluster, observed: &Observed) -> Option<String> {
 fn describe(template: &ClaimTemplate) -> String {
     let class = template.class.as_deref().unwrap_or_default();
     let volume = format!("{}/{class}", template.size);
-    match template.metadata == TemplateMetadata::default() {
-        true => volume,
-        false => format!("{volume}/{}", hash(&to_json(&template.metadata))),
+    if template.metadata == TemplateMetadata::default() {
+        volume
+    } else {
+        format!("{volume}/{}", hash(&to_json(&template.metadata)))
     }
 }
 
@@ -206,6 +212,7 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeProblem> 
     if pods.is_empty() {
         return None;
     }
+
     let pods = pods.join(" ");
     let fix = if is_template_outdated(cluster, observed) {
         "new volumes will use the new class after any pending update (condition UpdateAvailable) or change \
@@ -220,6 +227,7 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeProblem> 
             names.namespace
         )
     };
+
     let message = format!(
         "spec.storage.storageClassName is {}, and the volumes of {pods} have another class: {fix}",
         wanted.class?
@@ -259,17 +267,18 @@ fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumePr
     };
     let Wanted { field, size, .. } = wanted;
     let has = capacity(claim).unwrap_or("nothing");
-    let fix = match quantity(request(claim)) > quantity(size) {
-        true => {
-            "lowering a request requires the Kubernetes feature gate RecoverVolumeExpansionFailure"
-                .to_owned()
-        }
-        false => format!(
+    let fix = if quantity(request(claim)) > quantity(size) {
+        "lowering a request requires the Kubernetes feature gate RecoverVolumeExpansionFailure"
+            .to_owned()
+    } else {
+        format!(
             "set allowVolumeExpansion: true in storage class {}, if its provisioner supports that, or set {field}.size to {has}",
             class(claim).unwrap_or("(none)"),
-        ),
+        )
     };
+
     let name = claim.name();
+
     let message = format!(
         "claim {name} still has a capacity of {has}, although {field}.size is {size}: {detail}: {fix}"
     );

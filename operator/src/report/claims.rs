@@ -85,6 +85,7 @@ pub fn with_bridge(
     );
     let accepted = ("Accepted", accepted);
     let ready = problem.unwrap_or(&accepted);
+
     let connected = match (&bridge.registered_on, refused) {
         _ if ready.0 == CLUSTER_UNAVAILABLE => ready.clone(),
         (Some(member), None) => ("Registered", format!("connected to {member}")),

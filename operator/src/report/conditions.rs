@@ -32,6 +32,7 @@ pub(super) fn all(
         before,
         made: Vec::new(),
     };
+
     match &found.refused_object {
         Some((reason, message)) => conditions.set("Reconciled", Some(false), reason, message),
         None => conditions.set(
@@ -41,6 +42,7 @@ pub(super) fn all(
             "the last reconciliation succeeded",
         ),
     }
+
     // A second operator explains the other conflicts, which look like those of a webhook.
     let of_operator = found.conflicts.iter().find(|one| one.operator.is_some());
     match of_operator.or_else(|| found.conflicts.first()) {
@@ -54,12 +56,14 @@ pub(super) fn all(
             "no other program changes the cluster's objects",
         ),
     }
+
     let (progress, reason) = match found.plan.step {
         Step::Wait(Waiting::Hibernated) if !found.view.pods.is_empty() => (true, "Hibernating"),
         _ => progress(&found.plan.step),
     };
     let why = found.plan.why.as_str();
     conditions.set("Progressing", Some(progress), reason, why);
+
     match group {
         Some(group) => {
             let message = format!("{} is the leader and has a quorum", group.leader);
@@ -67,6 +71,7 @@ pub(super) fn all(
         }
         None => conditions.set("Available", Some(false), found.leaderless().0, why),
     }
+
     certificates(found, &mut conditions);
     bridges(found, group, &mut conditions);
     if let Some(it) = &found.claims.verdict {
@@ -86,6 +91,7 @@ pub(super) fn all(
             &verdict.message,
         );
     }
+
     let trouble = trouble(found);
     match &trouble {
         Some((reason, message)) => conditions.set("Degraded", Some(true), reason, message),
@@ -97,6 +103,7 @@ pub(super) fn all(
         ),
     }
     ready(found, good, trouble, &mut conditions);
+
     conditions.made.sort_by(|a, b| a.type_.cmp(&b.type_));
     conditions.made
 }
@@ -116,12 +123,14 @@ pub(super) fn of_failure(
         before,
         made: Vec::new(),
     };
+
     conditions.set("Reconciled", Some(false), reason, message);
     conditions.set("Ready", Some(false), reason, message);
     conditions.set("Progressing", Some(true), reason, message);
     // The members may fail at any time, and the operator would not notice.
     let unknown = "the last reconciliation failed before it could report the state of the members";
     conditions.set("Available", None, "NotKnown", unknown);
+
     for kind in KEPT {
         let old = before.and_then(|before| before.conditions.iter().find(|old| old.type_ == kind));
         match old {
@@ -134,10 +143,12 @@ pub(super) fn of_failure(
             ),
         }
     }
+
     let on_request = ON_REQUEST.iter().chain(&SERVED);
     let on_request = on_request.filter_map(|kind| conditions.old(kind));
     let on_request: Vec<_> = on_request.cloned().collect();
     conditions.made.extend(on_request);
+
     conditions.made.sort_by(|a, b| a.type_.cmp(&b.type_));
     conditions.made
 }
@@ -221,6 +232,7 @@ fn dns(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
         let (reason, message) = found.leaderless();
         return conditions.set(kind, None, reason, message);
     }
+
     let old = conditions.old(kind).cloned();
     match (&found.dns, old) {
         (Some(dns), Some(old)) if dns.holds.is_none() && old.status != "Unknown" => {
@@ -244,6 +256,7 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
     if let Some(advice) = state_differs(&found.cluster.names, found.view) {
         return Some(("StateDiffers".to_owned(), advice));
     }
+
     let pods = found.view.pods.iter();
     let of_pod = pods
         .filter_map(|pod| Some((pod, pod.diagnosis.as_ref()?)))
@@ -252,6 +265,7 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
         let message = pod_message(&pod.name, &trouble.message);
         return Some((trouble.reason.clone(), message));
     }
+
     let mut nodes = found.view.statuses().into_iter();
     if let Some(node) = nodes.find(|node| node.health().hanging().is_some()) {
         let message = pod_message(
@@ -263,6 +277,7 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
     if let Some((reason, message)) = lasting_store_problem(&found.cluster.names, found.view) {
         return Some((reason.to_owned(), message));
     }
+
     if let Some(trouble) = &found.view.creation_diagnosis {
         let message = format!(
             "StatefulSet {}: {}",
@@ -271,6 +286,7 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
         );
         return Some((trouble.reason.clone(), message));
     }
+
     match &found.plan.step {
         Step::Wait(
             waiting @ (Waiting::Confirmation
@@ -298,6 +314,7 @@ fn ready(
         .pods
         .iter()
         .find(|pod| !pod.ready || pod.terminating);
+
     let certificate = found
         .certificate
         .as_ref()
@@ -314,6 +331,7 @@ fn ready(
         .or_else(|| bridge.map(|message| ("BridgeFaulty".to_owned(), message.clone())))
         .or(users)
         .or(trouble);
+
     let (holds, reason, message) = match (problem, &found.plan.step) {
         (Some((reason, message)), _) => (false, reason, message),
         (None, Step::Rest | Step::Wait(Waiting::Paused)) if all_good => {
@@ -368,6 +386,7 @@ impl Conditions<'_> {
         let same = self.old(kind).filter(|old| old.status == status);
         // The API server accepts only one word as a reason.
         let word: String = reason.chars().filter(char::is_ascii_alphanumeric).collect();
+
         self.made.push(Condition {
             type_: kind.to_owned(),
             status: status.to_owned(),

@@ -75,6 +75,7 @@ pub fn compare(
         reason,
         message,
     };
+
     let targets = match found {
         Ok(targets) => targets,
         Err(error) => {
@@ -82,6 +83,7 @@ pub fn compare(
             return finding(None, "NotAnswered", message);
         }
     };
+
     let Some(port) = cluster.first_exposed_srv_port() else {
         return match targets.len() {
             0 => finding(
@@ -121,6 +123,7 @@ pub fn compare(
         );
         return finding(Some(false), "SrvMissing", message);
     }
+
     let leads = |target: &Target, member: &ExternalAddress| {
         let host = &member.host;
         let to_host = target.host.eq_ignore_ascii_case(host.trim_end_matches('.'));
@@ -145,6 +148,7 @@ pub fn compare(
         );
         return finding(Some(false), "SrvIncomplete", message);
     }
+
     let stale = targets
         .iter()
         .find(|target| !outside.iter().any(|member| leads(target, member)));
@@ -156,6 +160,7 @@ pub fn compare(
         );
         return finding(Some(false), "SrvStale", message);
     }
+
     finding(
         Some(true),
         "Published",
@@ -197,6 +202,7 @@ async fn look(resolver: &Resolver, owner: &str) -> Result<Vec<Target>, ()> {
         Err(error) if nothing(&error) => return Ok(Vec::new()),
         Err(_) => return Err(()),
     };
+
     let mut targets = Vec::new();
     for record in answer.answers().iter().take(2 * MOST_TARGETS) {
         let RData::SRV(srv) = &record.data else {
@@ -206,6 +212,7 @@ async fn look(resolver: &Resolver, owner: &str) -> Result<Vec<Target>, ()> {
         if srv.target.is_root() || targets.len() >= MOST_TARGETS {
             continue;
         }
+
         let addresses = match resolver.lookup_ip(srv.target.clone()).await {
             Ok(found) => found.iter().collect(),
             Err(error) if nothing(&error) => Vec::new(),

@@ -20,6 +20,7 @@ pub fn events(
         .conditions
         .iter()
         .filter(|it| is_problem(it) && !SUMMARIES.contains(&it.type_.as_str()));
+
     for new in problems.cloned() {
         let kind = new.type_.as_str();
         let old = before.and_then(|it| it.conditions.iter().find(|old| old.type_ == kind).cloned());
@@ -34,6 +35,7 @@ pub fn events(
             loss || (old.status, old.reason, old.message)
                 == (new.status.clone(), new.reason.clone(), new.message.clone())
         });
+
         if !same && !is_starting {
             let pod = pod_in_message(&new.message);
             let pod = found.view.named(pod).map(|pod| pod.name.clone());
@@ -48,7 +50,9 @@ pub fn events(
             });
         }
     }
+
     events.extend(update(before, after));
+
     for bridge in &after.bridges {
         let old = before.and_then(|before| {
             let mut all = before.bridges.iter();
@@ -60,6 +64,7 @@ pub fn events(
         if old.is_some_and(|old| old.last_error.as_ref() == Some(error)) {
             continue;
         }
+
         let (reason, note) = match found.bridge_problems.get(&bridge.name) {
             // These messages name the bridge themselves.
             Some(_) => ("BridgeFaulty", error.clone()),

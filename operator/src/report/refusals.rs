@@ -1,5 +1,5 @@
-//! Combines what members report about bridges that they refuse into one message a bridge, for
-//! status and events. Pure.
+//! Combines what members report about bridges that they refuse into one message for each bridge,
+//! for status and events. Pure.
 //!
 //! Each member reports only the attempts that reached it, until the bridge registers at any member.
 //! A refusal counts for [`RECENT`] after the last attempt, so a bridge that keeps trying is shown
@@ -82,6 +82,7 @@ fn explain(
 ) -> Option<Refused> {
     let known = leader.and_then(|node| node.bridges.iter().find(|one| one.name == name));
     let attached = known.and_then(|known| known.attached.as_ref());
+
     let RefusalStatus { from, since, .. } = refusal;
     let (reason, message) = match refusal.reason {
         RefusalReason::WrongSecret => (
@@ -121,6 +122,7 @@ fn explain(
         ),
         RefusalReason::UnknownBridge => return None,
     };
+
     Some(Refused {
         reason,
         message,
@@ -139,6 +141,7 @@ pub fn unknown_bridges(
     let mut names: Vec<&str> = all().map(|stranger| stranger.name.as_str()).collect();
     names.sort_unstable();
     names.dedup();
+
     let wanted = |name: &str| {
         cluster
             .spec
@@ -149,6 +152,7 @@ pub fn unknown_bridges(
                 .iter()
                 .any(|node| node.bridges.iter().any(|it| it.name == name))
     };
+
     let told = names
         .into_iter()
         .filter(|name| !wanted(name))

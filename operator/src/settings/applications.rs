@@ -31,9 +31,12 @@ impl Entry {
     /// The entry that follows `old` once the cluster has accepted these credentials.
     pub(crate) fn after(old: Option<&Self>, credentials: &Credentials, now: Timestamp) -> Self {
         let fingerprint = credentials.fingerprint();
-        let rotating_since = old.and_then(|old| match old.fingerprint == fingerprint {
-            true => old.rotating_since,
-            false => Some(now.as_second()),
+        let rotating_since = old.and_then(|old| {
+            if old.fingerprint == fingerprint {
+                old.rotating_since
+            } else {
+                Some(now.as_second())
+            }
         });
         Self {
             fingerprint,

@@ -71,6 +71,7 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
     let Some(asked) = &spec.chat else {
         return Ok(None);
     };
+
     let (database, backend, mut ports) = match &asked.postgresql {
         Some(asked) => postgresql(asked, secrets)?,
         None => (
@@ -86,6 +87,7 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
         let message = "spec.storage.size: chat needs at least 512Mi, because 256Mi is reserved for the Raft log";
         return Err(("VolumeTooSmall", message.to_owned()));
     }
+
     let chat = services(spec, asked, secrets)?;
     if let Some(problem) = Request::SetChat(Box::new(chat.clone())).fault() {
         return Err((
@@ -93,6 +95,7 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
             format!("spec.chat.{}: {}", field_of(&problem.key), problem.reason),
         ));
     }
+
     let bucket = chat.upload.as_ref().and_then(|it| it.bucket.as_ref());
     ports.extend(bucket.and_then(|it| crate::build::port_of(&it.endpoint)));
     Ok(Some(Wanted {
@@ -166,6 +169,7 @@ fn upload(
             ),
         ));
     }
+
     let usual = Upload::default();
     Ok(Upload {
         url,
@@ -199,6 +203,7 @@ fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Problem> {
             )
         })
     });
+
     let region = asked.region.as_deref().unwrap_or("us-east-1");
     Ok(UploadBucket {
         endpoint: asked
@@ -227,11 +232,13 @@ fn postgresql(
         keyring::read_ca(ca, secrets)
             .map_err(|(reason, what)| (reason, format!("{at}.ca: {kind} {name}: {what}")))
     });
+
     let ports = database_ports(url.expose());
     let request = Request::MoveStore {
         postgresql: Some(url),
         ca: ca.transpose()?,
     };
+
     match request.fault() {
         Some(problem) if problem.key == "ca" => {
             Err(("CaUnreadable", format!("{at}.ca: {}", problem.reason)))
@@ -255,6 +262,7 @@ fn database_ports(url: &str) -> BTreeSet<u16> {
             .and_then(|(_, port)| port.parse().ok())
             .unwrap_or(5432)
     });
+
     let named = parameters
         .split('&')
         .filter_map(|it| it.strip_prefix("port="));

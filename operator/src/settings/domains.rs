@@ -90,6 +90,7 @@ impl Wanted {
             }
             None => Ok(request),
         });
+
         let (request, problem) = match checked {
             Ok(request) => (Some(request), None),
             Err((reason, what)) => {
@@ -118,6 +119,7 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<
             "this domain is also used by spec.jitsi or spec.rooms: remove one of the entries";
         Err(("DomainTaken", format!("{}: {what}", item.field())))
     };
+
     let jitsi = spec.jitsi.iter().map(|asked| {
         let found = jitsi::request(asked, secrets);
         let contradiction = found.as_ref().ok().and_then(|(_, it)| it.clone());
@@ -126,6 +128,7 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<
         wanted.problem = wanted.problem.or(contradiction);
         wanted
     });
+
     let domains = spec.domains.iter().map(|asked| {
         let item = Item::new(Kind::Domain, &asked.name);
         let mut certificate = None;
@@ -144,11 +147,13 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<
         wanted.problem = wanted.problem.or(certificate);
         wanted
     });
+
     let services = spec.room_services.iter().map(|asked| {
         let item = Item::new(Kind::RoomService, &asked.domain);
         let request = free(&item).map(|()| room_service(asked));
         Wanted::new(item, request)
     });
+
     jitsi.chain(domains).chain(services).collect()
 }
 
@@ -188,6 +193,7 @@ fn domain(
         Ok(certificate) => (certificate, Vec::new(), None),
         Err(problem) => (None, vec![DomainPart::Certificate], Some(problem)),
     };
+
     let accepted = asked.tokens.as_ref().map(|it| tokens(at, it, secrets));
     let domain = Box::new(Domain {
         name: asked.name.clone(),
@@ -240,15 +246,17 @@ fn tokens(at: &str, asked: &TokensSpec, secrets: &Secrets) -> Result<Tokens, Pro
         (Some(source), _) => {
             let at = format!("{at}.tokens.{}", source.field);
             let text = value(&at, secrets, source.secret, source.key)?;
-            match source.is_set {
-                true => TokenKeys::Jwks(text),
-                false => TokenKeys::Key(text),
+            if source.is_set {
+                TokenKeys::Jwks(text)
+            } else {
+                TokenKeys::Key(text)
             }
         }
         (None, Some(url)) => TokenKeys::JwksUrl(url.clone()),
         // The API server refuses tokens without keys, and so does the check of the request.
         _ => TokenKeys::KeyServer(asked.key_server.clone().unwrap_or_default()),
     };
+
     Ok(Tokens {
         keys,
         algorithm: asked.algorithm.clone(),

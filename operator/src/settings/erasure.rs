@@ -116,9 +116,10 @@ fn scheduled(names: &Names, pending: &ErasureStatus) -> String {
 
     // Nothing shows whether the users of a mistyped domain have stored anything, so they wait too.
     let mut targets = pending.next.iter().map(|it| &it.target);
-    let typo = match targets.any(|it| matches!(it, ErasureTarget::Domain { .. })) {
-        true => ". A mistyped domain and its users need no action",
-        false => "",
+    let typo = if targets.any(|it| matches!(it, ErasureTarget::Domain { .. })) {
+        ". A mistyped domain and its users need no action"
+    } else {
+        ""
     };
     format!(
         "disabled and scheduled for erasure: {}. To keep the data, revert the edit. To erase the \
@@ -133,9 +134,10 @@ fn scheduled(names: &Names, pending: &ErasureStatus) -> String {
 
 fn waiting(level: u16, held_back: &[ErasureTarget]) -> String {
     let each = held_back.iter().map(ErasureTarget::described);
-    let users = match level >= DISABLING_LEVEL {
-        true => "are disabled",
-        false => "have had their passwords removed",
+    let users = if level >= DISABLING_LEVEL {
+        "are disabled"
+    } else {
+        "have had their passwords removed"
     };
     format!(
         "removed from the spec, but not erased: {}. The grace period requires cluster level {LEVEL} (release \

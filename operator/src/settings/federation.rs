@@ -28,6 +28,7 @@ pub(crate) fn wanted(
     let Some(asked) = &spec.federation else {
         return (Federation::default(), problems);
     };
+
     let domains = spec.federated_domains().into_iter();
     let mut wanted = Federation {
         domains: domains.map(|it| (it.name.clone(), policy(it))).collect(),
@@ -39,6 +40,7 @@ pub(crate) fn wanted(
             .collect(),
         ..Federation::default()
     };
+
     if let Some(ca) = &asked.ca {
         wanted.ca = read_ca(ca, secrets).unwrap_or_else(|(reason, what)| {
             let (kind, name, _) = ca.source();
@@ -46,6 +48,7 @@ pub(crate) fn wanted(
             held.ca.clone()
         });
     }
+
     for entry in &asked.trusted {
         let domain = remote(&entry.domain);
         let needed = Level::DOMAIN_TRUST;
@@ -66,6 +69,7 @@ pub(crate) fn wanted(
         let pem = pem.ok().or_else(|| held.trusted.get(&domain).cloned());
         wanted.trusted.extend(pem.map(|it| (domain, it)));
     }
+
     for text in &asked.allowed_networks {
         match network(text) {
             Some(network) => drop(wanted.allowed_networks.insert(network)),
@@ -77,6 +81,7 @@ pub(crate) fn wanted(
             )),
         }
     }
+
     for entry in &asked.addresses {
         let domain = remote(&entry.domain);
         let direct_tls = entry.direct_tls;
@@ -151,6 +156,7 @@ pub(crate) fn parts(change: FederationChange) -> Vec<FederationChange> {
         bridges: [it].into(),
         ..none()
     }));
+
     all.retain(|it| *it != none());
     all
 }
@@ -170,6 +176,7 @@ pub(crate) fn member_problem(cluster: &Cluster, members: &[&NodeStatus]) -> Opti
             );
             return Some(("PortClosed", message));
         }
+
         let name = &status.names.iter().find(|it| it.lacks_certificate)?.name;
         let spec = &cluster.spec;
         let fix = match (
@@ -206,6 +213,7 @@ pub(crate) fn summary(cluster: &Cluster) -> String {
     if names.is_empty() {
         return "federation is disabled for all domains".to_owned();
     }
+
     let mut message = format!("federation is enabled for {}", names.join(", "));
     if spec.exposed() == Expose::None && spec.client_service().is_none() {
         message += "; servers outside Kubernetes can connect only if you set spec.expose";

@@ -50,9 +50,12 @@ pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, Option<String>> 
     for group in &spec.groups {
         let domain = group.domain.as_ref().unwrap_or(&spec.domain);
         let entry = |part| Entry((domain.clone(), group.name.clone()), part);
-        let members = group.members.iter().map(|it| match it.contains('@') {
-            true => Part::Member(it.clone()),
-            false => Part::Member(format!("{it}@{domain}")),
+        let members = group.members.iter().map(|it| {
+            if it.contains('@') {
+                Part::Member(it.clone())
+            } else {
+                Part::Member(format!("{it}@{domain}"))
+            }
         });
 
         let parts = members
@@ -89,6 +92,7 @@ impl Entry {
             (Part::Itself, true) => {}
             (Part::Itself, false) => return Request::RemoveGroup { name, domain },
         }
+
         Request::SetGroup(Box::new(GroupChange {
             name,
             domain,
@@ -131,6 +135,7 @@ impl Held {
         else {
             return false;
         };
+
         match &entry.1 {
             Part::Everyone => true,
             Part::Member(user) => members.iter().all(|it| it.jid != *user || !it.directory),

@@ -57,6 +57,7 @@ pub fn change(
 ) -> Option<LimitChange> {
     let mut all = former.clone();
     all.extend(wanted.iter().map(|(key, it)| (key.clone(), Some(*it))));
+
     let mut change = LimitChange::default();
     for (key, value) in all {
         let present = value_of(&key, held);
@@ -65,6 +66,7 @@ pub fn change(
         if is_unknown || (value.is_some() && value == present) {
             continue;
         }
+
         let limit = usize::try_from(value.unwrap_or_else(|| default_of(&key, held, size))).ok();
         match key.as_str() {
             QUEUE_STANZAS => change.session_queue_stanzas = limit,
@@ -131,6 +133,7 @@ pub fn size_problem(
             "spec.expectedUsers: {why}: lower spec.expectedUsers, or raise or remove the memory limit"
         ));
     }
+
     let held = held.filter(|_| users.is_some() || was_named)?;
     let why = size.outgrown_fault(Size::new(held.expected_users), held.users)?;
     Some(format!(

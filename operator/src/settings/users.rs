@@ -93,6 +93,7 @@ pub fn changes(
             Some(Removal::Done) => !in_service,
             Some(Removal::Due | Removal::HeldBack) => true,
         };
+
         if !is_ours {
             changes.stale.push(name.clone());
         } else if in_service {
@@ -114,10 +115,12 @@ pub fn changes(
         }
     }
     changes.stale.extend(gone.into_iter().skip(REMOVALS));
+
     for (name, password) in wanted {
         let change = password.as_ref().and_then(|it| put(name, it, record, held));
         changes.now.extend(change);
     }
+
     changes.left = changes.now.len().saturating_sub(AT_ONCE);
     changes.now.truncate(AT_ONCE);
     let before = changes.now.iter();
@@ -140,6 +143,7 @@ fn removal(
     } else {
         policy
     };
+
     let name = name.to_owned();
     let mut before = entry.clone().at(Removal::Due);
     let (request, stage) = match policy.method(ErasureTarget::User { name: name.clone() }) {
@@ -160,6 +164,7 @@ fn removal(
             (put_user(&name, Secret::new(unknown)), Removal::HeldBack)
         }
     };
+
     Some(Change {
         name,
         requests: vec![request],
@@ -176,6 +181,7 @@ fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Ch
     let exists = held.users.contains(name);
     let is_pending = held.pending.contains(name);
     let is_foreign = entry.removal == Some(Removal::Done) && !is_pending;
+
     // A password would enable such a user. Only a known change of that user's password may do so,
     // and not a restore, which makes all passwords unknown.
     let withholds = entry.keyed_hash.is_none() && held.departed.contains(name);
@@ -188,6 +194,7 @@ fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Ch
     if exists && !is_pending && entry == after {
         return None;
     }
+
     let has_password = exists && entry.keyed_hash == after.keyed_hash;
     let name = name.to_owned();
     // The password comes first, so that a former one never works again.
@@ -201,6 +208,7 @@ fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Ch
         (true, true) => "UsersReturned",
         (true, false) => "PasswordsChanged",
     };
+
     Some(Change {
         name,
         requests: requests.into_iter().flatten().collect(),

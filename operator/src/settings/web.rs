@@ -81,6 +81,7 @@ impl Wanted {
                     continue;
                 }
             };
+
             for (name, value) in data {
                 let problem = match password(name, value) {
                     Ok(password) => {
@@ -102,6 +103,7 @@ impl Wanted {
                 );
             }
         }
+
         if wanted.accounts.is_empty() && wanted.problems.is_empty() {
             let message = "spec.web: the Secrets are empty: add one key for each account, with the password as its value";
             wanted.problems.push(("NoAccounts", message.to_owned()));
@@ -117,6 +119,7 @@ impl Wanted {
                 *role == account.role && name.as_ref().is_none_or(|it| *it == account.name)
             })
         };
+
         let mut changes = Vec::new();
         for (name, entry) in record {
             if *entry != Entry::Removed
@@ -131,6 +134,7 @@ impl Wanted {
                 });
             }
         }
+
         for (name, (role, password, hash)) in &self.accounts {
             let after = Entry::Set(hash.clone());
             if record.get(name) != Some(&after) || find(name).is_none_or(|it| it.role != *role) {

@@ -22,6 +22,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
     let revision = set.and_then(current_revision);
     let mut record = observed.record(cluster).unwrap_or_default();
     let confirmed = cluster.annotations.get(START_EMPTY).map(String::as_str);
+
     let pods = observed.pods.iter();
     let mut pods: Vec<Pod> = pods
         .filter_map(|found| pod(cluster, observed, found, revision, answers, now))
@@ -82,15 +83,19 @@ fn pod(
     let ordinal = cluster.names.ordinal(&name)?;
     let label = |key: &str| meta.labels.as_ref()?.get(key);
     let annotation = |key: &str| meta.annotations.as_ref()?.get(key);
+
     let serving = label(SERVING).is_some_and(|value| value == "true");
     let draining: Option<Timestamp> = annotation(DRAINING_SINCE).and_then(|at| at.parse().ok());
+
     let claim = cluster.names.claim(ordinal);
     let events = observed.events_of("PersistentVolumeClaim", &claim);
     let claim = observed.claims.iter().find(|found| found.name() == claim);
     let claim_deleted = claim.is_some_and(Object::is_terminating);
+
     let answer = answers.get(&name);
     let rescued = annotation(REPLACE).is_some_and(|value| value == "rescued");
     let answered = answer.is_some_and(Result::is_ok);
+
     Some(Pod {
         ordinal,
         uid: meta.uid.clone().unwrap_or_default(),
@@ -100,7 +105,7 @@ fn pod(
             .is_some_and(|(wanted, own)| wanted != own),
         terminating: meta.deletion_timestamp.is_some(),
         serving,
-        // If there is no time, somebody else removed the label, and long enough ago.
+        // Without the annotation, somebody else removed the label, and the operator does not wait.
         drained: !serving && draining.is_none_or(|since| is_past(since, cluster.spec.drain(), now)),
         running: is_running(found),
         ready: is_ready(found),

@@ -23,6 +23,7 @@ pub fn is_open(window: &UpdateWindow, now: Timestamp) -> Result<bool, String> {
             "spec.updateWindow.timeZone: unknown time zone {name}: use an IANA name such as Europe/Oslo"
         )
     })?;
+
     let local = now.to_zoned(zone);
     let day = local.weekday().to_sunday_zero_offset();
     let among = |field: &str, list: Option<&str>, count: u8, value: i8| {
@@ -32,6 +33,7 @@ pub fn is_open(window: &UpdateWindow, now: Timestamp) -> Result<bool, String> {
             format!("spec.updateWindow.{field}: {list} is not valid: use `*`, or numbers and ranges such as `1-3,5`")
         })
     };
+
     let days = among("days", window.days.as_deref(), 7, day)?;
     let hours = among("hours", window.hours.as_deref(), 24, local.hour())?;
     Ok(days && hours)
@@ -58,6 +60,7 @@ fn contains(list: &str, count: u8, value: u8) -> Option<bool> {
     if list == "*" {
         return Some(true);
     }
+
     let number = |text: &str| {
         let day = DAYS.iter().position(|day| day.eq_ignore_ascii_case(text));
         let day = day
@@ -67,14 +70,16 @@ fn contains(list: &str, count: u8, value: u8) -> Option<bool> {
         // Sunday is 0 and 7.
         (number < count || (count, number) == (7, 7)).then_some(number % count)
     };
+
     let mut found = false;
     for part in list.split(',') {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         let first = number(first)?;
         let last = number(last)?;
-        found |= match first <= last {
-            true => (first..=last).contains(&value),
-            false => value >= first || value <= last,
+        found |= if first <= last {
+            (first..=last).contains(&value)
+        } else {
+            value >= first || value <= last
         };
     }
     Some(found)

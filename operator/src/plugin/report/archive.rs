@@ -45,9 +45,10 @@ pub(super) fn is_free(path: &Path) -> Result<(), Failure> {
 /// # Errors
 /// The path exists already, or cannot be written.
 pub(super) fn write(path: &Path, files: &[File]) -> Result<(), Failure> {
-    let written = match is_archive(path) {
-        true => pack(path, files),
-        false => spread(path, files),
+    let written = if is_archive(path) {
+        pack(path, files)
+    } else {
+        spread(path, files)
     };
     written.map_err(|error| {
         Failure::usage(

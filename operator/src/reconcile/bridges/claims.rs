@@ -116,6 +116,7 @@ impl Reconciler {
             None if has_moved && found.is_some() => None,
             None => self.moving_secret(ctx, claim.key().1, holders).await?,
         };
+
         let binding = Binding {
             bridge: claim,
             found,

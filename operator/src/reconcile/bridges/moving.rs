@@ -37,6 +37,7 @@ impl Reconciler {
                     .map(content)
             }
         };
+
         let mut data = data.unwrap_or_default();
         let key = given.and_then(|it| it.key.as_deref()).unwrap_or("secret");
         let Ok(readings) = keyring::readings("", &data, key) else {

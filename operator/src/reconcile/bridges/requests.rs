@@ -47,7 +47,8 @@ impl Setting for Requests<'_> {
 
         // A leader that is still replaying its log shows secrets that it has long replaced.
         if changes.replaces && !run.leader.ready.ok {
-            (self.is_postponed, run.is_unfinished) = (true, true);
+            self.is_postponed = true;
+            run.is_unfinished = true;
             return Ok(());
         }
         for request in &changes.requests {

@@ -44,6 +44,7 @@ pub(super) fn revoked<'a>(
             None if holder.namespace.is_none() => given_by_spec(ctx, name),
             None => None,
         };
+
         if let Some(what) = given {
             revoked.insert(
                 name.clone(),

@@ -77,9 +77,10 @@ impl Setting for Applications {
 
         run.note(NOTE, (!self.record.is_empty()).then_some(&self.record))
             .await?;
-        let held = match self.sent.is_empty() {
-            true => held,
-            false => self.remember_results(run).await?,
+        let held = if self.sent.is_empty() {
+            held
+        } else {
+            self.remember_results(run).await?
         };
         check_rooms(run, &held).await
     }
@@ -93,6 +94,7 @@ impl Setting for Applications {
         let calls = |it: &&ApplicationSpec| it.post_to.is_some() || !it.scopes.is_empty();
         let unserved = spec.applications.iter().find(calls);
         let rotating = self.rotating().join(", ");
+
         let (holds, text) = match (state, unserved.filter(|_| spec.web_socket().is_none())) {
             (_, Some(asked)) => {
                 let what = "needs the HTTPS port: enable spec.clients and spec.clients.webSocket";
@@ -214,9 +216,10 @@ fn applied(spec: &XmppClusterSpec) -> String {
     let has_messages = events.any(|it| it == "*" || it.starts_with("message."));
     let has_archive = spec.chat.iter().any(|it| it.archive != Some(false));
 
-    let caveat = match has_messages && !has_archive {
-        true => ", but events lack the texts of messages: enable the archive with spec.chat",
-        false => "",
+    let caveat = if has_messages && !has_archive {
+        ", but events lack the texts of messages: enable the archive with spec.chat"
+    } else {
+        ""
     };
     format!("the applications match the spec{caveat}")
 }

@@ -189,6 +189,7 @@ impl Run<'_> {
         if spec.rooms.is_some() || is_named {
             return Ok(());
         }
+
         let held = self.query(call::ListRooms {}).await?;
         if held.domain.is_none() && held.services.iter().all(|it| it.domain != domain) {
             let request = Request::ServeRooms {

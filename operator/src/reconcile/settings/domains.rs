@@ -141,6 +141,7 @@ impl Setting for Domains {
                 State::NoLeader | State::Changed | State::Unchanged => {}
             }
         }
+
         for one in wanted {
             problems.extend(lacks_keys(one, &members));
             problems.extend(directories::failing(one, &members));
@@ -273,6 +274,7 @@ fn conditions(wanted: &[Wanted], problems: &[(Kind, Problem)], has_leader: bool)
             message,
         })
     };
+
     [Kind::Jitsi, Kind::RoomService, Kind::Domain]
         .into_iter()
         .filter_map(verdict)

@@ -140,6 +140,7 @@ async fn send_settings(run: &mut Run<'_>) -> Result<()> {
         run.changed = true;
         return Ok(());
     }
+
     for part in parts(change) {
         if enables_assigned_bridge(&run.ctx.cluster.spec, &part) {
             let is_accepted = run.refusal(&request(part)).await?.is_none();

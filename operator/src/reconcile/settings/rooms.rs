@@ -102,12 +102,13 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
     });
     run.note(NOTE, Some(&before)).await?;
 
-    // The cluster writes addresses in their normal form, so what it made of the spec counts as
-    // that.
+    // The cluster writes addresses in their normal form, so the result of the last request counts
+    // as equal to the spec.
     let is_same = run.remembers("service", &(asked, &held));
     let Some(request) = change(spec, asked, &held).filter(|_| !is_same) else {
         return Ok(());
     };
+
     let policy = ctx.erasure_policy(run.leader);
     let Some(requests) = requests(spec, policy, held.domain.as_deref(), request) else {
         let domain = held.domain.unwrap_or_default();
@@ -119,6 +120,7 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
         run.held_back.push(ErasureTarget::RoomService { domain });
         return run.fail("WaitsForLevel", message);
     };
+
     if let Some(other) = holder(spec, asked, run.leader) {
         let domain = asked.domain_in(spec);
         let message = format!("spec.rooms.domain: {domain} is {other}: choose another domain");
@@ -149,6 +151,7 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
             Err(error) => return Err(error),
         }
     }
+
     run.changed = true;
     let reason = if asked.enabled {
         "RoomsServed"
@@ -181,9 +184,10 @@ fn waiting(level: u16, blocked: &[&str]) -> String {
 }
 
 fn describe(spec: &XmppClusterSpec, asked: &RoomsSpec) -> String {
-    match asked.enabled {
-        true => format!("chat rooms are at {}", asked.domain_in(spec)),
-        false => "spec.rooms.enabled is false, and there are no chat rooms".to_owned(),
+    if asked.enabled {
+        format!("chat rooms are at {}", asked.domain_in(spec))
+    } else {
+        "spec.rooms.enabled is false, and there are no chat rooms".to_owned()
     }
 }
 
@@ -192,6 +196,7 @@ fn change(spec: &XmppClusterSpec, asked: &RoomsSpec, held: &Rooms) -> Option<Req
     if !asked.enabled {
         return held.domain.is_some().then_some(Request::StopRooms {});
     }
+
     let wanted = asked.domain_in(spec);
     let same = |asked: &[String], held: &[String]| {
         let normal = |all: &[String]| -> BTreeSet<String> {
@@ -202,6 +207,7 @@ fn change(spec: &XmppClusterSpec, asked: &RoomsSpec, held: &Rooms) -> Option<Req
     let in_force = held.domain.as_ref() == Some(&wanted)
         && same(&asked.creators, &held.creators)
         && same(&asked.owners, &held.owners);
+
     (!in_force).then(|| Request::ServeRooms {
         domain: Some(wanted),
         creators: asked.creators.clone(),
@@ -224,12 +230,14 @@ fn requests(
     let Some(old) = old.filter(|old| Some(*old) != new) else {
         return Some(vec![change]);
     };
+
     let target = ErasureTarget::RoomService {
         domain: old.to_owned(),
     };
     // A service whose erasure is cancelled stays as a further one.
     let stays = spec.room_services.iter().any(|it| it.domain == old);
     let policy = if stays { policy.cautious() } else { policy };
+
     match policy.method(target.clone()) {
         Method::Schedule(first) => {
             let kept = stays.then(|| erasure::cancel(target));

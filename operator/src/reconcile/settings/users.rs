@@ -240,6 +240,7 @@ async fn held(ctx: &ReconcileContext<'_>, leader: &NodeStatus, needed: bool) -> 
         pending: pending.collect(),
         ..Held::default()
     };
+
     let mut next = needed.then_some(None);
     while let Some(after) = next.take() {
         let search = call::FindUsers(Search {

@@ -82,6 +82,7 @@ impl Setting for WebAccounts {
         let mut pods = ctx.observed.pods.iter();
         let is_served = pods.all(|it| it.annotations().contains_key(SERVES_WEB));
         let says = |holds, reason, message: &str| (holds, (reason, message.to_owned()));
+
         let problem = self.wanted.problems.into_iter().next();
         let (holds, text) = match problem.map_or(state, State::Failed) {
             State::Failed(problem) => (Some(false), problem),

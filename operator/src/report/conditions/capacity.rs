@@ -24,6 +24,7 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
             }
         }
     }
+
     // A member that restarts may be the one with the full disk, and each restart would repeat the
     // event.
     let are_all_known = i32::try_from(statuses.len()).is_ok_and(|it| it >= found.view.replicas);
@@ -32,6 +33,7 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
     if let Some(old) = old.filter(|old| !are_all_known && !is_worse(&old.reason)) {
         return conditions.made.push(old.clone());
     }
+
     let message = Vec::from_iter(low).join("; ") + "; run `kubectl xmpp doctor` for details";
     match worst {
         _ if statuses.is_empty() => {

@@ -18,6 +18,7 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
         let (reason, message) = found.leaderless();
         return conditions.set(KIND, None, reason, message);
     }
+
     let mut machines: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for ordinal in 0..wanted {
         let pod = found.view.pod(ordinal);
@@ -31,6 +32,7 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
         };
         machines.entry(machine).or_default().push(&pod.name);
     }
+
     let all: usize = machines.values().map(Vec::len).sum();
     match machines.iter().find(|(_, pods)| 2 * pods.len() >= all) {
         Some((machine, pods)) => {

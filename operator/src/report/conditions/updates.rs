@@ -5,7 +5,7 @@ use crate::model::names::UPDATE;
 use crate::plan::update::{Update, WaitsFor};
 use crate::report::Findings;
 
-/// Tells of an update of the pods, and of what it waits for.
+/// Reports a pending update of the pods, and what it waits for.
 pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     let kind = "UpdateAvailable";
     let names = &found.cluster.names;

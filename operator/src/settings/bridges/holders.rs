@@ -168,8 +168,10 @@ impl Holders {
                 if holder.unused_since.is_none() || listed.is_none() {
                     continue;
                 }
-                (holder.namespace, holder.generation) = (None, None);
-                (holder.of_spec, holder.is_moving) = (true, false);
+                holder.namespace = None;
+                holder.generation = None;
+                holder.of_spec = true;
+                holder.is_moving = false;
             }
 
             if listed.is_some() {
@@ -227,6 +229,7 @@ impl Holders {
             ),
             (None, None) => return self.over_quota(namespace),
         };
+
         let message = format!(
             "the name {name} {why}: choose another name, or ask the cluster's owner to assign it to \
              namespace {namespace} in spec.bridgeResources.assignments"

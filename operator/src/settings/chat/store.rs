@@ -22,6 +22,7 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
     {
         return Some(verdict(false, reason, message));
     }
+
     let own = view.leader().and_then(|it| it.store.as_ref());
     let store = own.or_else(|| Some(stores(view).next()?.1))?;
     Some(match store.moving {
@@ -84,6 +85,7 @@ fn problem(
             StoreState::Failed => "StoreFailed",
             StoreState::Gap => "StoreGap",
         };
+
         let fix = match (store.state, store.backend) {
             (StoreState::Filling, _) => "no action is required".to_owned(),
             (StoreState::Gap, StoreBackend::Postgresql) => format!("if the database is being restored, wait for the restore to finish. Otherwise, point \
@@ -99,6 +101,7 @@ fn problem(
              `kubectl annotate pod {pod} -n {namespace} {REPLACE}=volume`"),
             (StoreState::Slow | StoreState::Complete, _) => "check the pod's volume and Node".to_owned(),
         };
+
         let cause = store.cause.as_ref().filter(|_| store.state == StoreState::Failed);
         let cause = cause.map(|it| format!(": {it}")).unwrap_or_default();
         let text = format!("its store {}{cause}; {fix}", store.state.words());

@@ -26,6 +26,7 @@ pub(super) fn directory(
         .map(|it| read("caRef", it))
         .transpose()?
         .map(|it| it.expose().to_owned());
+
     let DirectorySpec {
         ldap, oidc, hook, ..
     } = asked.clone();

@@ -83,6 +83,7 @@ fn of_spec(
             None => jitsi.accounts.extend(account(&source, secrets)?),
         }
     }
+
     jitsi.login = match asked.login.unwrap_or_default() {
         JitsiLoginKind::Anonymous => JitsiLogin::Anonymous,
         JitsiLoginKind::Passwords => JitsiLogin::Passwords,
@@ -97,6 +98,7 @@ fn of_spec(
         },
     };
     jitsi.guests = asked.guests.unwrap_or_default();
+
     let relays = asked.relays.iter().map(|it| relay(it, secrets));
     jitsi.relays = relays.collect::<Result<_, _>>()?;
     let features = asked.features.as_ref();
@@ -153,9 +155,11 @@ fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAcco
         );
         return Err(("SecretMissing", message));
     }
-    let at = match is_named {
-        true => format!("{AT}.secrets.{field}"),
-        false => format!("{AT}.release"),
+
+    let at = if *is_named {
+        format!("{AT}.secrets.{field}")
+    } else {
+        format!("{AT}.release")
     };
     let key = format!("{keys}_USER");
     let has_user = data
@@ -166,6 +170,7 @@ fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAcco
         .transpose()?;
     let user = user.map(|user| user.expose().to_owned());
     let password = value(&at, secrets, secret, &format!("{keys}_PASSWORD"))?;
+
     // The check of the whole request could not name the Secret.
     let alone = Request::PutUser {
         name: user.clone().unwrap_or_else(|| program.user().to_owned()),
@@ -181,6 +186,7 @@ fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAcco
         let message = format!("{at}: Secret {secret}: {keys}_{end} {}", problem.reason);
         return Err(("SecretIncomplete", message));
     }
+
     Ok(Some(JitsiAccount {
         program: *program,
         user,
@@ -201,6 +207,7 @@ fn relay(asked: &RelaySpec, secrets: &Secrets) -> Result<Relay, Problem> {
     let ttl = asked.ttl.as_deref().unwrap_or("24h");
     let count: u32 = ttl.trim_end_matches(['m', 'h']).parse().unwrap_or_default();
     let ttl_seconds = count.saturating_mul(if ttl.ends_with('h') { 3600 } else { 60 });
+
     Ok(Relay {
         kind,
         host: asked.host.to_ascii_lowercase(),
@@ -243,6 +250,7 @@ pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStat
             "no leader has confirmed the Jitsi configuration".to_owned(),
         );
     };
+
     let bridges = || jitsi.videobridges.iter().filter(|it| it.connected);
     let (reason, what) = match (jitsi.focus_connected, bridges().next()) {
         (true, _) if bridges().any(|it| it.seen_by_focus) => {
@@ -260,6 +268,7 @@ pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStat
         (true, None) => ("NoVideobridge", "no videobridge is connected"),
         (false, _) => ("NoJicofo", "jicofo is not connected"),
     };
+
     let mut refusals = members.iter().flat_map(|node| &node.client_refusals);
     match refusals.find(|it| it.cause == ClientRefusalCause::JitsiPassword) {
         Some(refusal) => {

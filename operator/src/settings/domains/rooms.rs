@@ -24,6 +24,7 @@ pub fn endangered(request: &Request, held: &Rooms, jitsi: Option<&JitsiStatus>) 
         let mut all = held.services.iter();
         all.any(|service| covers(service, domain) && loses(service, domain))
     };
+
     let persistent = held.rooms.iter().filter(|room| room.persistent);
     persistent
         .filter(|room| room.jid.split_once('@').is_some_and(|(_, it)| is_lost(it)))

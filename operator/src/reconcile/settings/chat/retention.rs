@@ -17,12 +17,14 @@ impl Run<'_> {
         if self.leader.store.is_none() {
             return Ok(allowed);
         }
+
         if let Some(days) = wanted.archive_days
             && held.archive_days.is_none_or(|kept| days < kept)
             && !self.may_shorten(ErasureTarget::Archive { days }).await?
         {
             allowed.archive_days = held.archive_days;
         }
+
         if let Some(upload) = &mut allowed.upload
             && let Some(kept) = self.file_days(held).await?
             && upload.days < kept

@@ -87,6 +87,7 @@ async fn vet(
     let Some((domain, directory)) = entry.request.as_ref().and_then(directory_of) else {
         return Ok(trials);
     };
+
     let mut trial = Trial {
         ctx,
         domain: &domain,
@@ -94,6 +95,7 @@ async fn vet(
         made: &mut trials,
     };
     let failure = trial.run(&leader.name, Some(directory)).await?;
+
     let in_force = |node: &NodeStatus| {
         let status = node.domains.iter().find(|it| it.name == domain)?;
         status.directory.clone()
@@ -109,11 +111,14 @@ async fn vet(
         }
         return Ok(trials);
     };
+
     let is_outage = has_one && trial.run(&leader.name, None).await?.is_some();
-    let reason = match is_outage {
-        true => "DirectoryUnavailable",
-        false => "DirectoryRefused",
+    let reason = if is_outage {
+        "DirectoryUnavailable"
+    } else {
+        "DirectoryRefused"
     };
+
     let what = described(&at, &failure);
     let kept = match &mut entry.request {
         Some(Request::PutDomain { keep, .. }) if has_one => {
@@ -125,6 +130,7 @@ async fn vet(
             format!("{} is not updated", entry.item)
         }
     };
+
     // An outage leaves `Ready` true, so it must not hide another problem.
     if !is_outage || entry.problem.is_none() {
         entry.problem = Some((reason, format!("{what}; until this is fixed, {kept}")));
@@ -155,6 +161,7 @@ impl Trial<'_> {
         let mut hasher = DefaultHasher::new();
         (to_json(&request.0).to_string(), (!is_new).then_some(pod)).hash(&mut hasher);
         let key = hasher.finish();
+
         let outcome = match self.known.get(&key) {
             Some(known @ (at, problem))
                 if at.elapsed() < RETRY || (is_new && problem.is_none()) =>

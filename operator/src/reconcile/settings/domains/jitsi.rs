@@ -63,6 +63,7 @@ impl Reconciler {
             None if is_set_up && entry.request.is_some() => unapproved(ctx, asked),
             None => None,
         };
+
         // Without a request, what the chart would change is not known yet.
         let is_accepted = obstacle.is_none() && !(is_of_0_3 && entry.request.is_none());
         let waits = || needs_level(ctx, settings(entry)?).or_else(|| chart_needs_level(ctx));
@@ -147,6 +148,7 @@ fn unapproved(ctx: &ReconcileContext<'_>, asked: &JitsiSpec) -> Option<Problem> 
 fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
     let feature = jitsi.features.needing_level_6()?;
     let current = Some(level(ctx.started_leader()?)).filter(|it| *it < Level::JITSI_RULES.0)?;
+
     let chart = &ctx.observed.secrets.chart;
     let of_chart = chart
         .read()
@@ -156,6 +158,7 @@ fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
         .contains(&(feature, true));
     let variable = xmpp_jitsi::feature_variable(&chart.variables, feature, of_chart);
     let origin = variable.map(|it| format!(" (from {it} in Jitsi's chart)"));
+
     let message = format!(
         "spec.jitsi.features.{}{}: requires cluster level 6 (release 0.4.0), but the cluster is at level {current}: upgrade all \
          members, then wait for the level to rise or run `xmpp cluster level raise`",

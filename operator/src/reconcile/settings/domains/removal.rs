@@ -29,13 +29,16 @@ impl Progress {
             .filter(|it| matches!(self.record.0.get(it), None | Some(Origin::Removed)))
             .collect();
         let held = in_service(run, &new).await?;
+
         for item in new {
             let is_pending = item.target().is_some_and(|it| pending.contains(&it));
             let is_foreign = is_pending && !self.record.0.contains_key(item);
-            let origin = match held.contains(item) || is_foreign {
-                true if self.ceded.contains_key(&item.field()) => Origin::Made,
-                true => Origin::Found,
-                false => Origin::Making,
+            let origin = if !held.contains(item) && !is_foreign {
+                Origin::Making
+            } else if self.ceded.contains_key(&item.field()) {
+                Origin::Made
+            } else {
+                Origin::Found
             };
             self.record.0.insert(item.clone(), origin);
         }
@@ -84,12 +87,14 @@ impl Progress {
         let taken = domains::taken(&run.ctx.cluster.spec);
         let of_jitsi = run.leader.jitsi.as_ref();
         let of_jitsi = of_jitsi.map(|it| Item::new(Kind::Domain, &it.domain));
+
         for (item, origin) in self.record.0.clone() {
-            // Jitsi's former domain has its turn once Jitsi has left it.
+            // Jitsi's former domain is removed only after Jitsi has left it.
             let mut needed = wanted.iter().flat_map(Wanted::items).chain(&of_jitsi);
             if origin == Origin::Removed || needed.any(|it| *it == item) {
                 continue;
             }
+
             if origin == Origin::Found || taken.contains(&item.name) {
                 if origin == Origin::Made {
                     self.ceded
@@ -114,6 +119,7 @@ impl Progress {
         let is_first = item.kind == Kind::Domain && item.name == run.ctx.cluster.spec.domain;
         let target = item.target().filter(|_| !is_first);
         let method = target.clone().map(|it| policy.method(it));
+
         let is_unsure = matches!(origin, Origin::Making | Origin::Restored);
         if is_unsure && !in_service(run, &[item]).await?.contains(item) {
             return Ok(true);
@@ -180,6 +186,7 @@ impl Progress {
         if !may_erase || run.ctx.erasure_policy(run.leader).grace_seconds == 0 {
             return Ok(None);
         }
+
         if self.rooms.is_none() {
             self.rooms = Some(run.request(call::ListRooms {}).await?);
         }
@@ -187,6 +194,7 @@ impl Progress {
         let lost: Vec<String> = rooms
             .flat_map(|held| domains::endangered(request, held, run.leader.jitsi.as_ref()))
             .collect();
+
         Ok((!lost.is_empty()).then(|| {
             let message = format!(
                 "{}: this change would erase the persistent rooms {}: revert the change, or \
@@ -209,11 +217,13 @@ async fn in_service(run: &Run<'_>, items: &[&Item]) -> Result<BTreeSet<Item>> {
             .as_ref()
             .map(|_| Item::new(Kind::Jitsi, "")),
     );
+
     if items.iter().any(|it| it.kind == Kind::Domain) {
         let all = run.request(call::ListDomains {}).await?;
         let replicated = all.iter().filter(|it| it.replicated);
         held.extend(replicated.map(|it| Item::new(Kind::Domain, &it.name)));
     }
+
     if items.iter().any(|it| it.kind == Kind::RoomService) {
         let rooms = run.request(call::ListRooms {}).await?;
         let services = rooms.services.iter();

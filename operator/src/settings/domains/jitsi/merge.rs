@@ -43,6 +43,7 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
         adopted: BTreeSet::new(),
         contradiction: None,
     };
+
     // The chart enables guests by default, which means nothing without authentication.
     if theirs.login != JitsiLogin::Anonymous {
         merge.login(&mut ours.login, theirs.login);
@@ -50,6 +51,7 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
         let variable = merge.first_set(&["ENABLE_GUESTS"]);
         merge.take(field, variable, &mut ours.guests, theirs.guests);
     }
+
     merge.features(&mut ours.features, &theirs.features);
     let variable = merge.first_set(&["PROSODY_ADMINS"]);
     merge.take_list("admins", variable, &mut ours.admins, theirs.admins);
@@ -57,6 +59,7 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
         let variable = merge.first_set(&["TURN_HOST", "TURNS_HOST", "STUN_HOST"]);
         merge.take(("relays", false), variable, &mut ours.relays, theirs.relays);
     }
+
     Merged {
         jitsi: ours,
         adopted: merge.adopted,
@@ -128,6 +131,7 @@ impl Merge<'_> {
                 *allow_empty = allows_empty.unwrap_or(*allow_empty);
             }
         }
+
         match (ours, theirs) {
             (
                 JitsiLogin::Tokens {
@@ -230,6 +234,7 @@ impl Merge<'_> {
                 self.take(field, variable, ours, is_on);
             }
         }
+
         let field = ("features.maxParticipants", ours.max_participants.is_some());
         let variable = self.first_set(&[
             "MAX_PARTICIPANTS",

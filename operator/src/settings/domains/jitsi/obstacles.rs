@@ -22,6 +22,7 @@ pub(super) fn check(
     own: &Jitsi,
 ) -> Result<(), Problem> {
     complete(asked, chart)?;
+
     let set = asked.prosody().unwrap_or_default();
     let mounts = chart.mounts.iter().map(|path| {
         format!(
@@ -34,6 +35,7 @@ pub(super) fn check(
     if !refusals.is_empty() {
         return Err(unsupported(&refusals));
     }
+
     same_domains(chart, own)?;
     login(asked, chart, own, &reading.jitsi.login)
 }
@@ -56,6 +58,7 @@ fn complete(asked: &JitsiSpec, chart: &Chart) -> Result<(), Problem> {
         );
         return Err(("ChartIncomplete", message));
     }
+
     // Otherwise a missing Secret reveals a wrong name.
     let named = asked.secrets.as_ref();
     let names_accounts = named.is_some_and(|it| it.jicofo.is_some() && it.jvb.is_some());
