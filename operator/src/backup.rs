@@ -35,7 +35,7 @@ use crate::keyring::Secrets;
 use crate::model::cluster::Cluster;
 
 pub use self::conditions::{conclude, may_change};
-use self::history::{is, time};
+use self::history::has_component;
 use self::schedule::Schedule;
 
 /// Why an object was not written: a reason in one word, and a message.
@@ -70,11 +70,13 @@ impl BackupJobs {
     /// The CronJob of a component.
     #[must_use]
     pub fn cron_job(&self, component: &str) -> Option<&Object> {
-        self.cron_jobs.iter().find(|it| is(it, component))
+        self.cron_jobs
+            .iter()
+            .find(|it| has_component(it, component))
     }
 
     fn cron_job_of(&self, job: &Object) -> Option<&Object> {
-        self.cron_job(job.0["metadata"]["labels"]["app.kubernetes.io/component"].as_str()?)
+        self.cron_job(job.label("app.kubernetes.io/component")?)
     }
 
     /// *Reads.* Only events say why a pod or a Job was refused.
@@ -94,8 +96,10 @@ impl BackupJobs {
         }
 
         for cron_job in &self.cron_jobs {
-            let last = time(&cron_job.0["status"]["lastScheduleTime"])
-                .or_else(|| time(&cron_job.0["metadata"]["creationTimestamp"]));
+            let last = cron_job
+                .cron_job_status()
+                .and_then(|it| Some(it.last_schedule_time.as_ref()?.0))
+                .or_else(|| cron_job.created());
             let due = last.and_then(|it| Schedule::of(cron_job)?.next(it));
             if let Some(due) = due.filter(|it| *it < Timestamp::now()) {
                 let events = access.events(namespace, "CronJob", cron_job.name()).await?;
@@ -151,7 +155,7 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<BackupJobs, A
     Ok(found)
 }
 
-/// A fault of what the spec names: a reason in one word, and a message with field, object and
+/// A problem of what the spec names: a reason in one word, and a message with field, object and
 /// remedy.
 fn missing<'a>(named: impl Iterator<Item = Named<'a>>, secrets: &Secrets) -> Option<Refusal> {
     for Named {

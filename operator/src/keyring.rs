@@ -25,16 +25,17 @@
 
 use std::collections::BTreeMap;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use jiff::Timestamp;
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use kube::api::ObjectMeta;
 use ring::rand::{SecureRandom as _, SystemRandom};
-use serde_json::{Value, json};
 use xmpp_node_client::identity::{PeerIdentity, Role};
 use xmpp_node_client::issue::{Authority, Facts, Pair};
 use xmpp_node_client::secret::new_secret;
 use xmpp_node_client::tls::Caller;
 
+use crate::api::Object;
 use crate::model::cluster::Cluster;
 use crate::model::names::{BRIDGE, MOST_MEMBERS};
 
@@ -86,7 +87,7 @@ pub fn missing(
     cluster: &Cluster,
     secrets: &Secrets,
     now: Timestamp,
-) -> Result<Vec<Value>, KeyError> {
+) -> Result<Vec<Object>, KeyError> {
     let mut made = Vec::new();
     let names = &cluster.names;
     let mut trust = trust(cluster, secrets);
@@ -192,7 +193,7 @@ impl Keyring {
         cluster: &Cluster,
         secrets: &Secrets,
         now: Timestamp,
-    ) -> Result<Vec<Value>, KeyError> {
+    ) -> Result<Vec<Object>, KeyError> {
         let mut written = Vec::new();
         let names = &cluster.names;
         let node_data = self.node_certificates(cluster, secrets, now)?;
@@ -296,7 +297,7 @@ fn server_certificate(
 /// A copy of the certificate that the resource names, if that one is good.
 fn given_certificate(cluster: &Cluster, secrets: &Secrets, now: Timestamp) -> Option<Data> {
     let given = secrets.given.get(cluster.spec.tls_secret()?)?.as_ref()?;
-    if certificate_fault(cluster, secrets, now).is_some() {
+    if certificate_problem(cluster, secrets, now).is_some() {
         return None;
     }
     let keys = ["tls.crt", "tls.key", "ca.crt"];
@@ -324,20 +325,27 @@ pub(crate) fn binding(cluster: &Cluster, bridge: &str, trust: Option<&str>) -> D
     data
 }
 
-fn bridge_secret(cluster: &Cluster, bridge: &str, data: &Data) -> Value {
+fn bridge_secret(cluster: &Cluster, bridge: &str, data: &Data) -> Object {
     // Bridges outside Kubernetes have a copy, which must still be right if the resource is created
     // anew.
     let mut meta = cluster.retained_meta(&cluster.names.bridge(bridge));
-    meta["labels"][BRIDGE] = bridge.into();
+    let labels = meta.labels.get_or_insert_default();
+    labels.insert(BRIDGE.to_owned(), bridge.to_owned());
     secret(meta, "servicebinding.io/xmpp-component", data)
 }
 
-fn secret(meta: Value, kind: &str, data: &Data) -> Value {
-    let data: BTreeMap<&String, String> = data
-        .iter()
-        .map(|(key, value)| (key, STANDARD.encode(value)))
-        .collect();
-    json!({ "apiVersion": "v1", "kind": "Secret", "metadata": meta, "type": kind, "data": data })
+fn secret(metadata: ObjectMeta, type_: &str, data: &Data) -> Object {
+    let mut bytes = BTreeMap::new();
+    for (key, value) in data {
+        bytes.insert(key.clone(), ByteString(value.clone()));
+    }
+
+    Object::new(&Secret {
+        metadata,
+        type_: Some(type_.to_owned()),
+        data: Some(bytes),
+        ..Default::default()
+    })
 }
 
 fn pair_data(pair: &Pair, certificate: &str, key: &str) -> Data {
@@ -396,11 +404,11 @@ mod users;
 
 pub(crate) use self::browsers::content;
 pub use self::browsers::{ClientKeys, client_keys, relay_file, token_file};
-pub use self::cas::{Ca, Cas, ca_fault, cas, read_ca};
+pub use self::cas::{Ca, Cas, ca_problem, cas, read_ca};
 pub(crate) use self::given::readings;
 pub use self::given::{
-    NOT_ISSUED, certificate_ends, certificate_fault, domain_certificate, is_other_ca, secret_name,
-    wanted_secret,
+    NOT_ISSUED, certificate_ends, certificate_problem, domain_certificate, is_other_ca,
+    secret_name, wanted_secret,
 };
 pub use self::secrets::Secrets;
 pub use self::users::{WantedUsers, needs_user_record, record_secret, user_record, wanted_users};

@@ -20,6 +20,7 @@ use xmpp_node_client::text::loss;
 pub use self::address::ExternalAddress;
 pub(crate) use self::address::network;
 pub use self::condition::{Verdict, is_problem};
+pub(crate) use self::condition::{pod_in_message, pod_message};
 pub use self::failures::Failures;
 pub use self::quantity::quantity;
 pub use self::step::{Plan, Step, Waiting};
@@ -37,6 +38,13 @@ pub enum Record {
 }
 
 impl Record {
+    /// Key of the cluster's id.
+    pub const ID_KEY: &str = "clusterId";
+    /// Key that is `true` once a member has been initialised.
+    pub const STARTED_KEY: &str = "started";
+    /// Key of the cluster's XMPP domain.
+    pub const DOMAIN_KEY: &str = "domain";
+
     /// The cluster's id, if it is known.
     #[must_use]
     pub fn id(&self) -> Option<&str> {

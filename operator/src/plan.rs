@@ -58,6 +58,7 @@ pub fn plan(names: &Names, view: &View) -> Plan {
     if !matches!(view.record, Record::New(_)) && view.group().is_none() {
         keep = keep.max(view.pods_for_all_volumes());
     }
+
     let (step, why) = next(names, view);
     let replicas = match step {
         Step::Wait(Waiting::Paused) if view.replicas > 0 => view.replicas,
@@ -100,8 +101,8 @@ fn next(names: &Names, view: &View) -> Next {
             "spec.paused is true: set it to false to resume reconciliation",
         );
     }
-    let last_use = |pod: &Pod| pod.claim_deleted && !pod.terminating;
-    if view.hibernated && !view.pods.iter().any(last_use) {
+    let would_lose_volume = |pod: &Pod| pod.claim_deleted && !pod.terminating;
+    if view.hibernated && !view.pods.iter().any(would_lose_volume) {
         return wait(
             Waiting::Hibernated,
             "spec.hibernated is true: all pods are stopped and the data is kept; set it to false to start \
@@ -111,12 +112,14 @@ fn next(names: &Names, view: &View) -> Next {
     if let Some((what, why)) = &view.copy_waits {
         return wait(*what, why);
     }
-    if let Some(broken) = broken(view) {
-        return broken;
+
+    if let Some(next) = restart_broken(view) {
+        return next;
     }
-    if let Some(foreign) = foreign(view) {
-        return foreign;
+    if let Some(next) = foreign_volume(view) {
+        return next;
     }
+
     let id = match &view.record {
         Record::Started(id) => id,
         Record::New(id) => {
@@ -129,8 +132,9 @@ fn next(names: &Names, view: &View) -> Next {
         let next = surviving.or_else(|| repair::without_leader(view));
         return next.unwrap_or_else(|| leaderless(names, view, id));
     };
+
     let steps = [
-        group::remove_ghost,
+        group::remove_orphan,
         repair::before_join,
         group::join,
         group::scale_down,
@@ -139,6 +143,7 @@ fn next(names: &Names, view: &View) -> Next {
         rolling::roll,
         group::serve,
     ];
+
     // A step that is possible now comes before one that has to wait. Otherwise two steps could wait
     // for each other for ever.
     let mut waits = None;
@@ -153,12 +158,16 @@ fn next(names: &Names, view: &View) -> Next {
         }
     }
 
+    // The step with the fewest failures is retried, so that failing steps alternate.
     let retry = failing
         .into_iter()
         .min_by_key(|it| view.failures.count(&it.0));
-    retry.or(waits).unwrap_or_else(|| match view.unobserved {
-        true => wait(Waiting::Controllers, UNOBSERVED),
-        false => (Step::Rest, "the cluster is in the desired state".to_owned()),
+    retry.or(waits).unwrap_or_else(|| {
+        if view.unobserved {
+            wait(Waiting::Controllers, UNOBSERVED)
+        } else {
+            (Step::Rest, "the cluster is in the desired state".to_owned())
+        }
     })
 }
 
@@ -168,28 +177,28 @@ fn wait(what: Waiting, why: impl Into<String>) -> Next {
 
 /// Restarts an outdated pod that does not run. Its deletion disrupts nothing, whatever state the
 /// other members are in, and a corrected image or resource request can take effect.
-fn broken(view: &View) -> Option<Next> {
+fn restart_broken(view: &View) -> Option<Next> {
     let dead = |pod: &&Pod| pod.outdated && !pod.running && !pod.terminating && pod.node.is_none();
     let mut lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
     let pod = lasting.find(dead)?;
-    let trouble = pod
-        .trouble
+    let diagnosis = pod
+        .diagnosis
         .as_ref()
-        .map_or("it is not running", |trouble| &trouble.reason);
+        .map_or("it is not running", |diagnosis| &diagnosis.reason);
     Some((
         Step::Restart {
             pod: pod.name.clone(),
             uid: pod.uid.clone(),
             ask: false,
         },
-        format!("{} is outdated and is not running ({trouble})", pod.name),
+        format!("{} is outdated and is not running ({diagnosis})", pod.name),
     ))
 }
 
-fn foreign(view: &View) -> Option<Next> {
+fn foreign_volume(view: &View) -> Option<Next> {
     let id = view.record.id()?;
-    let stranger = |pod: &&Pod| pod.cluster_id().is_some_and(|found| found != id);
-    let pod = view.pods.iter().find(stranger)?;
+    let is_foreign = |pod: &&Pod| pod.cluster_id().is_some_and(|found| found != id);
+    let pod = view.pods.iter().find(is_foreign)?;
     let found = pod.cluster_id().unwrap_or_default();
     Some(wait(
         Waiting::ForeignVolume,
@@ -210,6 +219,7 @@ fn first_start(view: &View, id: &str) -> Next {
             format!("{} reports that the cluster has been initialized", pod.name),
         );
     }
+
     match view.pod(0) {
         Some(pod) if pod.is_empty() => match &view.restoring {
             Some(restoring) => restoring.next(&pod.name),
@@ -223,7 +233,10 @@ fn first_start(view: &View, id: &str) -> Next {
                 ),
             ),
         },
-        Some(pod) => wait(Waiting::Pods, format!("{} {}", pod.name, trouble(pod))),
+        Some(pod) => wait(
+            Waiting::Pods,
+            format!("{} {}", pod.name, why_unavailable(pod)),
+        ),
         None => wait(Waiting::Pods, "the first pod does not exist yet"),
     }
 }
@@ -237,6 +250,7 @@ fn recover_record(view: &View) -> Next {
             "the stored cluster ID was lost; recovering it from a member's volume".to_owned(),
         );
     }
+
     if all_empty(view) {
         return match &view.noted_id {
             // The cluster had data, so it starts empty only after a confirmation.
@@ -250,6 +264,7 @@ fn recover_record(view: &View) -> Next {
             ),
         };
     }
+
     wait(
         Waiting::Pods,
         "the stored cluster ID was lost, and some members are not reachable yet",
@@ -281,11 +296,12 @@ fn leaderless(names: &Names, view: &View, id: &str) -> Next {
             ),
         );
     }
+
     let silent: Vec<String> = view
         .pods
         .iter()
         .filter(|pod| pod.node.is_none())
-        .map(|pod| format!("{} {}", pod.name, trouble(pod)))
+        .map(|pod| format!("{} {}", pod.name, why_unavailable(pod)))
         .collect();
     if silent.is_empty() {
         wait(Waiting::Quorum, "the cluster has no leader at the moment")
@@ -294,9 +310,12 @@ fn leaderless(names: &Names, view: &View, id: &str) -> Next {
     }
 }
 
-fn trouble(pod: &Pod) -> String {
-    match (&pod.trouble, &pod.silence) {
-        (Some(trouble), _) => format!("is not running: {}: {}", trouble.reason, trouble.message),
+fn why_unavailable(pod: &Pod) -> String {
+    match (&pod.diagnosis, &pod.silence) {
+        (Some(diagnosis), _) => format!(
+            "is not running: {}: {}",
+            diagnosis.reason, diagnosis.message
+        ),
         (None, Some(silence)) => format!("does not answer: {silence}"),
         (None, None) => "does not answer".to_owned(),
     }

@@ -17,7 +17,7 @@ use crate::model::ExternalAddress;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
 use crate::model::{Conflict, Plan};
-use crate::plan::update::{Update, Waits};
+use crate::plan::update::{Update, WaitsFor};
 use crate::report::dns::DnsFinding;
 use crate::report::refusals::Refused;
 
@@ -56,7 +56,7 @@ pub(crate) fn is_tolerated(reason: &str, jitsi_predates_chart: bool) -> bool {
     TOLERATED.contains(&reason) || (jitsi_predates_chart && OF_CHART.contains(&reason))
 }
 
-/// The findings of a reconciliation. A fault is a pair of a reason in one word and a message.
+/// The findings of a reconciliation. A problem is a pair of a reason in one word and a message.
 #[derive(Clone, Debug)]
 pub struct Findings<'a> {
     /// The cluster.
@@ -69,19 +69,19 @@ pub struct Findings<'a> {
     pub refused_object: Option<(String, String)>,
     /// Objects that other programs keep changing.
     pub conflicts: Vec<Conflict>,
-    /// The fault of a certificate or CA that the resource names.
+    /// The problem of a certificate or CA that the resource names.
     pub certificate: Option<(&'static str, String)>,
     /// A warning that the certificate of the resource ends soon.
     pub certificate_ends: Option<String>,
     /// Why the cluster cannot accept a bridge, by the bridge's name.
-    pub bridge_faults: BTreeMap<String, String>,
+    pub bridge_problems: BTreeMap<String, String>,
     /// The state of the `XmppBridge`s.
     pub claims: claims::ClaimFindings,
     /// The state of the users.
     pub users: UsersState,
     /// Bridges that members refuse, by name.
     pub refused: BTreeMap<String, Refused>,
-    /// The fault of a volume.
+    /// The problem of a volume.
     pub volumes: Option<(&'static str, String)>,
     /// The state of the SRV records, if they were looked up.
     pub dns: Option<DnsFinding>,
@@ -90,7 +90,7 @@ pub struct Findings<'a> {
     pub update: Option<Option<Update>>,
     /// Bridges with two accepted secrets, each with the time since when.
     pub rotating: BTreeMap<String, Timestamp>,
-    /// What there is to say about backups.
+    /// The state of backups, and the conditions of all optional features.
     pub backup_findings: BackupFindings,
     /// Jitsi runs as the spec says, and as it was set up by release 0.3.0, which ignored the
     /// settings of its chart.
@@ -106,30 +106,31 @@ impl Findings<'_> {
     #[must_use]
     pub fn waits_for_time(&self) -> bool {
         let update = self.update.as_ref().and_then(Option::as_ref);
-        update.is_some_and(|update| matches!(update.waits, Waits::Time(_)))
+        update.is_some_and(|update| matches!(update.waits, WaitsFor::Time(_)))
     }
 
     /// The first condition by which a domain, a room service, chat, a limit or Jitsi is not as the
     /// spec says.
     #[must_use]
     pub fn unserved(&self) -> Option<&Verdict> {
-        self.backup_findings.told.iter().find(|told| {
-            SERVED.contains(&told.kind)
-                && told.holds == Some(false)
-                && !is_tolerated(&told.reason, self.jitsi_predates_chart)
+        self.backup_findings.conditions.iter().find(|verdict| {
+            SERVED.contains(&verdict.kind)
+                && verdict.holds == Some(false)
+                && !is_tolerated(&verdict.reason, self.jitsi_predates_chart)
         })
     }
 
     /// Why there is no leader, in one word and in a sentence.
     fn leaderless(&self) -> (&'static str, &'static str) {
-        match self.cluster.spec.hibernated {
-            true => ("Hibernated", "spec.hibernated is true"),
-            false => ("NoQuorum", "the cluster has no leader"),
+        if self.cluster.spec.hibernated {
+            ("Hibernated", "spec.hibernated is true")
+        } else {
+            ("NoQuorum", "the cluster has no leader")
         }
     }
 }
 
-/// What there is to say about backups.
+/// The state of backups, and the conditions of all optional features.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BackupFindings {
     /// The last backup, if the spec asks for any.
@@ -137,7 +138,7 @@ pub struct BackupFindings {
     /// A Job is unfinished, or a backup is nearly overdue.
     pub may_change: bool,
     /// Conditions about what the spec asks for.
-    pub told: Vec<Verdict>,
+    pub conditions: Vec<Verdict>,
 }
 
 /// The state of the users in the Secrets that the fields `usersFrom` name.
@@ -168,7 +169,7 @@ pub enum UsersState {
     Faulty {
         /// The reason in one word.
         reason: &'static str,
-        /// The message, with Secret, key, fault and remedy.
+        /// The message, with Secret, key, problem and remedy.
         message: String,
     },
 }
@@ -187,6 +188,7 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
         .iter()
         .filter(|bridge| bridge.state == "Registered")
         .count();
+
     let names = &found.cluster.names;
     XmppClusterStatus {
         observed_generation: Some(found.cluster.generation),
@@ -275,6 +277,7 @@ fn members(found: &Findings<'_>, group: Option<&Group>) -> Vec<MemberStatus> {
             Some(NodeRole::Uninitialized) => "Uninitialized",
             None => "Unreachable",
         };
+
         let known = group.and_then(|group| group.member(&name));
         let address = found.outside.iter().find(|member| member.pod == name);
         MemberStatus {
@@ -297,8 +300,8 @@ fn why_not_ready(pod: Option<&Pod>) -> Option<String> {
     let Some(pod) = pod else {
         return Some("its pod does not exist".to_owned());
     };
-    if let Some(trouble) = &pod.trouble {
-        return Some(format!("{}: {}", trouble.reason, trouble.message));
+    if let Some(diagnosis) = &pod.diagnosis {
+        return Some(format!("{}: {}", diagnosis.reason, diagnosis.message));
     }
     match &pod.node {
         Some(node) if node.ready.ok => None,

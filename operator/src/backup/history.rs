@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use k8s_openapi::api::batch::v1::JobCondition;
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, Pod};
-use serde_json::Value;
 
 use super::pod::CONTAINER;
 use crate::api::Object;
 use crate::members::pod_diagnosis;
 
+/// How `xmpp` begins the line with its error. Jobs may run the `xmpp` of an earlier release.
+const ERROR_PREFIX: &str = "Error: ";
 /// Longest output of a command that is passed on, in characters.
 pub(super) const LONGEST: usize = 800;
 /// Annotation of a Job: why its pod did not start. Kubernetes deletes that pod when the Job fails.
@@ -27,27 +29,27 @@ pub(super) struct End {
     pub(super) succeeded: bool,
 }
 
-/// Whether a Job is for this.
-pub(super) fn is(job: &Object, component: &str) -> bool {
-    job.0["metadata"]["labels"]["app.kubernetes.io/component"] == component
+/// Whether a Job or CronJob has this component label.
+pub(super) fn has_component(job: &Object, component: &str) -> bool {
+    job.label("app.kubernetes.io/component") == Some(component)
 }
 
-/// The time in a field of an object.
-pub(super) fn time(field: &Value) -> Option<Timestamp> {
-    field.as_str()?.parse().ok()
+/// When a Job was started.
+pub(super) fn start_time(job: &Object) -> Option<Timestamp> {
+    Some(job.job_status()?.start_time.as_ref()?.0)
 }
 
 /// A condition of a Job, if it is true.
-pub(super) fn condition<'a>(job: &'a Object, kind: &str) -> Option<&'a Value> {
-    let conditions = job.0["status"]["conditions"].as_array()?;
+pub(super) fn condition<'a>(job: &'a Object, kind: &str) -> Option<&'a JobCondition> {
+    let conditions = job.job_status()?.conditions.as_ref()?;
     conditions
         .iter()
-        .find(|it| it["type"] == kind && it["status"] == "True")
+        .find(|it| it.type_ == kind && it.status == "True")
 }
 
 /// How the work of a Job ended, if it did.
 pub(super) fn end(job: &Object) -> Option<End> {
-    if let Some(at) = job.0["metadata"]["annotations"][SUCCEEDED].as_str() {
+    if let Some(at) = job.annotation(SUCCEEDED) {
         return Some(End {
             at: at.to_owned(),
             succeeded: true,
@@ -59,40 +61,40 @@ pub(super) fn end(job: &Object) -> Option<End> {
         (Some(complete), _) => (complete, true),
         (None, failed) => (failed?, false),
     };
-    let at = condition["lastTransitionTime"].as_str();
+    let at = condition.last_transition_time.as_ref();
     Some(End {
-        at: at.unwrap_or_default().to_owned(),
+        at: at.map(|it| it.0.to_string()).unwrap_or_default(),
         succeeded,
     })
 }
 
-/// Why a Job failed, or does not get on: the last words of its newest pod, or the trouble of that
-/// pod, or what Kubernetes says.
-pub(super) fn words(job: &Object, pods: &[Pod], now: Timestamp) -> String {
-    if let Some(cause) = job.0["metadata"]["annotations"][NOT_STARTED].as_str() {
+/// Why a Job failed, or makes no progress: the termination message of its newest pod, or the
+/// diagnosis of that pod, or what Kubernetes says.
+pub(super) fn failure_message(job: &Object, pods: &[Pod], now: Timestamp) -> String {
+    if let Some(cause) = job.annotation(NOT_STARTED) {
         return cause.to_owned();
     }
     let kubernetes = || {
-        let conditions = job.0["status"]["conditions"].as_array()?;
-        let failed = conditions.iter().find(|one| one["type"] == "Failed")?;
-        Some(failed["message"].as_str()?.to_owned())
+        let conditions = job.job_status()?.conditions.as_ref()?;
+        let failed = conditions.iter().find(|one| one.type_ == "Failed")?;
+        failed.message.clone()
     };
-    said(job, pods)
-        .or_else(|| trouble(job, pods, now))
+    termination_message(job, pods)
+        .or_else(|| diagnose_pod(job, pods, now))
         .or_else(kubernetes)
         .unwrap_or_else(|| "its pod has not reported an error yet".to_owned())
 }
 
 /// What the status of the newest pod of a Job says is wrong.
-pub(super) fn trouble(job: &Object, pods: &[Pod], now: Timestamp) -> Option<String> {
-    let trouble = pod_diagnosis::of_pod(newest(job, pods)?, None, &[], true, now)?;
-    Some(format!("{}: {}", trouble.reason, trouble.message))
+pub(super) fn diagnose_pod(job: &Object, pods: &[Pod], now: Timestamp) -> Option<String> {
+    let diagnose_pod = pod_diagnosis::of_pod(newest(job, pods)?, None, &[], true, now)?;
+    Some(format!("{}: {}", diagnose_pod.reason, diagnose_pod.message))
 }
 
 /// The termination message of the newest pod of a Job, in one line: the error of its command, or
 /// its report about the backup.
-pub(super) fn said(job: &Object, pods: &[Pod]) -> Option<String> {
-    if let Some(result) = job.0["metadata"]["annotations"][RESULT].as_str() {
+pub(super) fn termination_message(job: &Object, pods: &[Pod]) -> Option<String> {
+    if let Some(result) = job.annotation(RESULT) {
         return Some(result.to_owned());
     }
     let ended = exit(newest(job, pods)?)?;
@@ -105,7 +107,7 @@ pub(super) fn said(job: &Object, pods: &[Pod]) -> Option<String> {
 
     // Progress, then `Error: ..`, and in the next line `Fix: ..`.
     let lines: Vec<&str> = ended.message.as_deref()?.lines().map(str::trim).collect();
-    let error = lines.iter().rposition(|it| it.starts_with("Error: "));
+    let error = lines.iter().rposition(|it| it.starts_with(ERROR_PREFIX));
     let text = lines[error.unwrap_or(0)..]
         .join(" ")
         .trim()

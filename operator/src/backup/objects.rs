@@ -8,13 +8,15 @@
 //! options.
 
 use anyhow::bail;
-use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, JobSpec, JobTemplateSpec};
-use serde_json::{Value, from_value, json};
+use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec};
+use kube::api::ObjectMeta;
+use serde_json::from_value;
 use xmpp_backup::age::Recipient;
 
-use super::pod::Pod;
+use super::pod::PodBuilder;
 use super::template::add_metadata;
-use crate::api::hash;
+use crate::api::{Object, hash};
+use crate::build::parts::{self, string_map};
 use crate::crd::{BackupSpec, Named, PostgresqlSpec, RestoreSpec};
 use crate::model::cluster::Cluster;
 use crate::model::names::NOT_PRUNED;
@@ -43,19 +45,19 @@ const DATABASE_CA_DIR: &str = "/etc/xmpp/database-ca";
 ///
 /// # Errors
 /// A recipient or `spec.jobTemplate` is refused. The message names the field.
-pub fn schedule(cluster: &Cluster, backup: &BackupSpec) -> anyhow::Result<Value> {
+pub fn schedule(cluster: &Cluster, backup: &BackupSpec) -> anyhow::Result<Object> {
     for (index, recipient) in backup.recipients.iter().enumerate() {
-        if let Err(fault) = recipient.parse::<Recipient>() {
-            bail!("spec.backup.recipients[{index}] {fault}");
+        if let Err(problem) = recipient.parse::<Recipient>() {
+            bail!("spec.backup.recipients[{index}] {problem}");
         }
     }
 
-    let mut pod = Pod::asking(cluster, &cluster.names.service_host());
+    let mut pod = PodBuilder::connecting_to(cluster, &cluster.names.service_host());
     // The operator knows the schedule, so it judges the age, and the members need not.
     pod.variable("XMPP_BACKUP_MAX_AGE", "off");
-    pod.words(["backup"]);
-    pod.place(backup.s3.as_ref(), backup_claim(cluster, backup), None);
-    pod.words(["--keep", &backup.keep.unwrap_or(14).to_string()]);
+    pod.args(["backup"]);
+    pod.location(backup.s3.as_ref(), backup_claim(cluster, backup), None);
+    pod.args(["--keep", &backup.keep.unwrap_or(14).to_string()]);
     if backup.incremental == Some(true) {
         pod.variable("XMPP_BACKUP_INCREMENTAL", "true");
     }
@@ -63,10 +65,10 @@ pub fn schedule(cluster: &Cluster, backup: &BackupSpec) -> anyhow::Result<Value>
         pod.variable("XMPP_BACKUP_FULL_EVERY", &days.to_string());
     }
     for recipient in &backup.recipients {
-        pod.words(["--recipient", recipient]);
+        pod.args(["--recipient", recipient]);
     }
     if let Some(given) = &backup.passphrase_ref {
-        pod.seal("--passphrase-file", Named::secret("", given));
+        pod.encryption_option("--passphrase-file", Named::secret("", given));
     }
     if cluster.spec.tls_secret().is_none() {
         pod.authority();
@@ -90,19 +92,19 @@ pub fn verification(
     backup: &BackupSpec,
     schedule: &str,
     id: &str,
-) -> anyhow::Result<Value> {
-    let mut pod = Pod::new(cluster);
-    pod.words(["backup", "verify"]);
+) -> anyhow::Result<Object> {
+    let mut pod = PodBuilder::new(cluster);
+    pod.args(["backup", "verify"]);
     pod.variable("XMPP_BACKUP_VERIFY_NEWEST", "true");
     // A volume that is attached read-only could not be shared with a backup on the same Node.
-    pod.place(backup.s3.as_ref(), backup_claim(cluster, backup), None);
-    pod.words(["--cluster", id]);
+    pod.location(backup.s3.as_ref(), backup_claim(cluster, backup), None);
+    pod.args(["--cluster", id]);
 
     if let Some(given) = &backup.passphrase_ref {
-        pod.seal("--passphrase-file", Named::secret("", given));
+        pod.encryption_option("--passphrase-file", Named::secret("", given));
     }
     if let Some(identity) = backup.identity() {
-        pod.seal("--identity", identity);
+        pod.encryption_option("--identity", identity);
     }
 
     cron_job(cluster, &cluster.names.verify(), VERIFY, schedule, pod)
@@ -113,11 +115,15 @@ fn cron_job(
     name: &str,
     component: &str,
     schedule: &str,
-    pod: Pod<'_>,
-) -> anyhow::Result<Value> {
+    pod: PodBuilder<'_>,
+) -> anyhow::Result<Object> {
     let labels = cluster.names.backup_labels(component);
     let template = pod.template(component)?;
-    let mut of_job = json!({ "labels": labels, "annotations": { REVISION: hash(&template) } });
+    let mut of_job = ObjectMeta {
+        labels: Some(labels),
+        annotations: Some(string_map(&[(REVISION, &hash(&template))])),
+        ..Default::default()
+    };
     add_metadata(&cluster.spec, &mut of_job)?;
 
     let zone = cluster
@@ -131,10 +137,10 @@ fn cron_job(
         concurrency_policy: Some("Forbid".to_owned()),
         successful_jobs_history_limit: Some(1),
         failed_jobs_history_limit: Some(1),
-        // Nobody would answer, and nothing changes.
+        // A hibernated cluster has no member to ask, and its data does not change.
         suspend: cluster.spec.hibernated.then_some(true),
         job_template: JobTemplateSpec {
-            metadata: from_value(of_job)?,
+            metadata: Some(of_job),
             spec: Some(JobSpec {
                 backoff_limit: Some(RETRIES),
                 template: from_value(template)?,
@@ -145,16 +151,16 @@ fn cron_job(
     };
 
     let cron_job = CronJob {
-        metadata: from_value(metadata(cluster, name, component)?)?,
+        metadata: metadata(cluster, name, component)?,
         spec: Some(spec),
         status: None,
     };
-    Ok(json!(cron_job))
+    Ok(Object::new(&cron_job))
 }
 
-fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<Value> {
+fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<ObjectMeta> {
     let mut metadata = cluster.owned_meta(name);
-    metadata["labels"] = json!(cluster.names.backup_labels(component));
+    metadata.labels = Some(cluster.names.backup_labels(component));
     add_metadata(&cluster.spec, &mut metadata)?;
     Ok(metadata)
 }
@@ -164,20 +170,22 @@ fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<Va
 ///
 /// # Errors
 /// `spec.jobTemplate` is refused.
-pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Result<Value> {
+pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Result<Object> {
     let names = &cluster.names;
-    let mut pod = Pod::asking(cluster, &names.host(&names.pod(0)));
-    pod.words(["restore"]);
+    let mut pod = PodBuilder::connecting_to(cluster, &names.host(&names.pod(0)));
+    pod.args(["restore"]);
     let claim = restore.volume.as_ref().map(|volume| &*volume.claim_name);
     let claim = claim.map(|claim| (claim.to_owned(), true));
-    pod.place(restore.s3.as_ref(), claim, restore.name.as_deref());
-    pod.words(["--id", id]);
+    pod.location(restore.s3.as_ref(), claim, restore.name.as_deref());
+    pod.args(["--id", id]);
+
     if let Some(given) = &restore.identity_ref {
-        pod.seal("--identity", Named::secret("", given));
+        pod.encryption_option("--identity", Named::secret("", given));
     }
     if let Some(given) = &restore.passphrase_ref {
-        pod.seal("--passphrase-file", Named::secret("", given));
+        pod.encryption_option("--passphrase-file", Named::secret("", given));
     }
+
     if let Some((url, ca)) = cluster.spec.postgresql().map(PostgresqlSpec::named) {
         let file = pod.file("database", url, DATABASE_DIR);
         pod.variable("XMPP_RESTORE_POSTGRESQL_URL_FILE", &file);
@@ -186,49 +194,41 @@ pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Re
             pod.variable("XMPP_RESTORE_POSTGRESQL_CA_FILE", &file);
         }
     }
+
     let template = pod.template(RESTORE)?;
     let name = format!("{}-{}", names.restore(), &hash(&template)[..8]);
-    let meta = metadata(cluster, &name, RESTORE)?;
-    Ok(json!({
-        "apiVersion": "batch/v1",
-        "kind": "Job",
-        "metadata": meta,
-        "spec": {
-            "backoffLimit": RETRIES,
-            "ttlSecondsAfterFinished": FORGET_SECONDS,
-            "template": template,
-        },
-    }))
+    let mut job = Object::new(&Job {
+        metadata: metadata(cluster, &name, RESTORE)?,
+        spec: Some(JobSpec {
+            backoff_limit: Some(RETRIES),
+            ttl_seconds_after_finished: Some(FORGET_SECONDS),
+            ..Default::default()
+        }),
+        status: None,
+    });
+    job.set_raw_pod_template(template);
+    Ok(job)
 }
 
 /// *Pure.* The claim of a new volume for backups, if the spec asks for one. It has no owner, so it
 /// outlives the cluster.
 #[must_use]
-pub fn claim(cluster: &Cluster) -> Option<Value> {
+pub fn claim(cluster: &Cluster) -> Option<Object> {
     let volume = cluster.spec.backup.as_ref()?.volume.as_ref()?;
     let size = volume.size.as_deref()?;
-    let (key, value) = NOT_PRUNED;
-    let mut claim = json!({
-        "apiVersion": "v1",
-        "kind": "PersistentVolumeClaim",
-        "metadata": {
-            "name": cluster.names.backups_claim(),
-            "namespace": cluster.names.namespace,
-            "labels": cluster.names.backup_labels(BACKUP),
-            "annotations": { key: value },
-        },
-        "spec": {
-            "accessModes": ["ReadWriteOnce"],
-            "resources": { "requests": { "storage": size } },
-        },
-    });
-    if let Some(class) = &volume.storage_class_name {
-        claim["spec"]["storageClassName"] = class.as_str().into();
-    }
-    Some(claim)
+    let class = volume.storage_class_name.clone();
+
+    let metadata = ObjectMeta {
+        name: Some(cluster.names.backups_claim()),
+        namespace: Some(cluster.names.namespace.clone()),
+        labels: Some(cluster.names.backup_labels(BACKUP)),
+        annotations: Some(string_map(&[NOT_PRUNED])),
+        ..Default::default()
+    };
+    Some(Object::new(&parts::claim(metadata, size, class)))
 }
 
-/// Name of the claim for backups, and that it is written to.
+/// The name of the claim for backups, and whether it is mounted read-only.
 fn backup_claim(cluster: &Cluster, backup: &BackupSpec) -> Option<(String, bool)> {
     let volume = backup.volume.as_ref()?;
     let named = volume.claim_name.clone();

@@ -7,10 +7,11 @@
 
 use jiff::Timestamp;
 
-use super::history::{end, is, said, words};
+use super::history::{end, failure_message, has_component, termination_message};
 use super::objects::{self, RESTORE};
 use super::stuck::obstacle;
 use super::{BackupJobs, missing};
+use crate::api::Object;
 use crate::crd::PostgresqlSpec;
 use crate::keyring::Secrets;
 use crate::model::Verdict;
@@ -37,6 +38,7 @@ pub fn progress(
     let Record::New(id) = record else {
         return None;
     };
+
     let database = cluster
         .spec
         .postgresql()
@@ -46,31 +48,37 @@ pub fn progress(
     if let Some((_, message)) = missing(restore.named().chain(database), secrets) {
         return Some(Restoring::Failed(message));
     }
+
     let wanted = match objects::restore(cluster, restore, id) {
         Ok(job) => job,
         Err(error) => return Some(Restoring::Failed(format!("{error:#}"))),
     };
     let mut jobs = found.jobs.iter();
-    let Some(job) = jobs.find(|job| wanted["metadata"]["name"] == job.name()) else {
+    let Some(job) = jobs.find(|job| wanted.name() == job.name()) else {
         return Some(Restoring::Due);
     };
+
     let name = job.name();
     if let Some(obstacle) = obstacle(job, found, now) {
         let message = format!("Job {name} has not started: {}", obstacle.cause);
-        return Some(match obstacle.is_fault {
-            true => Restoring::Failed(format!("spec.restoreFrom: {message}")),
-            false => Restoring::Running(message),
+        return Some(if obstacle.is_problem {
+            Restoring::Failed(format!("spec.restoreFrom: {message}"))
+        } else {
+            Restoring::Running(message)
         });
     }
 
     Some(match end(job) {
         None => {
-            let failed = job.0["status"]["failed"].as_u64().unwrap_or_default();
+            let failed = job
+                .job_status()
+                .and_then(|it| it.failed)
+                .unwrap_or_default();
             let last = match failed {
                 0 => String::new(),
                 _ => format!(
                     "; the last attempt failed: {}",
-                    words(job, &found.pods, now)
+                    failure_message(job, &found.pods, now)
                 ),
             };
             Restoring::Running(format!("Job {name} is restoring the backup{last}"))
@@ -79,7 +87,7 @@ pub fn progress(
             Restoring::Running(format!("Job {name} has restored the backup"))
         }
         Some(_) => {
-            let why = words(job, &found.pods, now);
+            let why = failure_message(job, &found.pods, now);
             Restoring::Failed(format!(
                 "spec.restoreFrom: Job {name} failed: {why}; spec.restoreFrom.name selects a \
                  specific backup; the Job is retried after five minutes, or immediately when the \
@@ -91,11 +99,7 @@ pub fn progress(
 
 /// *Pure.* Jobs that restore something else than what the spec names now, or that are no longer
 /// needed.
-pub fn outdated<'a>(
-    cluster: &Cluster,
-    found: &'a BackupJobs,
-    record: &Record,
-) -> Vec<&'a crate::api::Object> {
+pub fn outdated<'a>(cluster: &Cluster, found: &'a BackupJobs, record: &Record) -> Vec<&'a Object> {
     let restore = cluster.spec.restore_from.as_ref();
     let wanted = restore.zip(record.id());
     let wanted = wanted.map(|(restore, id)| objects::restore(cluster, restore, id));
@@ -103,9 +107,9 @@ pub fn outdated<'a>(
     let Ok(wanted) = wanted.transpose() else {
         return Vec::new();
     };
-    let wanted = wanted.as_ref().map(|job| &job["metadata"]["name"]);
-    let jobs = found.jobs.iter().filter(|job| is(job, RESTORE));
-    jobs.filter(|job| wanted.is_none_or(|wanted| *wanted != *job.name()))
+    let wanted = wanted.as_ref().map(Object::name);
+    let jobs = found.jobs.iter().filter(|job| has_component(job, RESTORE));
+    jobs.filter(|job| wanted.is_none_or(|wanted| wanted != job.name()))
         .collect()
 }
 
@@ -113,9 +117,11 @@ pub fn outdated<'a>(
 /// from then on, this is taken from the message that the condition `Restored` had `before`.
 #[must_use]
 pub fn report(found: &BackupJobs, before: Option<&str>) -> Option<String> {
-    let succeeded = |job: &&crate::api::Object| end(job).is_some_and(|end| end.succeeded);
-    let mut jobs = found.jobs.iter().filter(|job| is(job, RESTORE));
-    let fresh = jobs.find(succeeded).and_then(|job| said(job, &found.pods));
+    let succeeded = |job: &&Object| end(job).is_some_and(|end| end.succeeded);
+    let mut jobs = found.jobs.iter().filter(|job| has_component(job, RESTORE));
+    let fresh = jobs
+        .find(succeeded)
+        .and_then(|job| termination_message(job, &found.pods));
     fresh.or_else(|| {
         let report = before?.strip_prefix(BEGAN)?.strip_suffix(NO_EFFECT)?;
         report.strip_prefix(": ").map(str::to_owned)
@@ -125,7 +131,7 @@ pub fn report(found: &BackupJobs, before: Option<&str>) -> Option<String> {
 /// *Pure.* The condition `Restored`, if the spec names a backup. `restored` tells whether the
 /// cluster's record says that it began with one, and `report` with which.
 #[must_use]
-pub fn told(
+pub fn condition(
     cluster: &Cluster,
     record: &Record,
     restored: bool,

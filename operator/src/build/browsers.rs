@@ -1,12 +1,13 @@
 //! Adds to a member's configuration what concerns browsers: origins, proxies, clients without a
 //! password, tokens and relays.
 
-use serde_json::json;
+use std::collections::BTreeMap;
+
 use toml::{Table, Value};
 use xmpp_node_api::config::{Clients, Config, Token};
 
 use super::pods::CLIENT_KEYS_DIR;
-use crate::crd::{RelayKind, RelaySpec, TokenSpec, WebSocketSpec};
+use crate::crd::{RelayKind, RelaySpec, RelayTransport, TokenSpec, WebSocketSpec};
 use crate::keyring::{relay_file, token_file};
 use crate::model::cluster::Cluster;
 use crate::model::release::Release;
@@ -34,6 +35,7 @@ pub(super) fn written(
 ) -> anyhow::Result<String> {
     let spec = &cluster.spec;
     let mut clients = Table::new();
+
     let is_proxied = spec
         .web_socket()
         .is_some_and(|it: &WebSocketSpec| it.is_proxied() || it.plain_http)
@@ -49,6 +51,7 @@ pub(super) fn written(
         let origins = Value::try_from(&asked.origins)?;
         clients.insert("websocket_origins".to_owned(), origins);
     }
+
     if spec.jitsi.is_some() {
         let asked = spec
             .clients
@@ -57,6 +60,7 @@ pub(super) fn written(
         let users = asked.unwrap_or(JITSI_PARTICIPANTS);
         clients.insert("anonymous_users".to_owned(), users.into());
     }
+
     // A member that cannot check tokens as the spec asks must not admit anybody without one.
     let knows_token = spec
         .token()
@@ -77,11 +81,13 @@ pub(super) fn written(
     if let Some(asked) = spec.token().filter(|_| knows_token) {
         clients.insert("token".to_owned(), Value::try_from(token(asked))?);
     }
+
     let relays = spec.relays().iter().map(relay);
     let relays = relays.collect::<Result<Vec<_>, _>>()?;
     if clients.is_empty() && relays.is_empty() {
         return Ok(toml::to_string(config)?);
     }
+
     let mut all = Table::try_from(config)?;
     if let Some(Value::Table(known)) = all.get_mut("clients") {
         known.extend(clients);
@@ -94,8 +100,8 @@ pub(super) fn written(
 
 fn token(asked: &TokenSpec) -> Token {
     let file = |is_set| {
-        let place = asked.key_place().filter(|it| it.is_set == is_set);
-        place.map(|_| format!("{CLIENT_KEYS_DIR}/{}", token_file(is_set)).into())
+        let source = asked.key_source().filter(|it| it.is_set == is_set);
+        source.map(|_| format!("{CLIENT_KEYS_DIR}/{}", token_file(is_set)).into())
     };
     Token {
         key: file(false),
@@ -112,20 +118,22 @@ fn token(asked: &TokenSpec) -> Token {
 }
 
 fn relay(asked: &RelaySpec) -> Result<Value, toml::ser::Error> {
-    let secure = asked.kind == RelayKind::Turns;
-    let (port, transport) = if secure { (5349, "tcp") } else { (3478, "udp") };
-    let mut relay = json!({
-        "type": asked.kind,
-        "host": asked.host,
-        "port": asked.port.unwrap_or(port),
-        "transport": transport,
-    });
-    if let Some(transport) = asked.transport {
-        relay["transport"] = json!(transport);
-    }
+    let (port, transport) = match asked.kind {
+        RelayKind::Turns => (5349, RelayTransport::Tcp),
+        RelayKind::Stun | RelayKind::Turn => (3478, RelayTransport::Udp),
+    };
+    let transport = asked.transport.unwrap_or(transport);
+
+    // The text of the file is hashed, so the keys stay sorted.
+    let mut relay = BTreeMap::new();
+    relay.insert("type", Value::try_from(asked.kind)?);
+    relay.insert("host", asked.host.as_str().into());
+    relay.insert("port", asked.port.unwrap_or(port).into());
+    relay.insert("transport", Value::try_from(transport)?);
     if let Some(secret) = &asked.secret_name {
-        relay["secret"] = format!("{CLIENT_KEYS_DIR}/{}", relay_file(secret)).into();
-        relay["ttl"] = asked.ttl.as_deref().unwrap_or("24h").into();
+        let file = format!("{CLIENT_KEYS_DIR}/{}", relay_file(secret));
+        relay.insert("secret", file.into());
+        relay.insert("ttl", asked.ttl.as_deref().unwrap_or("24h").into());
     }
-    Value::try_from(relay)
+    Ok(relay.into())
 }

@@ -8,14 +8,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use serde_json::{Map, Value, json};
 use xmpp_node_api::config::{
     Admin, Clients, Component, Config, Limits, Metrics, Node, Peer, Timing, Web, Xmpp,
 };
 
+use super::parts::{self, StringMap};
 use super::pods::{CERTIFICATE_DIR, CONFIG_DIR, DATA_DIR, NODE_CERTIFICATE_DIR};
 use super::{browsers, overrides};
-use crate::api::hash;
+use crate::api::{Object, hash, to_json};
 use crate::keyring::Cas;
 use crate::model::cluster::Cluster;
 use crate::model::names::{
@@ -33,7 +33,7 @@ pub(super) fn config_map(
     cluster: &Cluster,
     cas: &Cas,
     release: Option<Release>,
-) -> anyhow::Result<(Value, String)> {
+) -> anyhow::Result<(Object, String)> {
     let has_section = cluster
         .spec
         .config
@@ -45,7 +45,8 @@ pub(super) fn config_map(
             Release::FEDERATION
         );
     }
-    let mut files = Map::new();
+
+    let mut files = StringMap::new();
     for ordinal in 0..MOST_MEMBERS {
         let pod = cluster.names.pod(ordinal);
         let mut text = browsers::written(cluster, &node(cluster, &pod)?, release)?;
@@ -54,21 +55,18 @@ pub(super) fn config_map(
             text = without(&text, &unset)?;
         }
         let text = overrides::applied(cluster, text)?;
-        files.insert(format!("{pod}.toml"), text.into());
+        files.insert(format!("{pod}.toml"), text);
     }
-    let read_once = hash(&Value::Object(files.clone()));
+
+    let read_once = hash(&to_json(&files));
     for (key, ca) in [(BRIDGES_CA, &cas.bridges), (CLIENTS_CA, &cas.clients)] {
         if let Some(pem) = ca.pem() {
             files.insert(key.to_owned(), pem.into());
         }
     }
-    let map = json!({
-        "apiVersion": "v1",
-        "kind": "ConfigMap",
-        "metadata": cluster.owned_meta(&cluster.names.config()),
-        "data": files,
-    });
-    Ok((map, read_once))
+
+    let metadata = cluster.owned_meta(&cluster.names.config());
+    Ok((parts::config_map(metadata, files), read_once))
 }
 
 /// The keys that must be left out, because a node treats even a default value in its file as the
@@ -79,12 +77,14 @@ fn unset_keys(cluster: &Cluster) -> Vec<(&'static str, &'static str)> {
     if leaves_detach_timeout_unset(cluster) {
         keys.push(("timing", "detach_timeout"));
     }
+
     // This does not depend on `spec.chat`, so that enabling chat replaces no pod.
     if spec.serves_clients()
         && Release::of_image(cluster.image()).is_none_or(|it| it >= Release::PHONES)
     {
         keys.push(("timing", "idle_timeout"));
     }
+
     // Where the size has no effect, the files keep its keys, so that no pod is replaced for them.
     let is_older = Release::of_image(cluster.image()).is_some_and(|it| it < Release::SIZES);
     if (spec.serves_clients() || spec.expected_users.is_some()) && !is_older {
@@ -134,6 +134,7 @@ pub(super) fn node(cluster: &Cluster, pod: &str) -> anyhow::Result<Config> {
     let listen = |port| (std::net::Ipv6Addr::UNSPECIFIED, port).into();
     let advertise = cluster.names.address(pod, PEER_PORT);
     let (limits, timing) = limits(cluster);
+
     Ok(Config {
         store: Default::default(),
         node: Node {
@@ -201,6 +202,7 @@ fn clients(cluster: &Cluster) -> Option<Clients> {
             .filter(|it| it.plain_http == plain);
         asked.map(|it| listen(it.port()))
     };
+
     Some(Clients {
         websocket_listen: for_browsers(false),
         http_listen: for_browsers(true).or_else(|| cluster.jitsi_port().map(listen)),
@@ -222,6 +224,7 @@ fn limits(cluster: &Cluster) -> (Limits, Timing) {
     let Some(asked) = &cluster.spec.limits else {
         return (limits, timing);
     };
+
     let set = |value: &mut usize, asked: Option<i64>| {
         // The bounds of the CRD rule out a number that does not fit.
         if let Some(asked) = asked.and_then(|asked| usize::try_from(asked).ok()) {
@@ -235,6 +238,7 @@ fn limits(cluster: &Cluster) -> (Limits, Timing) {
         asked.session_queue_stanzas,
     );
     set(&mut limits.session_queue_bytes, asked.session_queue_bytes);
+
     if let Some(seconds) = asked
         .detach_timeout_seconds
         .and_then(|s| u64::try_from(s).ok())

@@ -1,8 +1,10 @@
 //! Builds the Services for connections within Kubernetes, and the DNS records of all Services.
 
-use serde_json::{Value, json};
+use k8s_openapi::api::core::v1::{ServicePort, ServiceSpec};
 use xmpp_node_api::status::FederationPort;
 
+use super::parts::{service, service_port, string_map};
+use crate::api::Object;
 use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
 use crate::model::names::{
@@ -11,69 +13,73 @@ use crate::model::names::{
 
 /// The governing Service, which gives each pod a DNS name. It includes pods that are not ready,
 /// since members must find each other to become ready.
-pub(super) fn governing(cluster: &Cluster) -> Value {
-    json!({
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": cluster.owned_meta(&cluster.names.governing()),
-        "spec": {
-            "clusterIP": "None",
-            "publishNotReadyAddresses": true,
-            "selector": cluster.names.selector(),
-            "ports": [
-                port("xmpp-peer", PEER_PORT),
-                port("admin", ADMIN_PORT),
-                port("metrics", METRICS_PORT),
-            ],
-        },
-    })
+pub(super) fn governing(cluster: &Cluster) -> Object {
+    let spec = ServiceSpec {
+        cluster_ip: Some("None".to_owned()),
+        publish_not_ready_addresses: Some(true),
+        selector: Some(cluster.names.selector()),
+        ports: Some(vec![
+            service_port("xmpp-peer", PEER_PORT),
+            service_port("admin", ADMIN_PORT),
+            service_port("metrics", METRICS_PORT),
+        ]),
+        ..Default::default()
+    };
+    service(cluster.owned_meta(&cluster.names.governing()), spec)
 }
 
 /// The Service that bridges look up: DNS has SRV records of its ready members. It is headless,
 /// since a bridge chooses a member itself, and must reach another one with its second choice.
-pub(super) fn clients(cluster: &Cluster) -> Value {
+pub(super) fn clients(cluster: &Cluster) -> Object {
     let mut selector = cluster.names.selector();
     selector.insert(SERVING.to_owned(), "true".to_owned());
-    json!({
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": cluster.owned_meta(cluster.names.cluster()),
-        "spec": {
-            "clusterIP": "None",
-            "selector": selector,
-            "ports": public_ports(cluster),
-        },
-    })
+    let spec = ServiceSpec {
+        cluster_ip: Some("None".to_owned()),
+        selector: Some(selector),
+        ports: Some(public_ports(cluster)),
+        ..Default::default()
+    };
+    service(cluster.owned_meta(cluster.names.cluster()), spec)
 }
 
-/// The Service for proxies in front of the port for browsers. It has an address, as not every proxy
-/// can do without.
-pub(super) fn web_socket(cluster: &Cluster) -> Option<Value> {
+/// The Service for proxies in front of the port for browsers. It has a cluster IP, because some
+/// proxies cannot use a headless Service.
+pub(super) fn web_socket(cluster: &Cluster) -> Option<Object> {
     let asked = cluster.spec.web_socket()?;
     let name = cluster.names.web_socket();
     let mut selector = cluster.names.selector();
     selector.insert(SERVING.to_owned(), "true".to_owned());
+
     let mut meta = cluster.owned_meta(&name);
     if asked.ingress.is_some() && !asked.plain_http {
         // Traefik reads these from the Service, and the manual has the ServersTransport.
         let transport = format!("{}-{name}@kubernetescrd", cluster.names.namespace);
-        meta["annotations"] = json!({
-            "traefik.ingress.kubernetes.io/service.serversscheme": "https",
-            "traefik.ingress.kubernetes.io/service.serverstransport": transport,
-        });
+        meta.annotations = Some(string_map(&[
+            (
+                "traefik.ingress.kubernetes.io/service.serversscheme",
+                "https",
+            ),
+            (
+                "traefik.ingress.kubernetes.io/service.serverstransport",
+                &transport,
+            ),
+        ]));
     }
-    let mut port = port(WEB_SOCKET_PORT_NAME, asked.port());
-    let usual = match asked.plain_http {
-        true => "kubernetes.io/ws",
-        false => "kubernetes.io/wss",
+
+    let mut port = service_port(WEB_SOCKET_PORT_NAME, asked.port());
+    let usual = if asked.plain_http {
+        "kubernetes.io/ws"
+    } else {
+        "kubernetes.io/wss"
     };
-    port["appProtocol"] = asked.app_protocol.as_deref().unwrap_or(usual).into();
-    Some(json!({
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": meta,
-        "spec": { "selector": selector, "ports": [port] },
-    }))
+    port.app_protocol = Some(asked.app_protocol.as_deref().unwrap_or(usual).to_owned());
+
+    let spec = ServiceSpec {
+        selector: Some(selector),
+        ports: Some(vec![port]),
+        ..Default::default()
+    };
+    Some(service(meta, spec))
 }
 
 /// Lines for the DNS zone of the XMPP domain: SRV records with the members' external addresses, or
@@ -87,12 +93,14 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
     for name in cluster.spec.federated_names() {
         records.extend(cluster.server_ports().iter().map(|it| record(&name, it.0)));
     }
+
     if !records.iter().any(|(_, port)| cluster.exposes(port)) {
         let line = |(owner, port): &(String, &str)| {
             format!("{owner} 60 IN CNAME {}.", cluster.names.srv_of(port))
         };
         return records.iter().map(line).collect();
     }
+
     let mut lines = Vec::new();
     for member in outside {
         let target = match member.host.parse::<std::net::IpAddr>() {
@@ -104,6 +112,7 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
                 target
             }
         };
+
         for (owner, port) in &records {
             if let Some(number) = member.port(port) {
                 let priority = match SERVER_PORTS.map(|(name, _)| name == *port) {
@@ -119,11 +128,9 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
     lines
 }
 
-fn public_ports(cluster: &Cluster) -> Vec<Value> {
+fn public_ports(cluster: &Cluster) -> Vec<ServicePort> {
     let ports = cluster.service_ports().into_iter();
-    ports.map(|(name, number)| port(name, number)).collect()
-}
-
-fn port(name: &str, number: u16) -> Value {
-    json!({ "name": name, "port": number, "protocol": "TCP", "targetPort": number })
+    ports
+        .map(|(name, number)| service_port(name, number))
+        .collect()
 }

@@ -4,12 +4,14 @@
 //! effect can be corrected. No decision here deletes a volume. Only claims that never had one are
 //! replaced.
 
+use k8s_openapi::api::core::v1::PersistentVolumeClaimSpec;
+
 use crate::api::{Object, quantity};
 use crate::build::ClaimTemplate;
 use crate::crd::XmppClusterSpec;
 
-/// The fault of a volume: a reason in one word, and a message that names the claim and the fix.
-pub type VolumeFault = (&'static str, String);
+/// The problem of a volume: a reason in one word, and a message that names the claim and the fix.
+pub type VolumeProblem = (&'static str, String);
 
 /// What the spec asks of a claim.
 #[derive(Clone, Copy, Debug)]
@@ -65,20 +67,22 @@ impl<'a> Wanted<'a> {
 
     /// Why the volume of a claim does not have this size.
     #[must_use]
-    pub fn size_fault(&self, claim: &Object) -> Option<VolumeFault> {
+    pub fn size_problem(&self, claim: &Object) -> Option<VolumeProblem> {
         let Self { field, size, .. } = self;
         let name = claim.name();
         let has = capacity(claim)?;
         let asked = request(claim);
+
         if quantity(has) < quantity(size) {
-            let conditions = claim.0["status"]["conditions"].as_array();
-            let mut said = conditions.into_iter().flatten();
-            let said = said.find_map(|it| it["message"].as_str().filter(|it| !it.is_empty()));
-            let said = said.unwrap_or("its volume is being expanded");
+            let conditions = claim.claim_status().and_then(|it| it.conditions.as_ref());
+            let mut detail = conditions.into_iter().flatten();
+            let detail = detail.find_map(|it| it.message.as_deref().filter(|it| !it.is_empty()));
+            let detail = detail.unwrap_or("its volume is being expanded");
             let message =
-                format!("claim {name} has a capacity of {has}, but {size} is requested: {said}");
+                format!("claim {name} has a capacity of {has}, but {size} is requested: {detail}");
             return Some(("VolumeGrowing", message));
         }
+
         if quantity(asked) > quantity(has) {
             let message = format!(
                 "claim {name} has a capacity of {has} and still requests {asked}: Kubernetes requires a lowered request to stay \
@@ -86,6 +90,7 @@ impl<'a> Wanted<'a> {
             );
             return Some(("VolumeGrowing", message));
         }
+
         // A provisioner may give more than was requested.
         (self.is_explicit && quantity(size) < quantity(asked)).then(|| {
             let message = format!(
@@ -109,12 +114,14 @@ pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
         sizes.into_iter().min_by_key(|it| quantity(it))
     });
     let granted = granted.max_by_key(|it| quantity(it));
+
     let first = spec.recommended_volume().filter(|_| !wanted.is_explicit);
     let sizes = granted
         .or(first.as_deref())
         .into_iter()
         .chain([wanted.size]);
     let size = sizes.max_by_key(|it| quantity(it));
+
     let given = spec.volume_claim_template.as_ref();
     ClaimTemplate {
         size: size.unwrap_or(wanted.size).to_owned(),
@@ -138,30 +145,48 @@ pub fn with_real_size(spec: &XmppClusterSpec, claims: &[Object]) -> XmppClusterS
 /// *Pure.* Whether a claim has never had a volume, and would get an empty one.
 #[must_use]
 pub fn is_blank(claim: &Object) -> bool {
-    let sources = ["volumeName", "selector", "dataSource", "dataSourceRef"];
-    claim.0["status"]["phase"] == "Pending"
-        && claim.0["metadata"]["deletionTimestamp"].is_null()
-        && sources.iter().all(|key| claim.0["spec"][key].is_null())
+    let has_source = claim.claim_spec().is_some_and(|spec| {
+        spec.volume_name.is_some()
+            || spec.selector.is_some()
+            || spec.data_source.is_some()
+            || spec.data_source_ref.is_some()
+    });
+    phase(claim) == Some("Pending") && !claim.is_terminating() && !has_source
+}
+
+/// The phase of a claim: `Pending`, `Bound` or `Lost`.
+#[must_use]
+pub fn phase(claim: &Object) -> Option<&str> {
+    claim.claim_status()?.phase.as_deref()
 }
 
 /// The capacity of a claim that has a volume.
 #[must_use]
 pub fn capacity(claim: &Object) -> Option<&str> {
-    let has = claim.0["status"]["capacity"]["storage"].as_str();
-    has.filter(|it| claim.0["status"]["phase"] == "Bound" && quantity(it).is_some())
+    let size = &claim.claim_status()?.capacity.as_ref()?.get("storage")?.0;
+    (phase(claim) == Some("Bound") && quantity(size).is_some()).then_some(size)
 }
 
 /// The size that a claim requests.
 #[must_use]
 pub fn request(claim: &Object) -> &str {
-    let asked = &claim.0["spec"]["resources"]["requests"]["storage"];
-    asked.as_str().unwrap_or_default()
+    claim
+        .claim_spec()
+        .and_then(requested_size)
+        .unwrap_or_default()
+}
+
+/// The size in the spec of a claim or of its template.
+#[must_use]
+pub fn requested_size(spec: &PersistentVolumeClaimSpec) -> Option<&str> {
+    let requests = spec.resources.as_ref()?.requests.as_ref()?;
+    Some(&requests.get("storage")?.0)
 }
 
 /// The storage class of a claim.
 #[must_use]
 pub fn class(claim: &Object) -> Option<&str> {
-    claim.0["spec"]["storageClassName"].as_str()
+    claim.claim_spec()?.storage_class_name.as_deref()
 }
 
 #[cfg(test)]
@@ -172,11 +197,14 @@ mod tests {
     use crate::build::tests::cluster;
 
     fn claim(asked: &str, has: &str) -> Object {
-        Object(json!({
-            "metadata": { "name": "data-xmpp-0" },
-            "spec": { "resources": { "requests": { "storage": asked } } },
-            "status": { "phase": "Bound", "capacity": { "storage": has } },
-        }))
+        Object::of_kind(
+            "PersistentVolumeClaim",
+            json!({
+                "metadata": { "name": "data-xmpp-0" },
+                "spec": { "resources": { "requests": { "storage": asked } } },
+                "status": { "phase": "Bound", "capacity": { "storage": has } },
+            }),
+        )
     }
 
     fn spec(size: Option<&str>) -> XmppClusterSpec {
@@ -187,9 +215,9 @@ mod tests {
 
     #[test]
     fn a_size_is_compared_with_the_capacity() {
-        // The spec, the request and the capacity; then whether the request changes, the fault, and
-        // the size of a new claim.
-        for (size, asked, has, resizes, fault, new) in [
+        // The spec, the request and the capacity; then whether the request changes, the problem,
+        // and the size of a new claim.
+        for (size, asked, has, resizes, problem, new) in [
             (Some("2Gi"), "2Gi", "2048Mi", false, "", "2Gi"),
             (Some("2Gi"), "1Gi", "1Gi", true, "VolumeGrowing", "2Gi"),
             (Some("2Gi"), "2Gi", "1Gi", false, "VolumeGrowing", "2Gi"),
@@ -203,10 +231,10 @@ mod tests {
             let wanted = Wanted::of_members(&spec);
             let found = (
                 wanted.resizes(&claim),
-                wanted.size_fault(&claim).unwrap_or_default().0,
+                wanted.size_problem(&claim).unwrap_or_default().0,
                 &*template(&spec, &[claim]).size,
             );
-            assert_eq!(found, (resizes, fault, new), "{size:?} {asked} {has}");
+            assert_eq!(found, (resizes, problem, new), "{size:?} {asked} {has}");
         }
     }
 
@@ -217,7 +245,7 @@ mod tests {
         assert_eq!(template(&sized, &[]).size, "394Gi");
         for has in ["10Gi", "394Gi", "1Ti"] {
             let (claim, wanted) = (claim(has, has), Wanted::of_members(&sized));
-            assert!(!wanted.resizes(&claim) && wanted.size_fault(&claim).is_none());
+            assert!(!wanted.resizes(&claim) && wanted.size_problem(&claim).is_none());
             assert_eq!(template(&sized, &[claim]).size, has);
         }
         sized.storage = spec(Some("2Gi")).storage;
@@ -236,9 +264,9 @@ mod tests {
     fn a_claim_that_may_get_data_is_not_blank() {
         let mut claim = claim("1Gi", "1Gi");
         assert!(!is_blank(&claim));
-        claim.0["status"] = json!({ "phase": "Pending" });
+        claim.edit(|it| it["status"] = json!({ "phase": "Pending" }));
         assert!(is_blank(&claim));
-        claim.0["spec"]["dataSource"] = json!({ "kind": "VolumeSnapshot" });
+        claim.edit(|it| it["spec"]["dataSource"] = json!({ "kind": "VolumeSnapshot" }));
         assert!(!is_blank(&claim));
     }
 }

@@ -21,7 +21,7 @@ use tokio::time::sleep;
 use tracing::{debug, warn};
 use xmpp_core::backoff;
 
-use super::{ASK_EVERY, CHANGING, LONGEST, owned};
+use super::{CHANGING, MAX_BACKOFF, POLL_INTERVAL, metadata_api};
 use crate::api::BridgeCache;
 use crate::crd::{XmppBridge, XmppCluster};
 use crate::model::names::XMPP_BRIDGE;
@@ -49,11 +49,12 @@ impl BridgeWatch {
         let mut cache = BridgeCache::default();
         let changes = Changes::new(256);
         for namespace in namespaces {
-            let bridges = match all {
-                true => Api::all(client.clone()),
-                false => Api::namespaced(client.clone(), namespace),
+            let bridges = if all {
+                Api::all(client.clone())
+            } else {
+                Api::namespaced(client.clone(), namespace)
             };
-            let secrets = owned::<Secret>(client, (!all).then_some(namespace));
+            let secrets = metadata_api::<Secret>(client, (!all).then_some(namespace));
 
             let writer = Writer::<XmppBridge>::default();
             cache.0.push((namespace.to_owned(), writer.as_reader()));
@@ -85,7 +86,8 @@ impl BridgeWatch {
 
 async fn watch_bridges(api: Api<XmppBridge>, writer: Writer<XmppBridge>, changes: Changes) {
     let events = paced(watcher(api, Config::default())).modify(|it| {
-        (it.metadata.managed_fields, it.metadata.annotations) = (None, None);
+        it.metadata.managed_fields = None;
+        it.metadata.annotations = None;
     });
     let mut events = pin!(events.reflect(writer));
 
@@ -137,7 +139,7 @@ fn paced<K, E>(
     events.then(move |event| {
         let wait = event
             .is_err()
-            .then(|| backoff::delay(CHANGING, LONGEST, failures));
+            .then(|| backoff::delay(CHANGING, MAX_BACKOFF, failures));
         failures = match &event {
             Ok(Event::Init) => failures,
             Ok(_) => 0,
@@ -161,7 +163,7 @@ pub(super) async fn report_unreached(
     known: &Store<XmppCluster>,
 ) {
     loop {
-        sleep(ASK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
         for claim in reconciler.bridges.all() {
             let (of, name) = claim.cluster();
             let cluster = known.get(&cluster_of(&claim));

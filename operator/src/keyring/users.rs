@@ -16,12 +16,12 @@ use std::collections::BTreeMap;
 
 use ring::hmac;
 use ring::rand::{SecureRandom as _, SystemRandom};
-use serde_json::Value;
 use xmpp_files::secret::{Doubt, Readings};
 use xmpp_files::text::TextError;
 use xmpp_node_api::admin::{MAX_SECRET_BYTES, Secret};
 
 use super::{Data, KeyError, Secrets, secret, text};
+use crate::api::Object;
 use crate::crd::UserSource;
 use crate::model::cluster::Cluster;
 use crate::model::users::{Entry, Record, Removal};
@@ -38,7 +38,7 @@ pub struct WantedUsers {
     pub users: BTreeMap<String, Option<Secret>>,
     /// Faulty entries by the user's name, with the capitals of the key, each with the rule that it
     /// breaks.
-    pub faults: BTreeMap<String, String>,
+    pub problems: BTreeMap<String, String>,
     /// The domains of Secrets that cannot be used at all (`None` is the first one), each with a
     /// reason in one word and a message.
     pub unusable: Vec<(Option<String>, (&'static str, String))>,
@@ -49,10 +49,10 @@ pub struct WantedUsers {
 pub fn wanted_users(cluster: &Cluster, secrets: &Secrets) -> WantedUsers {
     let mut wanted = WantedUsers::default();
     for source in cluster.spec.user_sources() {
-        if let Err(fault) = wanted.add(&source, secrets) {
+        if let Err(problem) = wanted.add(&source, secrets) {
             wanted
                 .unusable
-                .push((source.domain.map(str::to_owned), fault));
+                .push((source.domain.map(str::to_owned), problem));
         }
     }
     wanted
@@ -83,15 +83,16 @@ impl WantedUsers {
                 .domain
                 .map_or_else(|| key.clone(), |domain| format!("{key}@{domain}"));
             let name = key.to_ascii_lowercase();
-            let password = match self.users.contains_key(&name) {
-                true => Err(format!("another key also defines the user {name}")),
-                false => password_of(password),
+            let password = if self.users.contains_key(&name) {
+                Err(format!("another key also defines the user {name}"))
+            } else {
+                password_of(password)
             };
-            // A user is not removed because of a fault, and keeps the present password.
+            // A user is not removed because of a problem, and keeps the present password.
             let known = password.as_ref().ok().cloned();
             self.users.insert(name, known);
             if let Err(rule) = password {
-                self.faults.insert(key, rule);
+                self.problems.insert(key, rule);
             }
         }
         Ok(())
@@ -109,12 +110,12 @@ fn password_of(value: &[u8]) -> Result<Secret, String> {
     match read {
         Ok(text) if text.len() <= MAX_SECRET_BYTES => Ok(Secret::new(text.to_string())),
         Ok(_) | Err(TextError::Empty) => Err("the password must have 1 to 1024 bytes".to_owned()),
-        Err(fault) => Err(format!("the password {fault}")),
+        Err(problem) => Err(format!("the password {problem}")),
     }
 }
 
 /// The Secret of an empty record, for creation.
-pub(super) fn new_record(cluster: &Cluster) -> Result<Value, KeyError> {
+pub(super) fn new_record(cluster: &Cluster) -> Result<Object, KeyError> {
     let mut key = vec![0; 32];
     SystemRandom::new()
         .fill(&mut key)
@@ -127,7 +128,7 @@ pub(super) fn new_record(cluster: &Cluster) -> Result<Value, KeyError> {
 /// The Secret of a record, for an update. The key of the hashes is left out: it was written at
 /// creation, under another field manager, and stays.
 #[must_use]
-pub fn record_secret(cluster: &Cluster, record: &Record) -> Value {
+pub fn record_secret(cluster: &Cluster, record: &Record) -> Object {
     let users = serde_json::to_vec(&record.users).unwrap_or_default();
     let data = Data::from([(USERS.to_owned(), users)]);
     secret(

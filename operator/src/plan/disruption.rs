@@ -57,14 +57,16 @@ fn obstacle(view: &View, group: Option<&Group>, pod: &Pod) -> Option<Obstacle> {
     let Some(node) = pod.node.as_ref().filter(|node| node.ready.ok && pod.ready) else {
         return unready("is not ready");
     };
+
     // By id: a pod with a new volume has the name of a voter before it is one.
     let mut members = group.into_iter().flat_map(|group| &group.members);
     let Some(member) = members.find(|member| member.id == node.id && member.votes) else {
         return unready("is not a voter");
     };
-    if !member.is_good() {
-        return unready(member.weakness());
+    if !member.is_healthy() {
+        return unready(member.health_problem());
     }
+
     if !view.has_embedded_store() {
         return None;
     }
@@ -85,7 +87,7 @@ fn is_broken(pod: &Pod) -> bool {
         .as_ref()
         .is_some_and(|node| node.health().hanging().is_some());
     let store = pod.store().map(|it| it.state);
-    pod.trouble.is_some()
+    pod.diagnosis.is_some()
         || hangs
         || matches!(
             store,
@@ -114,7 +116,7 @@ mod tests {
 
     fn crash(view: &mut View, ordinal: usize) {
         view.pods[ordinal].node = None;
-        view.pods[ordinal].trouble = Some(Diagnosis {
+        view.pods[ordinal].diagnosis = Some(Diagnosis {
             reason: "CrashLoopBackOff".to_owned(),
             message: String::new(),
         });
@@ -182,7 +184,8 @@ mod tests {
         let mut view = with([Complete; 3]);
         view.pods.truncate(1);
         node(&mut view, 0).peers.clear();
-        (view.wanted, view.replicas) = (1, 1);
+        view.wanted = 1;
+        view.replicas = 1;
         assert_eq!(labels(&view), "b");
         crash(&mut view, 0);
         assert_eq!(labels(&view), "a");

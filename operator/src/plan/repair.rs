@@ -1,7 +1,7 @@
-//! Restarts outdated pods that the cluster gains nothing from, so that a corrected template reaches
+//! Restarts outdated pods that do not serve the cluster, so that a corrected template reaches
 //! them even while a rolling update is impossible.
 
-use super::{Next, Step, trouble};
+use super::{Next, Step, why_unavailable};
 use crate::members::view::{Group, Pod, View};
 use crate::model::names::Names;
 use crate::model::{Record, Restoring};
@@ -14,7 +14,7 @@ pub(super) fn without_leader(view: &View) -> Option<Next> {
             !matches!(view.restoring, Some(Restoring::Running(_)))
                 && view.pods.iter().all(|pod| pod.cluster_id().is_none())
         }
-        // A template with which a member does not come back reaches no further pod.
+        // Every member must answer, so that a broken template stops after one pod.
         Record::Started(_) | Record::Lost => (0..view.replicas).all(|ordinal| {
             let pod = view.pod(ordinal);
             pod.is_some_and(|it| it.node.is_some() && !it.terminating)
@@ -40,7 +40,7 @@ pub(super) fn before_join(_: &Names, view: &View, group: &Group) -> Option<Next>
 
     Some(match pod.node {
         Some(_) => restart(pod, "has not joined yet"),
-        None => restart(pod, &trouble(pod)),
+        None => restart(pod, &why_unavailable(pod)),
     })
 }
 

@@ -12,32 +12,39 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
     if outdated.is_empty() {
         return None;
     }
+
     // While a member is still to join there are too few voters. `join` names it.
     let is_stuck = repair::join_is_stuck(view, group);
     if !all_vote(names, view, group) && !is_stuck {
         return None;
     }
+
     // A silent pod comes first, then one that is not ready or whose disk hangs, then one whose
     // store is not complete, and the leader last; the others follow from the highest ordinal
     // down.
     outdated.sort_by_key(|pod| {
         let leads = pod.name == group.leader;
-        let well = group.member(&pod.name).is_none_or(|it| it.unwell.is_none());
+        let is_healthy = group
+            .member(&pod.name)
+            .is_none_or(|it| it.impairment.is_none());
         (
             pod.node.is_some(),
-            pod.ready && well,
+            pod.ready && is_healthy,
             pod.has_complete_store(),
             leads,
             -pod.ordinal,
         )
     });
     let pod = *outdated.first()?;
+
+    // At most one member stops at a time.
     if let Some(other) = view.pods.iter().find(|pod| pod.terminating) {
         return Some(wait(
             Waiting::Pods,
             format!("{} is terminating", other.name),
         ));
     }
+
     // A group has two voters only on its way to one or to three, and that change comes first.
     let voter = group.member(&pod.name).is_some_and(|member| member.votes);
     if voter && group.voters().count() == 2 {
@@ -49,17 +56,18 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             ),
         ));
     }
-    if let Some(weak) = group.weak_beside(&pod.name) {
+    if let Some(unhealthy) = group.unhealthy_voter_except(&pod.name) {
         return Some(wait(
             Waiting::Members,
             format!(
                 "{} needs a restart, but {} {}",
                 pod.name,
-                weak.name,
-                weak.weakness()
+                unhealthy.name,
+                unhealthy.health_problem()
             ),
         ));
     }
+
     let unready = view.pods.iter().find(|other| {
         let ready = other.node.as_ref().is_some_and(|node| node.ready.ok);
         // A container beside the member can keep a pod out of the Services. A template that does so
@@ -77,6 +85,7 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             ),
         ));
     }
+
     if let Some(drain) = drain(view, &[pod]) {
         return Some(drain);
     }
@@ -89,6 +98,7 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             ),
         ));
     }
+
     Some((
         Step::Restart {
             pod: pod.name.clone(),

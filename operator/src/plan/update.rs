@@ -3,21 +3,24 @@
 //! The template of the pods and the configuration files come from the owner's spec, and from the
 //! operator: from its default image, and from how its release builds them. Each change of them
 //! replaces all pods, one after the other. What the owner changes takes effect at once. What only a
-//! new operator would change is an [`Update`], and waits until the owner lets it: otherwise a new
-//! operator would restart every cluster that it serves.
+//! new operator would change is an [`Update`], and waits until the owner approves it: otherwise a
+//! new operator would restart every cluster that it serves.
 //!
-//! An update that the cluster could not take back, or that nobody can have meant, needs the owner's
-//! consent in any case: to an older release, or past one. To a release that does not support the
-//! cluster's level there is no way at all, as its nodes would not start.
+//! An update that the cluster could not take back, or that is probably a mistake, needs the owner's
+//! consent in any case: a downgrade, or one that skips a release. A release that does not support
+//! the cluster's level is always refused, because its nodes would not start.
 //!
-//! Two annotations of the StatefulSet tell one from the other: [`ASKED`] is the hash of what the
-//! spec said about pods, and [`BUILT`] that of the template as the operator had built it. Operators
-//! before 0.2.0 wrote neither.
+//! Two annotations of the StatefulSet tell the owner's changes from the operator's: [`ASKED`] is
+//! the hash of what the spec said about pods, and [`BUILT`] that of the template as the operator
+//! had built it. Operators before 0.2.0 wrote neither.
 
 use anyhow::Result;
-use serde_json::{Value, json};
+use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec};
+use k8s_openapi::api::core::v1::{Container, PodSpec, PodTemplateSpec};
+use serde_json::Value;
 
-use crate::api::{Object, covers, hash};
+use crate::api::{Object, covers, hash, to_json};
+use crate::build::parts;
 use crate::crd::{UpdatePolicy, WebSocketSpec, XmppClusterSpec};
 use crate::model::cluster::Cluster;
 use crate::model::names::{CONTAINER, UPDATE};
@@ -31,28 +34,30 @@ const ASKED: &str = "xmppcluster.dev/asked";
 const BUILT: &str = "xmppcluster.dev/built";
 /// Key among what concerns pods: an Ingress or a route is in front of them.
 const PROXIED: &str = "proxied";
+/// Key among what concerns pods: the name and the options of a copy.
+const ORIGIN: &str = "origin";
 /// Digits of a hash that are enough to name an update.
 const ID_DIGITS: usize = 8;
 
 /// What the operator would change about the pods of running members.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Update {
-    /// Names the update when the owner lets it.
+    /// Names the update when the owner approves it.
     pub id: String,
     /// What it would change.
     pub change: String,
     /// It is not made without the owner, whatever `spec.updatePolicy` says.
     pub needs_consent: bool,
     /// What it waits for.
-    pub waits: Waits,
+    pub waits: WaitsFor,
 }
 
 /// What an update waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Waits {
+pub enum WaitsFor {
     /// It may be made now.
     Nothing,
-    /// The owner lets it.
+    /// The owner's approval.
     Owner,
     /// Another operator: members of this release would not start.
     Release,
@@ -60,7 +65,7 @@ pub enum Waits {
     Time(String),
 }
 
-/// The objects on which members run that have been started.
+/// The present objects of a cluster that has been started.
 #[derive(Clone, Copy, Debug)]
 pub struct Running<'a> {
     /// The StatefulSet.
@@ -81,18 +86,20 @@ pub struct Running<'a> {
 pub fn build(
     cluster: &Cluster,
     running: Option<Running<'_>>,
-    build: impl Fn(&Cluster) -> Result<Vec<Value>>,
-) -> Result<(Vec<Value>, Option<Update>)> {
+    build: impl Fn(&Cluster) -> Result<Vec<Object>>,
+) -> Result<(Vec<Object>, Option<Update>)> {
+    // If the members cannot run `spec.image`, the rest of the spec applies with their present
+    // image.
     let mut possible = cluster.clone();
     if let Some(running) = running.filter(|running| running.refuses(cluster).is_some()) {
         possible.spec.image = Some(running.image().to_owned());
     }
     let cluster = &possible;
 
-    let mut spec = concerns_pods(&cluster.spec);
+    let mut spec = pod_fields(&cluster.spec);
     // A copy cannot keep the template of its original.
     if let Some(origin) = &cluster.origin {
-        spec["origin"] = json!([cluster.names.resource(), origin.arguments()]);
+        spec[ORIGIN] = to_json(&(cluster.names.resource(), origin.arguments()));
     }
     let asked = hash(&spec);
 
@@ -105,10 +112,12 @@ pub fn build(
     else {
         return Ok((objects, None));
     };
+
     if running.was_built_for(&asked, cluster) {
         running.keep(&mut objects, &asked);
         return Ok((objects, Some(update)));
     }
+
     // The owner has changed something else that replaces the pods. It takes effect without another
     // image.
     let mut as_asked = cluster.clone();
@@ -122,48 +131,69 @@ pub fn build(
 /// pods are built anew with that image.
 #[must_use]
 pub fn former_set(image: &str) -> Object {
-    Object(json!({
-        "metadata": { "annotations": { ASKED: "", BUILT: "" } },
-        "spec": { "template": { "spec": { "containers": [{ "name": CONTAINER, "image": image }] } } },
-    }))
+    let container = Container {
+        name: CONTAINER.to_owned(),
+        image: Some(image.to_owned()),
+        ..Default::default()
+    };
+    let template = PodTemplateSpec {
+        metadata: None,
+        spec: Some(PodSpec {
+            containers: vec![container],
+            ..Default::default()
+        }),
+    };
+
+    let mut set = Object::new(&StatefulSet {
+        spec: Some(StatefulSetSpec {
+            template,
+            ..Default::default()
+        }),
+        ..Default::default()
+    });
+    // No hash is empty, so this incomplete template is never kept.
+    set.annotate(ASKED, "");
+    set.annotate(BUILT, "");
+    set
 }
 
 impl Running<'_> {
-    /// The update, if the template would change and its owner has not let it yet.
-    fn update(&self, cluster: &Cluster, objects: &mut [Value], built: &str) -> Option<Update> {
-        let wanted = &stateful_set(objects)?["spec"]["template"];
-        let found = self.template();
-        let same = match self.annotation(BUILT) {
+    /// The update, if the template would change and its owner has not approved it yet.
+    fn update(&self, cluster: &Cluster, objects: &mut [Object], built: &str) -> Option<Update> {
+        let wanted = stateful_set(objects)?;
+        let same = match self.set.annotation(BUILT) {
             Some(before) => before == built,
-            None => covers(wanted, found),
+            None => covers(wanted.raw_pod_template(), self.set.raw_pod_template()),
         };
+
         let id = &built[..ID_DIGITS];
         let old = self.image();
-        let new = image(wanted);
+        let new = image(wanted.pod_spec());
         let impossible = self.lacks_level(new);
-        let doubt = impossible.clone().or_else(|| doubt(old, new));
+        let risk = impossible.clone().or_else(|| risk(old, new));
+
         let automatic = cluster.spec.update_policy == Some(UpdatePolicy::Automatic);
         let given = cluster.annotations.get(UPDATE);
         let consented = given.is_some_and(|given| given == id) && impossible.is_none();
-        if same || consented || (automatic && doubt.is_none()) {
+        if same || consented || (automatic && risk.is_none()) {
             return None;
         }
-        let mut change = match old == new {
-            true => "this operator version uses a different pod configuration".to_owned(),
-            false => {
-                format!("the members run the image {old}, and the operator's default is {new}")
-            }
+
+        let mut change = if old == new {
+            "this operator version uses a different pod configuration".to_owned()
+        } else {
+            format!("the members run the image {old}, and the operator's default is {new}")
         };
-        if let Some(doubt) = &doubt {
-            change = format!("{change}, {doubt}");
+        if let Some(risk) = &risk {
+            change = format!("{change}, {risk}");
         }
         Some(Update {
             id: id.to_owned(),
             change,
-            needs_consent: doubt.is_some(),
+            needs_consent: risk.is_some(),
             waits: match impossible {
-                Some(_) => Waits::Release,
-                None => Waits::Owner,
+                Some(_) => WaitsFor::Release,
+                None => WaitsFor::Owner,
             },
         })
     }
@@ -192,65 +222,62 @@ impl Running<'_> {
     /// Whether the present template was built for what the spec says about pods.
     fn was_built_for(&self, asked: &str, cluster: &Cluster) -> bool {
         // The hash of operator 0.2.0 does not say whether a proxy is in front.
-        let mut former = concerns_pods(&cluster.spec);
+        let mut former = pod_fields(&cluster.spec);
         former.as_object_mut().map(|it| it.remove(PROXIED));
-        match self.annotation(ASKED) {
+        match self.set.annotation(ASKED) {
             Some(before) if before == asked => true,
             Some(before) if before != hash(&former) => false,
             _ => self.spec_was_seen && cluster.origin.is_none(),
         }
     }
 
-    /// Puts the present template and configuration files into the place of those that were built.
-    fn keep(&self, objects: &mut [Value], asked: &str) {
-        let template = without_nulls(self.template());
+    /// Replaces the built template and configuration files with the present ones.
+    fn keep(&self, objects: &mut [Object], asked: &str) {
+        let template = without_nulls(self.set.raw_pod_template());
         let built = self
+            .set
             .annotation(BUILT)
             .map_or_else(|| hash(&template), str::to_owned);
         if let Some(set) = stateful_set(objects) {
-            set["spec"]["template"] = template;
-            set["metadata"]["annotations"] = json!({ ASKED: asked, BUILT: built });
+            set.set_raw_pod_template(template);
+            set.annotate(ASKED, asked);
+            set.annotate(BUILT, &built);
         }
+
         let Some(config) = self.config else { return };
-        let same = |one: &&mut Value| {
-            one["kind"] == "ConfigMap" && one["metadata"]["name"] == config.name()
+        let same = |one: &&mut Object| one.kind() == "ConfigMap" && one.name() == config.name();
+        let Some(map) = objects.iter_mut().find(same) else {
+            return;
         };
-        let files = objects.iter_mut().find(same);
-        let files = files.and_then(|map| map["data"].as_object_mut());
-        for (file, text) in files.into_iter().flatten() {
-            if file.ends_with(".toml") && config.0["data"][file].is_string() {
-                *text = config.0["data"][file].clone();
+
+        let mut files = map.config_map_data().cloned().unwrap_or_default();
+        for (file, text) in &mut files {
+            // The other keys are CAs, which members reload without a restart.
+            if file.ends_with(".toml")
+                && let Some(present) = config.text(file)
+            {
+                present.clone_into(text);
             }
         }
-    }
-
-    fn template(&self) -> &Value {
-        &self.set.0["spec"]["template"]
+        *map = parts::config_map(map.meta().clone(), files);
     }
 
     fn image(&self) -> &str {
-        image(self.template())
-    }
-
-    fn annotation(&self, key: &str) -> Option<&str> {
-        self.set.0["metadata"]["annotations"][key].as_str()
+        image(self.set.pod_spec())
     }
 }
 
 /// *Pure.* Whether a StatefulSet that [`build`] has returned asks for the same pods as the one that
 /// was found.
 #[must_use]
-pub fn has_same_pods(built: &Value, found: &Object) -> bool {
-    let pods = |set: &Value| {
-        let template = &set["metadata"]["annotations"][BUILT];
-        json!([template, set["spec"]["replicas"]])
-    };
-    pods(built) == pods(&found.0)
-        && covers(&built["spec"]["template"], &found.0["spec"]["template"])
+pub fn has_same_pods(built: &Object, found: &Object) -> bool {
+    built.annotation(BUILT) == found.annotation(BUILT)
+        && built.replicas() == found.replicas()
+        && covers(built.raw_pod_template(), found.raw_pod_template())
 }
 
-/// Why an update to another image can hardly be meant.
-fn doubt(old: &str, new: &str) -> Option<String> {
+/// Why an update to another image is probably a mistake.
+fn risk(old: &str, new: &str) -> Option<String> {
     let old = Release::of_image(old)?;
     let new = Release::of_image(new)?;
     if new < old {
@@ -261,39 +288,40 @@ fn doubt(old: &str, new: &str) -> Option<String> {
     old.skips(new).then_some(skipped)
 }
 
-fn stateful_set(objects: &mut [Value]) -> Option<&mut Value> {
-    objects.iter_mut().find(|one| one["kind"] == "StatefulSet")
+fn stateful_set(objects: &mut [Object]) -> Option<&mut Object> {
+    objects.iter_mut().find(|one| one.kind() == "StatefulSet")
 }
 
 /// Writes the two annotations, and returns the hash of the template.
-fn mark(set: &mut Value, asked: &str) -> String {
-    let built = hash(&set["spec"]["template"]);
-    set["metadata"]["annotations"] = json!({ ASKED: asked, BUILT: built });
+fn mark(set: &mut Object, asked: &str) -> String {
+    let built = hash(set.raw_pod_template());
+    set.annotate(ASKED, asked);
+    set.annotate(BUILT, &built);
     built
 }
 
 /// The image of the node, whichever container comes first.
 #[must_use]
-pub fn image(template: &Value) -> &str {
-    container(template)["image"].as_str().unwrap_or_default()
+pub fn image(pod: Option<&PodSpec>) -> &str {
+    container(pod)
+        .and_then(|it| it.image.as_deref())
+        .unwrap_or_default()
 }
 
-/// The container of the node, or `null`.
+/// The container of the node.
 #[must_use]
-pub fn container(template: &Value) -> &Value {
-    let containers = template["spec"]["containers"].as_array();
-    let mut containers = containers.into_iter().flatten();
-    let node = containers.find(|one| one["name"] == CONTAINER);
-    node.unwrap_or(&Value::Null)
+pub fn container(pod: Option<&PodSpec>) -> Option<&Container> {
+    pod?.containers.iter().find(|it| it.name == CONTAINER)
 }
 
 /// The spec without the fields that never change a pod or its configuration file.
-fn concerns_pods(spec: &XmppClusterSpec) -> Value {
+fn pod_fields(spec: &XmppClusterSpec) -> Value {
     let is_proxied = spec.web_socket().is_some_and(WebSocketSpec::is_proxied);
-    let mut spec = json!(spec);
+    let mut spec = to_json(spec);
     if is_proxied {
         spec[PROXIED] = true.into();
     }
+
     if let Some(fields) = spec.as_object_mut() {
         for other in NOT_OF_PODS {
             fields.remove(*other);
@@ -302,11 +330,13 @@ fn concerns_pods(spec: &XmppClusterSpec) -> Value {
     if let Some(limits) = spec.get_mut("limits").and_then(Value::as_object_mut) {
         limits.remove("budgets");
     }
+
     for field in ["jitsi", "web"] {
         if let Some(enabled) = spec.get_mut(field) {
             *enabled = true.into();
         }
     }
+
     let browsers = spec.pointer_mut("/clients/webSocket");
     if let Some(browsers) = browsers.and_then(Value::as_object_mut) {
         browsers.remove("ingress");

@@ -66,7 +66,7 @@ pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
 fn members<'a>(picture: &'a Picture, view: &'a View) -> Vec<Member<'a>> {
     let member = |pod: &'a crate::members::view::Pod| {
         let said = picture.members.get(&pod.name);
-        let trouble = pod.trouble.as_ref();
+        let trouble = pod.diagnosis.as_ref();
         Member {
             name: &pod.name,
             running: pod.running,
@@ -201,9 +201,10 @@ fn members_table(picture: &Picture, view: &View) -> String {
                 node.leader
                     .as_ref()
                     .map_or_else(dash, |one| one.name.clone()),
-                match node.ready.ok {
-                    true => "yes".to_owned(),
-                    false => "no".to_owned(),
+                if node.ready.ok {
+                    "yes".to_owned()
+                } else {
+                    "no".to_owned()
                 },
                 node.applied.to_string(),
                 node.version.clone(),
@@ -230,10 +231,7 @@ pub(super) fn unseen(picture: &Picture) -> String {
             let _ = write!(text, "; {}", failure.fix);
         }
     }
-    match text.is_empty() {
-        true => text,
-        false => text + "\n",
-    }
+    if text.is_empty() { text } else { text + "\n" }
 }
 
 fn dash() -> String {

@@ -4,10 +4,9 @@
 //! An object that the API server refuses, or that another program keeps changing, holds back only
 //! what depends on it.
 
-use serde_json::Value;
 use tokio::time::Instant;
 
-use super::conflicts::stands_back;
+use super::conflicts::defers_to_other_operator;
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{ApiError, Object, is_applied};
 use crate::model::Conflict;
@@ -17,7 +16,7 @@ use crate::plan::update;
 /// The objects after this step.
 #[derive(Default)]
 pub(super) struct Applied {
-    /// An object was changed on which the plan stands.
+    /// An object was changed on which the plan was based.
     pub(super) changed: bool,
     /// Kubernetes' controllers will create, remove or outdate pods because of such a change.
     pub(super) affects_pods: bool,
@@ -32,7 +31,7 @@ impl Reconciler {
     pub(super) async fn apply(
         &self,
         ctx: &ReconcileContext<'_>,
-        objects: &[Value],
+        objects: &[Object],
     ) -> Result<Applied> {
         let mut applied = Applied::default();
         let conflicts = || {
@@ -40,19 +39,22 @@ impl Reconciler {
                 memory.writes.conflicts(Instant::now())
             })
         };
-        let back = stands_back(ctx.cluster, &conflicts());
+        let defers = defers_to_other_operator(ctx.cluster, &conflicts());
+
         let mut incomplete = false;
         for object in objects {
-            let kind = object["kind"].as_str().unwrap_or_default();
+            let kind = object.kind();
             // Pods mount ConfigMaps and Secrets, which must be the right ones.
-            if (kind == "StatefulSet" && incomplete) || (kind != "StatefulSet" && back) {
+            if (kind == "StatefulSet" && incomplete) || (kind != "StatefulSet" && defers) {
                 continue;
             }
-            let name = object["metadata"]["name"].as_str().unwrap_or_default();
+
+            let name = object.name();
             let found = ctx.observed.object(kind, name);
             if found.is_some_and(|found| is_applied(object, found)) {
                 continue;
             }
+
             match self.write_object(ctx.cluster, object, found).await {
                 Ok(changed) => {
                     applied.changed |= changed;
@@ -67,6 +69,7 @@ impl Reconciler {
                 Err(error) => return Err(error.into()),
             }
         }
+
         applied.conflicts = conflicts();
         Ok(applied)
     }
@@ -76,7 +79,7 @@ impl Reconciler {
     pub(super) async fn write_object(
         &self,
         cluster: &Cluster,
-        object: &Value,
+        object: &Object,
         found: Option<&Object>,
     ) -> Result<bool, ApiError> {
         let may_write = self.memory.of(cluster, |memory| {
@@ -95,7 +98,7 @@ impl Reconciler {
 
     /// Notes that no other program is the reason why an object needs another write: the last one
     /// has failed, or the operator itself has deleted the object.
-    pub(super) fn forget_writes(&self, cluster: &Cluster, object: &Value) {
+    pub(super) fn forget_writes(&self, cluster: &Cluster, object: &Object) {
         self.memory
             .of(cluster, |memory| memory.writes.forget(object));
     }
@@ -105,7 +108,7 @@ impl Reconciler {
     pub(super) async fn renew_certificates(
         &self,
         ctx: &ReconcileContext<'_>,
-        renewed: &[Value],
+        renewed: &[Object],
     ) -> Result<()> {
         let names = &ctx.cluster.names;
         for name in [
@@ -114,7 +117,7 @@ impl Reconciler {
             names.backup_certificate(),
         ] {
             let mut renewed = renewed.iter();
-            let due = renewed.find(|one| one["metadata"]["name"] == *name);
+            let due = renewed.find(|one| one.name() == name);
             if let (Some(secret), Some(found)) = (due, ctx.observed.object("Secret", &name)) {
                 self.access.apply(secret, Some(found)).await?;
             }

@@ -4,10 +4,8 @@
 //! A schedule or storage class that the API server refuses concerns backups alone, so it does not
 //! end the reconciliation.
 
-use serde_json::Value;
-
 use super::{ReconcileContext, Reconciler, Result};
-use crate::api::ApiError;
+use crate::api::{ApiError, Object};
 use crate::backup::objects::{self, BACKUP, VERIFY};
 use crate::backup::stuck::{Remedy, remedy};
 use crate::backup::{Refusal, Refusals, conclude, may_change, restoring};
@@ -56,9 +54,10 @@ impl Reconciler {
         for job in &found.jobs {
             let name = job.name();
             let uid = job.uid();
-            let remedy = match outdated.iter().any(|it| it.name() == name) {
-                true => Some(Remedy::Delete),
-                false => remedy(cluster, job, found, ctx.now),
+            let remedy = if outdated.iter().any(|it| it.name() == name) {
+                Some(Remedy::Delete)
+            } else {
+                remedy(cluster, job, found, ctx.now)
             };
             match remedy {
                 Some(Remedy::Patch(patch)) => {
@@ -80,7 +79,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         component: &str,
-        wanted: Option<anyhow::Result<Value>>,
+        wanted: Option<anyhow::Result<Object>>,
     ) -> Result<Option<Refusal>> {
         match (wanted, ctx.backup_jobs.cron_job(component)) {
             (Some(Ok(wanted)), old) => {
@@ -116,9 +115,7 @@ fn refusal(answer: Result<(), ApiError>) -> Result<Option<Refusal>, ApiError> {
 
 /// Whether the cluster's record says that it began with a backup.
 pub(super) fn is_restored(ctx: &ReconcileContext<'_>) -> bool {
-    let name = ctx.cluster.names.record();
-    let record = ctx.observed.object("ConfigMap", &name);
-    record.is_some_and(|record| record.0["data"][restoring::RESTORED] == "true")
+    ctx.observed.recorded(ctx.cluster, restoring::RESTORED) == Some("true")
 }
 
 /// *Pure.* What there is to say about backups.
@@ -136,20 +133,22 @@ pub(super) fn backup_findings(
         previous(ctx),
         ctx.now,
     );
-    let (last, told) = backup.unzip();
+    let (last, verdicts) = backup.unzip();
+
     let mut before = ctx.resource.status.iter().flat_map(|it| &it.conditions);
     let before = before.find(|condition| condition.type_ == "Restored");
     let report = restoring::report(&ctx.backup_jobs, before.map(|it| &*it.message));
-    let restored = restoring::told(
+    let restored = restoring::condition(
         cluster,
         &ctx.view.record,
         is_restored(ctx),
         report.as_deref(),
         &plan.why,
     );
+
     BackupFindings {
         may_change: may_change(&ctx.backup_jobs, last.as_ref(), ctx.now),
         last: last.filter(|last| *last != BackupStatus::default()),
-        told: told.into_iter().flatten().chain(restored).collect(),
+        conditions: verdicts.into_iter().flatten().chain(restored).collect(),
     }
 }

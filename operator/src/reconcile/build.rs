@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use url::Url;
 
 use super::retention::{IMAGE, LEVEL};
-use super::turns::Progress;
+use super::update_lock::Progress;
 use super::{ReconcileContext, Reconciler};
 use crate::api::Object;
 use crate::build::{self, Inputs};
@@ -17,15 +17,15 @@ use crate::model::cluster::Cluster;
 use crate::model::names::{CONTAINER, KEEPS_MEMORY_LIMIT, OPERATOR, RETRIED};
 use crate::model::release::Release;
 use crate::model::{Plan, Record, Step};
-use crate::plan::update::{self, Running, Update, Waits, window};
+use crate::plan::update::{self, Running, Update, WaitsFor, window};
 
 /// The objects that the cluster should have.
 pub(super) struct Built {
     /// In the order in which they are applied.
-    pub(super) objects: Vec<Value>,
+    pub(super) objects: Vec<Object>,
     /// These are all objects. Otherwise the spec is not valid, and they are only the Secrets.
     pub(super) complete: bool,
-    /// The update of the pods that waits for the owner or for its turn.
+    /// The update of the pods that waits for the owner or for the update lock.
     pub(super) update: Option<Update>,
     /// Why a field of the spec has no effect: a reason in one word, and a message.
     pub(super) refused: Option<(String, String)>,
@@ -38,13 +38,13 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         plan: &Plan,
-        mut secrets: Vec<Value>,
+        mut secrets: Vec<Object>,
     ) -> Built {
-        let mut built = self.try_build(ctx, plan).unwrap_or_else(|fault| Built {
+        let mut built = self.try_build(ctx, plan).unwrap_or_else(|problem| Built {
             objects: Vec::new(),
             complete: false,
             update: None,
-            refused: Some(("InvalidSpec".to_owned(), format!("{fault:#}"))),
+            refused: Some(("InvalidSpec".to_owned(), format!("{problem:#}"))),
         });
         secrets.append(&mut built.objects);
         built.objects = secrets;
@@ -52,28 +52,32 @@ impl Reconciler {
     }
 
     fn try_build(&self, ctx: &ReconcileContext<'_>, plan: &Plan) -> anyhow::Result<Built> {
-        if let Some(fault) = ctx.size_fault() {
-            anyhow::bail!(fault);
+        if let Some(problem) = ctx.size_problem().or_else(|| malformed_key_url(ctx)) {
+            anyhow::bail!(problem);
         }
+
+        // The first build keeps the running pods, and so shows whether an update is pending.
         let (mut built, mut update) = build(ctx, plan, false)?;
+
         let mut refused = None;
         if ctx.cluster.spec.update_policy != Some(UpdatePolicy::Automatic)
             || ctx.cluster.spec.hibernated
         {
-            self.turns.give_up(ctx.cluster);
+            self.update_lock.release(ctx.cluster);
         } else {
             let waits = self.may_update(ctx, plan, update.as_ref());
             match (waits, &mut update) {
-                (Ok(Waits::Nothing), Some(_)) => (built, update) = build(ctx, plan, true)?,
+                (Ok(WaitsFor::Nothing), Some(_)) => (built, update) = build(ctx, plan, true)?,
                 (Ok(waits), Some(update)) if !update.needs_consent => update.waits = waits,
                 (Ok(_), _) => {}
-                (Err(fault), _) => refused = Some(("InvalidSpec".to_owned(), fault)),
+                (Err(problem), _) => refused = Some(("InvalidSpec".to_owned(), problem)),
             }
         }
+
         let refused = refused
             .or_else(|| too_old(ctx))
             .or_else(|| too_new(ctx.cluster, &built, &releases(ctx)))
-            .or_else(|| Some(("InvalidSpec".to_owned(), ctx.cluster.exposure_fault()?)));
+            .or_else(|| Some(("InvalidSpec".to_owned(), ctx.cluster.exposure_problem()?)));
         Ok(Built {
             objects: built,
             complete: true,
@@ -84,7 +88,7 @@ impl Reconciler {
 }
 
 impl Reconciler {
-    /// What the update of a cluster waits for that updates itself.
+    /// What the update waits for in a cluster with `updatePolicy: Automatic`.
     ///
     /// # Errors
     /// The window is not valid.
@@ -93,45 +97,73 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         plan: &Plan,
         update: Option<&Update>,
-    ) -> Result<Waits, String> {
-        let whole = plan.step == Step::Rest && ctx.view.pods.iter().all(|pod| pod.ready);
-        let by_itself = update.filter(|update| !update.needs_consent);
+    ) -> Result<WaitsFor, String> {
+        let is_healthy = plan.step == Step::Rest && ctx.view.pods.iter().all(|pod| pod.ready);
+        let automatic = update.filter(|update| !update.needs_consent);
         let window = ctx.cluster.spec.update_window.as_ref();
-        let closed = match window.filter(|_| by_itself.is_some()) {
+        let closed = match window.filter(|_| automatic.is_some()) {
             Some(window) if !window::is_open(window, ctx.now)? => Some(window),
             _ => None,
         };
-        let progress = match by_itself {
-            Some(_) if closed.is_none() => Progress::Waits,
-            _ if ctx.view.pods.iter().any(|pod| pod.outdated) => Progress::Rolls,
-            _ if !whole => Progress::Recovers,
-            _ => Progress::Rests,
+
+        let progress = match automatic {
+            Some(_) if closed.is_none() => Progress::Pending,
+            _ if ctx.view.pods.iter().any(|pod| pod.outdated) => Progress::Rolling,
+            _ if !is_healthy => Progress::Recovering,
+            _ => Progress::Idle,
         };
-        let turn = self.turns.ask(ctx.cluster, progress);
-        Ok(match (by_itself, closed, turn) {
-            (None, ..) => Waits::Owner,
-            (_, Some(window), _) => Waits::Time(format!(
+        let lock = self.update_lock.try_acquire(ctx.cluster, progress);
+
+        Ok(match (automatic, closed, lock) {
+            (None, ..) => WaitsFor::Owner,
+            (_, Some(window), _) => WaitsFor::Time(format!(
                 "during the update window ({})",
                 window::describe(window)
             )),
-            (.., Err(other)) => Waits::Time(other),
-            (.., Ok(())) => Waits::Nothing,
+            (.., Err(other)) => WaitsFor::Time(other),
+            (.., Ok(())) => WaitsFor::Nothing,
         })
     }
 }
 
-/// The level of the cluster, also if no member answers at the moment.
-fn level(ctx: &ReconcileContext<'_>) -> Option<i32> {
-    let said = ctx.view.statuses().into_iter();
-    let said = said.filter_map(|node| Some(node.level.as_ref()?.current.into()));
-    let last = ctx.resource.status.as_ref();
-    let said = said.chain(last.and_then(|status| status.level)).max();
-    said.or_else(|| recorded(ctx, LEVEL)?.parse().ok())
+/// Why a new URL in `spec.clients.token` is refused. The leader checks the URLs in requests, but
+/// these reach the members in their configuration files.
+///
+/// Earlier releases accepted malformed URLs, and such a cluster must go on being reconciled.
+fn malformed_key_url(ctx: &ReconcileContext<'_>) -> Option<String> {
+    let token = ctx.cluster.spec.token()?;
+    let mut conditions = ctx.resource.status.iter().flat_map(|it| &it.conditions);
+    let was_invalid = conditions.any(|it| it.type_ == "Reconciled" && it.reason == "InvalidSpec");
+    if ctx.spec_was_seen() && !was_invalid {
+        return None;
+    }
+
+    let names = &ctx.cluster.names;
+    let files = ctx.observed.object("ConfigMap", &names.config());
+    let file = files.and_then(|it| it.text(&format!("{}.toml", names.pod(0))));
+    let is_in_force =
+        |url: &str| file.is_some_and(|it| it.contains(&toml::Value::from(url).to_string()));
+
+    let urls = [
+        ("jwksUrl", &token.jwks_url),
+        ("keyServer", &token.key_server),
+    ];
+    urls.into_iter().find_map(|(field, url)| {
+        let url = url.as_deref().filter(|it| !is_in_force(it))?;
+        let error = Url::parse(url).err()?;
+        Some(format!(
+            "spec.clients.token.{field}: {error}: correct the URL"
+        ))
+    })
 }
 
-fn recorded<'a>(ctx: &'a ReconcileContext<'_>, key: &str) -> Option<&'a str> {
-    let name = ctx.cluster.names.record();
-    ctx.observed.object("ConfigMap", &name)?.0["data"][key].as_str()
+/// The level of the cluster, also if no member answers at the moment.
+fn level(ctx: &ReconcileContext<'_>) -> Option<i32> {
+    let reported = ctx.view.statuses().into_iter();
+    let reported = reported.filter_map(|node| Some(node.level.as_ref()?.current.into()));
+    let last = ctx.resource.status.as_ref();
+    let reported = reported.chain(last.and_then(|status| status.level)).max();
+    reported.or_else(|| ctx.observed.recorded(ctx.cluster, LEVEL)?.parse().ok())
 }
 
 /// The StatefulSet of a cluster that has been started, or what the record knows of it if it was
@@ -140,9 +172,10 @@ fn stateful_set<'a>(ctx: &'a ReconcileContext<'_>) -> Option<Cow<'a, Object>> {
     match (&ctx.view.record, ctx.observed.stateful_set(ctx.cluster)) {
         (Record::New(_), _) => None,
         (Record::Started(_) | Record::Lost, Some(set)) => Some(Cow::Borrowed(set)),
-        (Record::Started(_) | Record::Lost, None) => {
-            recorded(ctx, IMAGE).map(|image| Cow::Owned(update::former_set(image)))
-        }
+        (Record::Started(_) | Record::Lost, None) => ctx
+            .observed
+            .recorded(ctx.cluster, IMAGE)
+            .map(|image| Cow::Owned(update::former_set(image))),
     }
 }
 
@@ -158,7 +191,7 @@ fn running<'a>(ctx: &'a ReconcileContext<'_>, set: &'a Object) -> Running<'a> {
     }
 }
 
-/// An image of the spec that the members cannot go back to, as a refusal.
+/// Refuses `spec.image` if its release does not support the cluster's level.
 fn too_old(ctx: &ReconcileContext<'_>) -> Option<(String, String)> {
     let set = stateful_set(ctx)?;
     let message = running(ctx, &set).refuses(ctx.cluster)?;
@@ -187,13 +220,14 @@ fn releases(ctx: &ReconcileContext<'_>) -> BTreeMap<String, Release> {
 /// A field of the spec that the members' release does not know, as a refusal.
 fn too_new(
     cluster: &Cluster,
-    objects: &[Value],
+    objects: &[Object],
     releases: &BTreeMap<String, Release>,
 ) -> Option<(String, String)> {
-    let set = objects.iter().find(|one| one["kind"] == "StatefulSet")?;
-    let image = update::image(&set["spec"]["template"]);
+    let set = objects.iter().find(|one| one.kind() == "StatefulSet")?;
+    let image = update::image(set.pod_spec());
     let run = releases.get(image).copied();
     let release = run.or_else(|| Release::of_image(image))?;
+
     if let Some(needed) = cluster
         .spec
         .token()
@@ -207,6 +241,7 @@ fn too_new(
         );
         return Some(("NeedsUpdate".to_owned(), message));
     }
+
     let (field, needed) = build::newer_field(cluster, Some(release))?;
     let message = format!(
         "{field}: members of release {release} do not support this field, so it has no effect yet: upgrade \
@@ -215,19 +250,26 @@ fn too_new(
     Some(("NeedsUpdate".to_owned(), message))
 }
 
-/// *Pure.* Builds all objects but Secrets. `automatic` lets an update without the owner's request.
+/// *Pure.* Builds all objects but Secrets. `automatic` allows an update without the owner's
+/// approval.
 fn build(
     ctx: &ReconcileContext<'_>,
     plan: &Plan,
     automatic: bool,
-) -> anyhow::Result<(Vec<Value>, Option<Update>)> {
+) -> anyhow::Result<(Vec<Object>, Option<Update>)> {
     let observed = &ctx.observed;
     let mut cluster = ctx.cluster.clone();
     cluster.spec.update_policy = automatic.then_some(UpdatePolicy::Automatic);
     let cluster = &cluster;
+
+    // The claim template of an existing StatefulSet is immutable.
+    let claims = match observed.stateful_set(cluster) {
+        Some(_) => observed.claim_template(cluster),
+        None => Some(build::volumes::template(&cluster.spec, &observed.claims)),
+    };
     let inputs = Inputs {
         replicas: plan.replicas,
-        claims: observed.claim_template(cluster),
+        claims,
         memory: ctx.memory_defaults(),
         trust: keyring::trust(cluster, &observed.secrets),
         cas: observed.cas(cluster),
@@ -235,23 +277,26 @@ fn build(
         releases: releases(ctx),
         outgoing: super::settings::outgoing_ports(ctx),
     };
+
     let set = stateful_set(ctx);
     let running = set.as_deref().map(|set| running(ctx, set));
     let (mut objects, update) =
         update::build(cluster, running, |cluster| build::objects(cluster, &inputs))?;
-    let mut sets = objects.iter_mut();
-    if let Some(set) = sets.find(|one| one["kind"] == "StatefulSet") {
-        // The template has been hashed by now, so this causes no update.
-        build::own_service_account_alias(&mut set["spec"]["template"]);
 
-        let annotations = &mut set["metadata"]["annotations"];
-        annotations[OPERATOR] = cluster.settings.operator.as_str().into();
-        annotations[KEEPS_MEMORY_LIMIT] =
-            (inputs.memory == MemoryDefaults::V0_3).to_string().into();
-        if ctx.view.creation_trouble.is_some() {
+    let mut sets = objects.iter_mut();
+    if let Some(set) = sets.find(|one| one.kind() == "StatefulSet") {
+        // The template has been hashed by now, so this causes no update.
+        let mut template = set.raw_pod_template().clone();
+        build::own_service_account_alias(&mut template);
+        set.set_raw_pod_template(template);
+
+        let keeps_limit = inputs.memory == MemoryDefaults::V0_3;
+        set.annotate(OPERATOR, &cluster.settings.operator);
+        set.annotate(KEEPS_MEMORY_LIMIT, &keeps_limit.to_string());
+        if ctx.view.creation_diagnosis.is_some() {
             // Kubernetes tries again after ever longer pauses, up to a quarter of an hour, but at
             // once if the StatefulSet changes.
-            annotations[RETRIED] = (ctx.now.as_second() / 60).to_string().into();
+            set.annotate(RETRIED, &(ctx.now.as_second() / 60).to_string());
         }
     }
     Ok((objects, update))

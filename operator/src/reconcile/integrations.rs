@@ -4,8 +4,6 @@
 //! Their CRDs may be missing, and a rejected object affects nothing else, so neither ends the
 //! reconciliation.
 
-use serde_json::Value;
-
 use super::{ReconcileContext, Reconciler, Result, route};
 use crate::api::{ApiError, Object};
 use crate::build::{Integration, integrations};
@@ -34,34 +32,37 @@ impl Reconciler {
         let cluster = ctx.cluster;
         let trusted = keyring::trust(cluster, &ctx.observed.secrets).is_some();
         let mut result = IntegrationsResult::default();
-        // Once the others are known to be gone, nobody has to ask for them again.
-        let looked = self.memory.of(cluster, |memory| {
+
+        // An unwanted object that is known to be absent needs no further request.
+        let known_absent = self.memory.of(cluster, |memory| {
             std::mem::take(&mut memory.absent_integrations)
         });
-        let mut gone = looked.clone();
+        let mut absent = known_absent.clone();
+
         let mut found_ingress = None;
         let mut found_route = None;
         let mut found_policy = None;
         for one in integrations(cluster, trusted, &ctx.observed.outside(cluster)) {
             let Some(field) = one.field.filter(|_| !cluster.withholds(one.kind)) else {
-                if !looked.contains(one.kind) {
+                if !known_absent.contains(one.kind) {
                     self.remove(cluster, &one).await?;
                 }
-                gone.insert(one.kind);
+                absent.insert(one.kind);
                 continue;
             };
-            gone.remove(one.kind);
+            absent.remove(one.kind);
+
             // Volumes without a record may be a copy. Members need their certificate to tell.
             if ctx.view.record == Record::Lost && one.kind != "Certificate" {
                 continue;
             }
             match self.put(cluster, &one).await {
                 Ok(found) if one.kind == "Certificate" => {
-                    result.certificate = found.as_ref().and_then(said);
+                    result.certificate = found.as_ref().and_then(pending_reason);
                 }
-                Ok(found) if one.kind == "Ingress" => found_ingress = found.map(|it| it.0),
-                Ok(found) if one.kind == "HTTPRoute" => found_route = found.map(|it| it.0),
-                Ok(found) if one.kind == "BackendTLSPolicy" => found_policy = found.map(|it| it.0),
+                Ok(found) if one.kind == "Ingress" => found_ingress = found,
+                Ok(found) if one.kind == "HTTPRoute" => found_route = found,
+                Ok(found) if one.kind == "BackendTLSPolicy" => found_policy = found,
                 Ok(_) => {}
                 Err(refused) => {
                     let (reason, what) = refusal(&one, refused)?;
@@ -71,13 +72,14 @@ impl Reconciler {
             }
         }
         self.memory
-            .of(cluster, |memory| memory.absent_integrations = gone);
+            .of(cluster, |memory| memory.absent_integrations = absent);
+
         let asked = cluster
             .spec
             .web_socket()
             .and_then(|it| it.http_route.as_ref())
             .filter(|_| !cluster.withholds("HTTPRoute"));
-        result.route = asked.map(|_| route::told(found_route.as_ref(), found_policy.as_ref()));
+        result.route = asked.map(|_| route::condition(found_route.as_ref(), found_policy.as_ref()));
         if result.route.is_none() {
             result.route = self.judge_ingress(cluster, found_ingress.as_ref()).await?;
         }
@@ -89,7 +91,7 @@ impl Reconciler {
     async fn judge_ingress(
         &self,
         cluster: &Cluster,
-        ingress: Option<&Value>,
+        ingress: Option<&Object>,
     ) -> Result<Option<Verdict>, ApiError> {
         let asked = cluster.spec.web_socket().and_then(|it| it.ingress.as_ref());
         let name = asked.and_then(|it| it.tls_secret_name.as_deref());
@@ -116,6 +118,7 @@ impl Reconciler {
                 name: one.name.clone(),
             });
         }
+
         if let Some(object) = &one.object
             && !found
                 .as_ref()
@@ -136,7 +139,7 @@ impl Reconciler {
         let namespace = &cluster.names.namespace;
         match self.access.find(one.kind, namespace, &one.name).await {
             Ok(Some(found)) if is_ours(cluster, &found) => {
-                self.forget_writes(cluster, &found.0);
+                self.forget_writes(cluster, &found);
                 self.access
                     .delete(one.kind, namespace, &one.name, found.uid())
                     .await
@@ -150,9 +153,8 @@ impl Reconciler {
 
 /// Whether the operator made the object for this cluster.
 fn is_ours(cluster: &Cluster, object: &Object) -> bool {
-    let labels = &object.0["metadata"]["labels"];
-    labels["app.kubernetes.io/managed-by"] == MANAGER
-        && labels["app.kubernetes.io/instance"] == *cluster.names.cluster()
+    object.label("app.kubernetes.io/managed-by") == Some(MANAGER)
+        && object.label("app.kubernetes.io/instance") == Some(cluster.names.cluster())
 }
 
 /// The refusal in an error. Any other error ends the reconciliation.
@@ -169,15 +171,16 @@ fn refusal(one: &Integration, error: ApiError) -> Result<(String, String), ApiEr
         );
         return Ok(("KindMissing".to_owned(), what));
     }
-    match error.is_refusal() {
-        true => Ok((error.reason().to_owned(), error.to_string())),
-        false => Err(error),
+    if error.is_refusal() {
+        Ok((error.reason().to_owned(), error.to_string()))
+    } else {
+        Err(error)
     }
 }
 
 /// What cert-manager says about a certificate that is not ready.
-fn said(certificate: &Object) -> Option<String> {
-    let conditions = certificate.0["status"]["conditions"].as_array()?;
+fn pending_reason(certificate: &Object) -> Option<String> {
+    let conditions = certificate.dynamic().data["status"]["conditions"].as_array()?;
     let mut waiting = conditions.iter().filter(|one| one["status"] != "True");
     let ready = waiting.find(|one| one["type"] == "Ready")?;
     let message = ready["message"].as_str().filter(|text| !text.is_empty())?;

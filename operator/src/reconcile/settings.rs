@@ -7,8 +7,9 @@
 //! 2. It skips a topic that was in line, until the spec, a Secret, the operator's record or the
 //!    cluster's configuration changes. So a new field of the spec needs no cache of its own.
 //! 3. It gives the topic a [`Run`] for requests, notes in the record, and events.
-//! 4. It publishes the events, also after a failure, and turns a refusal into a fault of the topic.
-//!    A topic that keeps failing therefore holds back neither other topics nor repairs of members.
+//! 4. It publishes the events, also after a failure, and turns a refusal into a problem of the
+//!    topic. A topic that keeps failing therefore holds back neither other topics nor repairs of
+//!    members.
 
 mod applications;
 mod chat;
@@ -26,7 +27,7 @@ mod web;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
-use serde_json::json;
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::ErasureTarget;
 use xmpp_node_api::status::NodeStatus;
 
@@ -35,9 +36,10 @@ pub(super) use self::chat::outgoing_ports;
 pub(super) use self::domains::Trials;
 pub(super) use self::run::Run;
 use super::{Done, ReconcileContext, Reconciler, Result};
+use crate::api::{Object, to_json};
 use crate::model::Verdict;
 use crate::report::UsersState;
-use crate::settings::domains::Fault;
+use crate::settings::domains::Problem;
 use crate::settings::grants::Grants;
 
 /// One topic of the spec, for one reconciliation.
@@ -45,7 +47,7 @@ pub(super) trait Setting: Send {
     /// Its key in the operator's memory.
     const NAME: &str;
     /// The cluster level below which nothing is sent.
-    const LEVEL: u16;
+    const LEVEL: Level;
 
     /// A hash of what else [`Self::apply`] depends on; `None` if it must run each time.
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
@@ -64,8 +66,8 @@ pub(super) enum State<'a> {
     NoLeader,
     /// The level of this leader's cluster is too low.
     TooEarly(&'a NodeStatus),
-    /// The first fault.
-    Failed(Fault),
+    /// The first problem.
+    Failed(Problem),
     Changed,
     Unchanged,
 }
@@ -167,7 +169,7 @@ impl<'a> Driver<'a> {
 
         let (state, changed) = match self.ctx.started_leader() {
             None => (State::NoLeader, false),
-            Some(leader) if level(leader) < S::LEVEL => (State::TooEarly(leader), false),
+            Some(leader) if level(leader) < S::LEVEL.0 => (State::TooEarly(leader), false),
             Some(leader) => Box::pin(self.apply(&mut setting, leader)).await?,
         };
 
@@ -189,10 +191,12 @@ impl<'a> Driver<'a> {
         let cache = self.take_cache(S::NAME);
         let mut run = Run::new(reconciler, ctx, leader, &mut self.notes, cache.slots);
 
-        let result = match inputs.is_some() && inputs == cache.settled {
-            true => Ok(()),
-            false => setting.apply(&mut run).await,
+        let result = if inputs.is_some() && inputs == cache.settled {
+            Ok(())
+        } else {
+            setting.apply(&mut run).await
         };
+
         let settled = inputs.filter(|_| result.is_ok() && run.is_settled());
         let cache = Cache {
             settled,
@@ -201,6 +205,7 @@ impl<'a> Driver<'a> {
         reconciler
             .memory
             .of(ctx.cluster, |it| it.settings.insert(S::NAME, cache));
+
         for event in run.events {
             reconciler.access.publish(ctx.resource, event).await;
         }
@@ -210,15 +215,15 @@ impl<'a> Driver<'a> {
             Err(error) if error.is_refusal() => {
                 let refused = (error.reason().to_owned(), error.to_string());
                 self.done.refused.get_or_insert(refused);
-                run.faults.insert(0, (error.reason(), error.to_string()));
+                run.problems.insert(0, (error.reason(), error.to_string()));
             }
             // The leader may be gone, and then the plan is no longer safe.
             Err(error) => return Err(error),
         }
 
         self.done.settings.held_back.extend(run.held_back);
-        let state = match run.faults.into_iter().next() {
-            Some(fault) => State::Failed(fault),
+        let state = match run.problems.into_iter().next() {
+            Some(problem) => State::Failed(problem),
             None if run.changed => State::Changed,
             None => State::Unchanged,
         };
@@ -234,7 +239,7 @@ impl<'a> Driver<'a> {
 }
 
 impl Results {
-    fn set(&mut self, kind: &'static str, holds: Option<bool>, (reason, message): Fault) {
+    fn set(&mut self, kind: &'static str, holds: Option<bool>, (reason, message): Problem) {
         let reason = reason.to_owned();
         self.conditions.push(Verdict {
             kind,
@@ -252,9 +257,9 @@ fn shared_inputs(ctx: &ReconcileContext<'_>) -> u64 {
         .object("ConfigMap", &ctx.cluster.names.record());
     let leader = ctx.started_leader();
     hash(&(
-        json!(ctx.cluster.spec),
+        to_json(&ctx.cluster.spec),
         (&secrets.own, &secrets.given, &secrets.maps),
-        record.map(|it| &it.0["data"]),
+        record.map(Object::config_map_data),
         leader.map(|it| (&it.cluster_id, &it.configuration_digest, level(it))),
     ))
 }
@@ -266,15 +271,18 @@ pub(super) fn hash(value: &impl Hash) -> u64 {
 }
 
 pub(super) fn level(leader: &NodeStatus) -> u16 {
-    leader.level.as_ref().map_or(0, |level| level.current)
+    leader
+        .level
+        .as_ref()
+        .map_or(Level::OLDEST.0, |level| level.current)
 }
 
-fn no_leader() -> Fault {
+fn no_leader() -> Problem {
     ("NoQuorum", "the cluster has no leader".to_owned())
 }
 
-/// The fault of a field that needs level 5.
-fn needs_level(field: &str, leader: &NodeStatus) -> Fault {
+/// The problem of a field that needs level 5.
+fn needs_level(field: &str, leader: &NodeStatus) -> Problem {
     let blocked = leader.level.as_ref().map(|it| it.blocked_by.join("; "));
     let why = blocked.filter(|it| !it.is_empty());
     let message = format!(
@@ -285,8 +293,8 @@ fn needs_level(field: &str, leader: &NodeStatus) -> Fault {
     ("WaitsForLevel", message)
 }
 
-/// The fault of a field that needs level 6.
-fn needs_upgrade(field: &str) -> Fault {
+/// The problem of a field that needs level 6.
+fn needs_upgrade(field: &str) -> Problem {
     let fix = "upgrade all members to release 0.4.0 or later";
     (
         "WaitsForLevel",

@@ -61,11 +61,12 @@ impl Reconciler {
                 let value = known.map(|ca| STANDARD.encode(ca));
                 (held.map(Vec::as_slice), Value::from(value))
             } else if *kind == "ConfigMap" && *name == cluster.names.trust() {
-                let held = object.0["data"]["ca.crt"].as_str();
+                let held = object.text("ca.crt");
                 (held.map(str::as_bytes), Value::from(known))
             } else {
                 continue;
             };
+
             let wrong = match known {
                 Some(ca) => held != Some(ca.as_bytes()),
                 // A certificate of the same CA may come without `ca.crt`, and bridges then still

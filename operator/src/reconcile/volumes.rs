@@ -1,12 +1,10 @@
 //! The step *grow*: brings claims and their template in line with the spec, and finds volumes that
 //! are missing or differ from it.
 
-use serde_json::{Value, json};
-
 use super::{ReconcileContext, Reconciler, Result};
-use crate::api::{ApiError, Object, hash, quantity};
+use crate::api::{ApiError, Object, hash, quantity, to_json};
 use crate::build::ClaimTemplate;
-pub(super) use crate::build::volumes::VolumeFault;
+pub(super) use crate::build::volumes::VolumeProblem;
 use crate::build::volumes::{self, Wanted, capacity, class, is_blank, request};
 use crate::crd::TemplateMetadata;
 use crate::keyring;
@@ -28,12 +26,13 @@ impl Reconciler {
     pub(super) async fn grow_volumes(
         &self,
         ctx: &ReconcileContext<'_>,
-    ) -> Result<Option<VolumeFault>> {
+    ) -> Result<Option<VolumeProblem>> {
         let spec = &ctx.cluster.spec;
         let namespace = &ctx.cluster.names.namespace;
         let claims = ctx.observed.claims.iter();
         let claims = claims.map(|claim| (Wanted::of_members(spec), claim));
-        let mut fault = None;
+
+        let mut problem = None;
         for (wanted, claim) in claims.chain(backup_claim(ctx)) {
             if !wanted.resizes(claim) {
                 continue;
@@ -41,12 +40,12 @@ impl Reconciler {
             let name = claim.name();
             match self.access.grow_claim(namespace, name, wanted.size).await {
                 Err(ApiError::Kube { error, .. }) if refuses(&error) => {
-                    fault = fault.or_else(|| Some(refused(claim, &wanted, &error)));
+                    problem = problem.or_else(|| Some(refused(claim, &wanted, &error)));
                 }
                 other => other?,
             }
         }
-        Ok(fault)
+        Ok(problem)
     }
 
     /// *Writes.* Deletes what Kubernetes cannot change, so that it is created from the present
@@ -60,34 +59,38 @@ impl Reconciler {
         let cluster = ctx.cluster;
         let view = &ctx.view;
         let namespace = &cluster.names.namespace;
+
         if let Some((wanted, claim)) = backup_claim(ctx)
             && is_blank(claim)
             && (wanted.has_other_class(claim) || quantity(request(claim)) != quantity(wanted.size))
         {
             self.access.delete_claim(namespace, claim).await?;
         }
+
         let Some(set) = ctx.observed.stateful_set(cluster) else {
             return Ok(false);
         };
-        if !set.0["metadata"]["deletionTimestamp"].is_null() {
+        if set.is_terminating() {
             return Ok(true);
         }
+
         if is_template_outdated(cluster, &ctx.observed) {
             // The new StatefulSet has the replicas of the spec, and starts pods as this operator
             // does.
             let may = view.replicas == view.wanted && !update_waits && can_create_stateful_set(ctx);
             if may {
-                self.forget_writes(cluster, &set.0);
+                self.forget_writes(cluster, set);
                 self.access.orphan(namespace, set).await?;
             }
             return Ok(may);
         }
+
         let mut changed = false;
-        for pod in view.pods.iter().filter(|pod| pod.trouble.is_some()) {
+        for pod in view.pods.iter().filter(|pod| pod.diagnosis.is_some()) {
             let name = cluster.names.claim(pod.ordinal);
             let mut claims = ctx.observed.claims.iter();
             let claim = claims.find(|it| it.name() == name && is_blank(it));
-            if let Some(claim) = claim.filter(|it| created(it) < created(set)) {
+            if let Some(claim) = claim.filter(|it| it.created() < set.created()) {
                 self.access.delete_claim(namespace, claim).await?;
                 self.access
                     .delete_pod(namespace, &pod.name, &pod.uid)
@@ -109,11 +112,6 @@ fn can_create_stateful_set(ctx: &ReconcileContext<'_>) -> bool {
         && ctx.view.record != Record::Lost
         && observed.cas(cluster).are_known()
         && !keyring::client_keys(cluster, &observed.secrets).lacking
-}
-
-/// The time in RFC 3339, which sorts as text.
-fn created(object: &Object) -> Option<&str> {
-    object.0["metadata"]["creationTimestamp"].as_str()
 }
 
 fn backup_claim<'a>(ctx: &'a ReconcileContext<'_>) -> Option<(Wanted<'a>, &'a Object)> {
@@ -139,58 +137,59 @@ fn created_for(cluster: &Cluster, observed: &Observed) -> Option<String> {
             &observed.claims,
         )));
     };
-    let noted = set.0["metadata"]["annotations"][CLAIMS].as_str();
+    let noted = set.annotation(CLAIMS);
     noted.map(str::to_owned)
 }
 
 fn describe(template: &ClaimTemplate) -> String {
     let class = template.class.as_deref().unwrap_or_default();
     let volume = format!("{}/{class}", template.size);
-    match template.metadata == TemplateMetadata::default() {
-        true => volume,
-        false => format!("{volume}/{}", hash(&json!(template.metadata))),
+    if template.metadata == TemplateMetadata::default() {
+        volume
+    } else {
+        format!("{volume}/{}", hash(&to_json(&template.metadata)))
     }
 }
 
-/// *Pure.* Gives a StatefulSet that is about to be created the template for new claims, and notes
-/// it in the annotation [`CLAIMS`].
-pub(super) fn complete_stateful_set(ctx: &ReconcileContext<'_>, objects: &mut [Value]) {
-    let cluster = ctx.cluster;
-    let observed = &ctx.observed;
-    let Some(set) = objects.iter_mut().find(|it| it["kind"] == "StatefulSet") else {
-        return;
-    };
-    if observed.stateful_set(cluster).is_none() {
-        let size = volumes::template(&cluster.spec, &observed.claims).size;
-        set["spec"]["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"] =
-            size.into();
-    }
-    if let Some(noted) = created_for(cluster, observed) {
-        set["metadata"]["annotations"][CLAIMS] = noted.into();
+/// *Pure.* Gives the StatefulSet the annotation [`CLAIMS`].
+pub(super) fn note_claim_template(ctx: &ReconcileContext<'_>, objects: &mut [Object]) {
+    if let Some(set) = objects.iter_mut().find(|it| it.kind() == "StatefulSet")
+        && let Some(noted) = created_for(ctx.cluster, &ctx.observed)
+    {
+        set.annotate(CLAIMS, &noted);
     }
 }
 
 /// *Pure.* Finds a claim of a member that was deleted or has no volume, or whose class or size
 /// differs from the spec.
-pub(super) fn fault(cluster: &Cluster, observed: &Observed, view: &View) -> Option<VolumeFault> {
+pub(super) fn problem(
+    cluster: &Cluster,
+    observed: &Observed,
+    view: &View,
+) -> Option<VolumeProblem> {
     let without = view.pods.iter().find_map(|pod| {
-        let trouble = pod.trouble.as_ref()?;
+        let diagnosis = pod.diagnosis.as_ref()?;
         let mut reasons = WITHOUT_VOLUME.into_iter();
-        let reason = reasons.find(|one| *one == trouble.reason)?;
-        Some((reason, trouble.message.clone()))
+        let reason = reasons.find(|one| *one == diagnosis.reason)?;
+        Some((reason, diagnosis.message.clone()))
     });
     let wanted = Wanted::of_members(&cluster.spec);
     without
         .or_else(|| deleted(cluster, view))
         .or_else(|| other_class(cluster, observed))
-        .or_else(|| observed.claims.iter().find_map(|it| wanted.size_fault(it)))
+        .or_else(|| {
+            observed
+                .claims
+                .iter()
+                .find_map(|it| wanted.size_problem(it))
+        })
 }
 
 /// *Pure.* The same for the claim for backups.
-pub(super) fn backup_fault(ctx: &ReconcileContext<'_>) -> Option<VolumeFault> {
+pub(super) fn backup_problem(ctx: &ReconcileContext<'_>) -> Option<VolumeProblem> {
     let (wanted, claim) = backup_claim(ctx)?;
     if !wanted.has_other_class(claim) {
-        return wanted.size_fault(claim);
+        return wanted.size_problem(claim);
     }
     let message = format!(
         "claim {} has storage class {}, but spec.backup.volume.storageClassName is {}: the class of a claim \
@@ -203,7 +202,7 @@ pub(super) fn backup_fault(ctx: &ReconcileContext<'_>) -> Option<VolumeFault> {
 }
 
 /// Volumes move to another class only on request: a mistyped class would cost the cluster a member.
-fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
+fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeProblem> {
     let names = &cluster.names;
     let wanted = Wanted::of_members(&cluster.spec);
     let claims = observed.claims.iter();
@@ -213,6 +212,7 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
     if pods.is_empty() {
         return None;
     }
+
     let pods = pods.join(" ");
     let fix = if is_template_outdated(cluster, observed) {
         "new volumes will use the new class after any pending update (condition UpdateAvailable) or change \
@@ -227,6 +227,7 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
             names.namespace
         )
     };
+
     let message = format!(
         "spec.storage.storageClassName is {}, and the volumes of {pods} have another class: {fix}",
         wanted.class?
@@ -235,7 +236,7 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeFault> {
 }
 
 /// Claims that Kubernetes keeps only until their pods end.
-fn deleted(cluster: &Cluster, view: &View) -> Option<VolumeFault> {
+fn deleted(cluster: &Cluster, view: &View) -> Option<VolumeProblem> {
     // The operator itself deletes the claim of a pod that it replaces.
     let mut pods = view.pods.iter().filter(|pod| !pod.terminating);
     let pod = pods.find(|pod| pod.claim_deleted)?;
@@ -259,32 +260,35 @@ fn refuses(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if matches!(status.code, 403 | 422))
 }
 
-fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeFault {
-    let said = match error {
+fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeProblem {
+    let detail = match error {
         kube::Error::Api(status) => status.message.clone(),
         other => other.to_string(),
     };
     let Wanted { field, size, .. } = wanted;
     let has = capacity(claim).unwrap_or("nothing");
-    let fix = match quantity(request(claim)) > quantity(size) {
-        true => {
-            "lowering a request requires the Kubernetes feature gate RecoverVolumeExpansionFailure"
-                .to_owned()
-        }
-        false => format!(
+    let fix = if quantity(request(claim)) > quantity(size) {
+        "lowering a request requires the Kubernetes feature gate RecoverVolumeExpansionFailure"
+            .to_owned()
+    } else {
+        format!(
             "set allowVolumeExpansion: true in storage class {}, if its provisioner supports that, or set {field}.size to {has}",
             class(claim).unwrap_or("(none)"),
-        ),
+        )
     };
+
     let name = claim.name();
+
     let message = format!(
-        "claim {name} still has a capacity of {has}, although {field}.size is {size}: {said}: {fix}"
+        "claim {name} still has a capacity of {has}, although {field}.size is {size}: {detail}: {fix}"
     );
     ("VolumeNotGrown", message)
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::build::tests::cluster;
 
@@ -293,7 +297,7 @@ mod tests {
         let claim = json!({ "metadata": { "name": "data-xmpp-0", "deletionTimestamp": "2026-03-01T12:00:00Z" } });
         let pod = json!({ "metadata": { "name": "xmpp-0" } });
         let observed = Observed {
-            claims: vec![Object(claim)],
+            claims: vec![Object::of_kind("PersistentVolumeClaim", claim)],
             pods: vec![serde_json::from_value(pod).expect("a pod")],
             ..Observed::default()
         };
@@ -301,7 +305,7 @@ mod tests {
         let view =
             crate::members::view::judge(&cluster, &observed, &answers, jiff::Timestamp::now());
         assert!(view.pods[0].replace);
-        let (reason, message) = fault(&cluster, &observed, &view).expect("it is told of");
+        let (reason, message) = problem(&cluster, &observed, &view).expect("it is told of");
         assert_eq!(reason, "VolumeDeleted");
         assert!(message.contains("data-xmpp-0"), "{message}");
     }
@@ -319,11 +323,15 @@ mod tests {
             let set = json!({ "spec": { "volumeClaimTemplates": [claim(template)] } });
             let mut observed = Observed::default();
             let key = ("StatefulSet".to_owned(), "xmpp".to_owned());
-            observed.objects.insert(key, Object(set));
-            observed.claims.push(Object(claim(existing)));
+            observed
+                .objects
+                .insert(key, Object::of_kind("StatefulSet", set));
+            observed
+                .claims
+                .push(Object::of_kind("PersistentVolumeClaim", claim(existing)));
             let mut cluster = cluster("full");
             cluster.spec.volume_claim_template = None;
-            fault(&cluster, &observed, &View::default()).unwrap_or_default()
+            problem(&cluster, &observed, &View::default()).unwrap_or_default()
         };
         let (reason, message) = told("slow", "slow");
         assert!(reason == "StorageClassDiffers" && !message.contains("kubectl"));
@@ -334,20 +342,23 @@ mod tests {
     #[test]
     fn a_volume_that_is_asked_to_grow_is_told_of_until_it_has() {
         let claim = |has: &str| {
-            Object(json!({
-                "metadata": { "name": "data-xmpp-0" },
-                "spec": { "resources": { "requests": { "storage": "2Gi" } } },
-                "status": { "phase": "Bound", "capacity": { "storage": has } },
-            }))
+            Object::of_kind(
+                "PersistentVolumeClaim",
+                json!({
+                    "metadata": { "name": "data-xmpp-0" },
+                    "spec": { "resources": { "requests": { "storage": "2Gi" } } },
+                    "status": { "phase": "Bound", "capacity": { "storage": has } },
+                }),
+            )
         };
         let told = |has: &str| {
             let mut claim = claim(has);
-            claim.0["spec"]["storageClassName"] = "fast".into();
+            claim.edit(|it| it["spec"]["storageClassName"] = "fast".into());
             let observed = Observed {
                 claims: vec![claim],
                 ..Observed::default()
             };
-            fault(&cluster("full"), &observed, &View::default())
+            problem(&cluster("full"), &observed, &View::default())
         };
         let (reason, message) = told("1Gi").expect("it is smaller");
         assert_eq!(reason, "VolumeGrowing");

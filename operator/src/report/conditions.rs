@@ -8,10 +8,10 @@ use self::types::{KEPT, ON_REQUEST};
 use super::{Findings, SERVED, UsersState};
 use crate::crd::status::XmppClusterStatus;
 use crate::members::view::Group;
-use crate::model::{Step, Waiting};
+use crate::model::{Step, Waiting, pod_message};
 use crate::plan::disruption::first_obstacle;
 use crate::plan::state_differs;
-use crate::settings::chat::store_trouble;
+use crate::settings::chat::lasting_store_problem;
 
 mod capacity;
 mod spread;
@@ -32,6 +32,7 @@ pub(super) fn all(
         before,
         made: Vec::new(),
     };
+
     match &found.refused_object {
         Some((reason, message)) => conditions.set("Reconciled", Some(false), reason, message),
         None => conditions.set(
@@ -41,6 +42,7 @@ pub(super) fn all(
             "the last reconciliation succeeded",
         ),
     }
+
     // A second operator explains the other conflicts, which look like those of a webhook.
     let of_operator = found.conflicts.iter().find(|one| one.operator.is_some());
     match of_operator.or_else(|| found.conflicts.first()) {
@@ -54,12 +56,14 @@ pub(super) fn all(
             "no other program changes the cluster's objects",
         ),
     }
+
     let (progress, reason) = match found.plan.step {
         Step::Wait(Waiting::Hibernated) if !found.view.pods.is_empty() => (true, "Hibernating"),
         _ => progress(&found.plan.step),
     };
     let why = found.plan.why.as_str();
     conditions.set("Progressing", Some(progress), reason, why);
+
     match group {
         Some(group) => {
             let message = format!("{} is the leader and has a quorum", group.leader);
@@ -67,20 +71,27 @@ pub(super) fn all(
         }
         None => conditions.set("Available", Some(false), found.leaderless().0, why),
     }
+
     certificates(found, &mut conditions);
     bridges(found, group, &mut conditions);
     if let Some(it) = &found.claims.verdict {
         conditions.set(it.kind, it.holds, &it.reason, &it.message);
     }
-    users::told(found, &mut conditions);
+    users::set_condition(found, &mut conditions);
     volumes(found, &mut conditions);
     dns(found, &mut conditions);
-    spread::told(found, &mut conditions);
-    capacity::told(found, &mut conditions);
-    updates::told(found, &mut conditions);
-    for told in &found.backup_findings.told {
-        conditions.set(told.kind, told.holds, &told.reason, &told.message);
+    spread::set_condition(found, &mut conditions);
+    capacity::set_condition(found, &mut conditions);
+    updates::set_condition(found, &mut conditions);
+    for verdict in &found.backup_findings.conditions {
+        conditions.set(
+            verdict.kind,
+            verdict.holds,
+            &verdict.reason,
+            &verdict.message,
+        );
     }
+
     let trouble = trouble(found);
     match &trouble {
         Some((reason, message)) => conditions.set("Degraded", Some(true), reason, message),
@@ -92,6 +103,7 @@ pub(super) fn all(
         ),
     }
     ready(found, good, trouble, &mut conditions);
+
     conditions.made.sort_by(|a, b| a.type_.cmp(&b.type_));
     conditions.made
 }
@@ -111,12 +123,14 @@ pub(super) fn of_failure(
         before,
         made: Vec::new(),
     };
+
     conditions.set("Reconciled", Some(false), reason, message);
     conditions.set("Ready", Some(false), reason, message);
     conditions.set("Progressing", Some(true), reason, message);
     // The members may fail at any time, and the operator would not notice.
     let unknown = "the last reconciliation failed before it could report the state of the members";
     conditions.set("Available", None, "NotKnown", unknown);
+
     for kind in KEPT {
         let old = before.and_then(|before| before.conditions.iter().find(|old| old.type_ == kind));
         match old {
@@ -129,10 +143,12 @@ pub(super) fn of_failure(
             ),
         }
     }
+
     let on_request = ON_REQUEST.iter().chain(&SERVED);
     let on_request = on_request.filter_map(|kind| conditions.old(kind));
     let on_request: Vec<_> = on_request.cloned().collect();
     conditions.made.extend(on_request);
+
     conditions.made.sort_by(|a, b| a.type_.cmp(&b.type_));
     conditions.made
 }
@@ -178,8 +194,8 @@ fn certificates(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
 
 fn bridges(found: &Findings<'_>, group: Option<&Group>, conditions: &mut Conditions<'_>) {
     let refused = found.refused.iter().find(|(_, refused)| refused.keeps_out);
-    let (holds, reason, message) = match (found.bridge_faults.values().next(), refused) {
-        (Some(fault), _) => (Some(false), "BridgeFaulty", fault.clone()),
+    let (holds, reason, message) = match (found.bridge_problems.values().next(), refused) {
+        (Some(problem), _) => (Some(false), "BridgeFaulty", problem.clone()),
         _ if group.is_none() => {
             let (reason, message) = found.leaderless();
             (None, reason, message.to_owned())
@@ -216,6 +232,7 @@ fn dns(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
         let (reason, message) = found.leaderless();
         return conditions.set(kind, None, reason, message);
     }
+
     let old = conditions.old(kind).cloned();
     match (&found.dns, old) {
         (Some(dns), Some(old)) if dns.holds.is_none() && old.status != "Unknown" => {
@@ -239,26 +256,29 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
     if let Some(advice) = state_differs(&found.cluster.names, found.view) {
         return Some(("StateDiffers".to_owned(), advice));
     }
+
     let pods = found.view.pods.iter();
     let of_pod = pods
-        .filter_map(|pod| Some((pod, pod.trouble.as_ref()?)))
+        .filter_map(|pod| Some((pod, pod.diagnosis.as_ref()?)))
         .next();
     if let Some((pod, trouble)) = of_pod {
-        let message = format!("{}: {}", pod.name, trouble.message);
+        let message = pod_message(&pod.name, &trouble.message);
         return Some((trouble.reason.clone(), message));
     }
+
     let mut nodes = found.view.statuses().into_iter();
     if let Some(node) = nodes.find(|node| node.health().hanging().is_some()) {
-        let message = format!(
-            "{}: a write to its volume is stalled; check the volume and the Node",
-            node.name
+        let message = pod_message(
+            &node.name,
+            "a write to its volume is stalled; check the volume and the Node",
         );
         return Some(("DiskHangs".to_owned(), message));
     }
-    if let Some((reason, message)) = store_trouble(&found.cluster.names, found.view) {
+    if let Some((reason, message)) = lasting_store_problem(&found.cluster.names, found.view) {
         return Some((reason.to_owned(), message));
     }
-    if let Some(trouble) = &found.view.creation_trouble {
+
+    if let Some(trouble) = &found.view.creation_diagnosis {
         let message = format!(
             "StatefulSet {}: {}",
             found.cluster.names.cluster(),
@@ -266,6 +286,7 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
         );
         return Some((trouble.reason.clone(), message));
     }
+
     match &found.plan.step {
         Step::Wait(
             waiting @ (Waiting::Confirmation
@@ -293,23 +314,25 @@ fn ready(
         .pods
         .iter()
         .find(|pod| !pod.ready || pod.terminating);
+
     let certificate = found
         .certificate
         .as_ref()
         .map(|(reason, message)| ((*reason).to_owned(), message.clone()));
-    let bridge = found.bridge_faults.values().next();
+    let bridge = found.bridge_problems.values().next();
     let users = match &found.users {
         UsersState::Faulty { reason, message } => Some(((*reason).to_owned(), message.clone())),
         _ => None,
     };
-    let fault = found
+    let problem = found
         .refused_object
         .clone()
         .or(certificate)
         .or_else(|| bridge.map(|message| ("BridgeFaulty".to_owned(), message.clone())))
         .or(users)
         .or(trouble);
-    let (holds, reason, message) = match (fault, &found.plan.step) {
+
+    let (holds, reason, message) = match (problem, &found.plan.step) {
         (Some((reason, message)), _) => (false, reason, message),
         (None, Step::Rest | Step::Wait(Waiting::Paused)) if all_good => {
             match (unready, first_obstacle(found.view), found.unserved()) {
@@ -318,7 +341,9 @@ fn ready(
                     (false, "PodsNotReady".to_owned(), message)
                 }
                 (None, Some((reason, message)), _) => (false, reason.to_owned(), message),
-                (None, None, Some(told)) => (false, told.reason.clone(), told.message.clone()),
+                (None, None, Some(verdict)) => {
+                    (false, verdict.reason.clone(), verdict.message.clone())
+                }
                 (None, None, None) => {
                     let message = format!("all {wanted} members are voters and accept stanzas");
                     (true, "AllMembersReady".to_owned(), message)
@@ -361,6 +386,7 @@ impl Conditions<'_> {
         let same = self.old(kind).filter(|old| old.status == status);
         // The API server accepts only one word as a reason.
         let word: String = reason.chars().filter(char::is_ascii_alphanumeric).collect();
+
         self.made.push(Condition {
             type_: kind.to_owned(),
             status: status.to_owned(),

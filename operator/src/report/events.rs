@@ -3,7 +3,7 @@
 use super::Findings;
 use crate::api::{NewEvent, hash};
 use crate::crd::status::XmppClusterStatus;
-use crate::model::is_problem;
+use crate::model::{is_problem, pod_in_message};
 
 /// `Ready` repeats the problem of another condition, and each bridge has its own events.
 const SUMMARIES: [&str; 2] = ["BridgesReady", "Ready"];
@@ -20,11 +20,13 @@ pub fn events(
         .conditions
         .iter()
         .filter(|it| is_problem(it) && !SUMMARIES.contains(&it.type_.as_str()));
+
     for new in problems.cloned() {
         let kind = new.type_.as_str();
         let old = before.and_then(|it| it.conditions.iter().find(|old| old.type_ == kind).cloned());
-        // A new cluster has neither a majority nor SRV records nor a proxy yet, which is no fault.
-        let young = old.is_none()
+        // A new cluster has neither a majority nor SRV records nor a proxy yet, which is no
+        // problem.
+        let is_starting = old.is_none()
             && (kind == "Available" || kind == "DnsPublished" || new.reason == "NoProxy");
         let same = old.is_some_and(|old| {
             // The message of a lost majority lists the silent members, and changes with each of
@@ -33,8 +35,9 @@ pub fn events(
             loss || (old.status, old.reason, old.message)
                 == (new.status.clone(), new.reason.clone(), new.message.clone())
         });
-        if !same && !young {
-            let pod = new.message.split(':').next().unwrap_or_default();
+
+        if !same && !is_starting {
+            let pod = pod_in_message(&new.message);
             let pod = found.view.named(pod).map(|pod| pod.name.clone());
             // Events with one subject are merged, and keep the first note. Each list of erasures
             // needs its own.
@@ -47,7 +50,9 @@ pub fn events(
             });
         }
     }
+
     events.extend(update(before, after));
+
     for bridge in &after.bridges {
         let old = before.and_then(|before| {
             let mut all = before.bridges.iter();
@@ -59,7 +64,8 @@ pub fn events(
         if old.is_some_and(|old| old.last_error.as_ref() == Some(error)) {
             continue;
         }
-        let (reason, note) = match found.bridge_faults.get(&bridge.name) {
+
+        let (reason, note) = match found.bridge_problems.get(&bridge.name) {
             // These messages name the bridge themselves.
             Some(_) => ("BridgeFaulty", error.clone()),
             None => {
@@ -86,8 +92,8 @@ fn update(before: Option<&XmppClusterStatus>, after: &XmppClusterStatus) -> Opti
         found.map(|found| found.message.clone())
     };
     let note = waiting(after)?;
-    let told = before.and_then(waiting).is_some_and(|old| old == note);
-    (!told).then(|| NewEvent {
+    let was_reported = before.and_then(waiting).is_some_and(|old| old == note);
+    (!was_reported).then(|| NewEvent {
         warning: false,
         reason: "UpdateAvailable".to_owned(),
         subject: String::new(),

@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{Chat, Request, Upload, UploadBucket};
 use xmpp_node_api::status::StoreBackend;
 
-pub use self::store::{store_condition, store_trouble};
+pub use self::store::{lasting_store_problem, store_condition};
 use crate::api::quantity;
 use crate::crd::{ChatSpec, PostgresqlSpec, S3Spec, UploadSpec, XmppClusterSpec};
 use crate::keyring::{self, Secrets};
-use crate::settings::domains::{Fault, value};
+use crate::settings::domains::{Problem, value};
 
 /// The smallest volume that has space for a store, in bytes.
 const LEAST_VOLUME: u64 = 512 << 20;
@@ -67,10 +67,11 @@ impl Record {
 ///
 /// # Errors
 /// A Secret or a setting cannot be used.
-pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted>, Fault> {
+pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted>, Problem> {
     let Some(asked) = &spec.chat else {
         return Ok(None);
     };
+
     let (database, backend, mut ports) = match &asked.postgresql {
         Some(asked) => postgresql(asked, secrets)?,
         None => (
@@ -86,13 +87,15 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
         let message = "spec.storage.size: chat needs at least 512Mi, because 256Mi is reserved for the Raft log";
         return Err(("VolumeTooSmall", message.to_owned()));
     }
+
     let chat = services(spec, asked, secrets)?;
-    if let Some(fault) = Request::SetChat(Box::new(chat.clone())).fault() {
+    if let Some(problem) = Request::SetChat(Box::new(chat.clone())).fault() {
         return Err((
             "InvalidSpec",
-            format!("spec.chat.{}: {}", field_of(&fault.key), fault.reason),
+            format!("spec.chat.{}: {}", field_of(&problem.key), problem.reason),
         ));
     }
+
     let bucket = chat.upload.as_ref().and_then(|it| it.bucket.as_ref());
     ports.extend(bucket.and_then(|it| crate::build::port_of(&it.endpoint)));
     Ok(Some(Wanted {
@@ -130,7 +133,7 @@ fn bytes(size: &str) -> u64 {
     })
 }
 
-fn services(spec: &XmppClusterSpec, asked: &ChatSpec, secrets: &Secrets) -> Result<Chat, Fault> {
+fn services(spec: &XmppClusterSpec, asked: &ChatSpec, secrets: &Secrets) -> Result<Chat, Problem> {
     let files = spec.upload().zip(spec.upload_url());
     Ok(Chat {
         archive: asked.archive.unwrap_or(true),
@@ -150,7 +153,7 @@ fn upload(
     asked: &UploadSpec,
     url: String,
     secrets: &Secrets,
-) -> Result<Upload, Fault> {
+) -> Result<Upload, Problem> {
     let volume = (asked.s3.is_none() && spec.postgresql().is_none()).then(|| volume_bytes(spec));
     let total = asked.total_size.as_deref().map(bytes);
     if total
@@ -166,6 +169,7 @@ fn upload(
             ),
         ));
     }
+
     let usual = Upload::default();
     Ok(Upload {
         url,
@@ -181,7 +185,7 @@ fn upload(
     })
 }
 
-fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault> {
+fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Problem> {
     let [id, key] = S3Spec::CREDENTIALS.map(|key| {
         value(
             "spec.chat.upload.s3.credentialsRef",
@@ -191,7 +195,7 @@ fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault> {
         )
     });
     let ca = asked.ca.as_ref().map(|ca| {
-        let (kind, name, _) = ca.place();
+        let (kind, name, _) = ca.source();
         keyring::read_ca(ca, secrets).map_err(|(reason, what)| {
             (
                 reason,
@@ -199,6 +203,7 @@ fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault> {
             )
         })
     });
+
     let region = asked.region.as_deref().unwrap_or("us-east-1");
     Ok(UploadBucket {
         endpoint: asked
@@ -217,28 +222,30 @@ fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Fault> {
 fn postgresql(
     asked: &PostgresqlSpec,
     secrets: &Secrets,
-) -> Result<(Request, StoreBackend, BTreeSet<u16>), Fault> {
+) -> Result<(Request, StoreBackend, BTreeSet<u16>), Problem> {
     let at = "spec.chat.postgresql";
     let name = &asked.secret_name;
     let key = asked.key.as_deref().unwrap_or("uri");
     let url = value(&format!("{at}.secretName"), secrets, name, key)?;
     let ca = asked.ca.as_ref().map(|ca| {
-        let (kind, name, _) = ca.place();
+        let (kind, name, _) = ca.source();
         keyring::read_ca(ca, secrets)
             .map_err(|(reason, what)| (reason, format!("{at}.ca: {kind} {name}: {what}")))
     });
+
     let ports = database_ports(url.expose());
     let request = Request::MoveStore {
         postgresql: Some(url),
         ca: ca.transpose()?,
     };
+
     match request.fault() {
-        Some(fault) if fault.key == "ca" => {
-            Err(("CaUnreadable", format!("{at}.ca: {}", fault.reason)))
+        Some(problem) if problem.key == "ca" => {
+            Err(("CaUnreadable", format!("{at}.ca: {}", problem.reason)))
         }
-        Some(fault) => Err((
+        Some(problem) => Err((
             "SecretIncomplete",
-            format!("{at}.secretName: Secret {name}: {key} {}", fault.reason),
+            format!("{at}.secretName: Secret {name}: {key} {}", problem.reason),
         )),
         None => Ok((request, StoreBackend::Postgresql, ports)),
     }
@@ -248,13 +255,14 @@ fn postgresql(
 fn database_ports(url: &str) -> BTreeSet<u16> {
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
     let rest = rest.split_once('@').map_or(rest, |(_, rest)| rest);
-    let (place, parameters) = rest.split_once('?').unwrap_or((rest, ""));
-    let hosts = place.split('/').next().unwrap_or_default().split(',');
+    let (location, parameters) = rest.split_once('?').unwrap_or((rest, ""));
+    let hosts = location.split('/').next().unwrap_or_default().split(',');
     let of_hosts = hosts.map(|host| {
         host.rsplit_once(':')
             .and_then(|(_, port)| port.parse().ok())
             .unwrap_or(5432)
     });
+
     let named = parameters
         .split('&')
         .filter_map(|it| it.strip_prefix("port="));

@@ -5,6 +5,7 @@
 //! what lies beyond a shorter retention, out of service, and keep its data for the grace period.
 //! While their level has no grace period, the operator holds the erasure back.
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureStatus, ErasureTarget, Request};
 
 use crate::crd::XmppClusterSpec;
@@ -13,9 +14,9 @@ use crate::model::grace::{DEFAULT_GRACE_SECONDS, Grace};
 use crate::model::names::Names;
 
 /// The level of a cluster from which it has grace periods.
-pub const LEVEL: u16 = 6;
+pub const LEVEL: u16 = Level::ERASURE.0;
 /// The level of a cluster from which it can disable users.
-pub const DISABLING_LEVEL: u16 = 5;
+pub const DISABLING_LEVEL: u16 = Level::ACCOUNTS.0;
 /// The type of the condition.
 pub const CONDITION: &str = "ErasurePending";
 /// The maximum number of targets that the condition names.
@@ -115,9 +116,10 @@ fn scheduled(names: &Names, pending: &ErasureStatus) -> String {
 
     // Nothing shows whether the users of a mistyped domain have stored anything, so they wait too.
     let mut targets = pending.next.iter().map(|it| &it.target);
-    let typo = match targets.any(|it| matches!(it, ErasureTarget::Domain { .. })) {
-        true => ". A mistyped domain and its users need no action",
-        false => "",
+    let typo = if targets.any(|it| matches!(it, ErasureTarget::Domain { .. })) {
+        ". A mistyped domain and its users need no action"
+    } else {
+        ""
     };
     format!(
         "disabled and scheduled for erasure: {}. To keep the data, revert the edit. To erase the \
@@ -132,9 +134,10 @@ fn scheduled(names: &Names, pending: &ErasureStatus) -> String {
 
 fn waiting(level: u16, held_back: &[ErasureTarget]) -> String {
     let each = held_back.iter().map(ErasureTarget::described);
-    let users = match level >= DISABLING_LEVEL {
-        true => "are disabled",
-        false => "have had their passwords removed",
+    let users = if level >= DISABLING_LEVEL {
+        "are disabled"
+    } else {
+        "have had their passwords removed"
     };
     format!(
         "removed from the spec, but not erased: {}. The grace period requires cluster level {LEVEL} (release \

@@ -57,6 +57,7 @@ pub fn change(
 ) -> Option<LimitChange> {
     let mut all = former.clone();
     all.extend(wanted.iter().map(|(key, it)| (key.clone(), Some(*it))));
+
     let mut change = LimitChange::default();
     for (key, value) in all {
         let present = value_of(&key, held);
@@ -65,6 +66,7 @@ pub fn change(
         if is_unknown || (value.is_some() && value == present) {
             continue;
         }
+
         let limit = usize::try_from(value.unwrap_or_else(|| default_of(&key, held, size))).ok();
         match key.as_str() {
             QUEUE_STANZAS => change.session_queue_stanzas = limit,
@@ -101,7 +103,7 @@ pub fn takes_more_memory(wanted: &Values, held: &ClusterLimits) -> bool {
 /// *Pure.* Why the values do not fit into the memory `limit` of a member, if they do not. A
 /// snapshot needs as much again as the state.
 #[must_use]
-pub fn memory_fault(limit: &str, wanted: &Values) -> Option<String> {
+pub fn memory_problem(limit: &str, wanted: &Values) -> Option<String> {
     let sum = in_memory(wanted).fold(0, |sum: u64, (_, value)| sum.saturating_add(value));
     let needed = sum.saturating_mul(2);
     (needed > bytes(limit)).then(|| {
@@ -117,7 +119,7 @@ pub fn memory_fault(limit: &str, wanted: &Values) -> Option<String> {
 /// *Pure.* Why `spec.expectedUsers` cannot take effect in a cluster whose size is `held`: the
 /// memory limit or the value is too low. `was_named` tells whether the spec has set that size.
 #[must_use]
-pub fn size_fault(
+pub fn size_problem(
     spec: &XmppClusterSpec,
     held: Option<SizeStatus>,
     was_named: bool,
@@ -131,6 +133,7 @@ pub fn size_fault(
             "spec.expectedUsers: {why}: lower spec.expectedUsers, or raise or remove the memory limit"
         ));
     }
+
     let held = held.filter(|_| users.is_some() || was_named)?;
     let why = size.outgrown_fault(Size::new(held.expected_users), held.users)?;
     Some(format!(

@@ -54,6 +54,7 @@ fn the_proxy_finds_the_members_one_port_for_plain_http() {
         let files = jitsi_proxy(&cluster).0.remove(1).object.expect("asked for");
         assert!(
             files
+                .to_json()
                 .to_string()
                 .contains(&format!("cluster.local:{port} tcp-ut 4s track"))
         );
@@ -93,7 +94,9 @@ fn domains_services_and_settings_of_jitsi_replace_no_pod() {
         "jitsi": { "release": "other", "login": "Passwords", "proxy": { "image": "mine" } },
     }));
     let set = |cluster: &Cluster| {
-        let built = crate::plan::update::build(cluster, None, |it| objects(it, &Inputs::default()));
+        let built = crate::plan::update::build(cluster, None, |it| {
+            crate::build::objects(it, &Inputs::default())
+        });
         built.expect("written").0.pop()
     };
     assert_eq!(set(&changed), set(&with(&json!({}))));
@@ -114,11 +117,11 @@ fn members_of_an_older_release_get_nothing_for_jitsi() {
 #[test]
 fn a_faulty_addition_leaves_the_proxy_as_it_is_and_a_sleeping_cluster_has_none() {
     let proxy = json!({ "podTemplate": { "spec": { "nodeSelektor": {} } } });
-    let (built, fault) = jitsi_proxy(&with(
+    let (built, problem) = jitsi_proxy(&with(
         &json!({ "jitsi": { "release": "a", "proxy": proxy } }),
     ));
     assert!(
-        fault
+        problem
             .expect("a typo")
             .starts_with("spec.jitsi.proxy.podTemplate.spec.nodeSelektor: ")
     );

@@ -18,10 +18,11 @@ use crate::observe::{Observed, is_past, is_ready, is_running};
 #[must_use]
 pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Timestamp) -> View {
     let set = observed.stateful_set(cluster);
-    let replicas = set.and_then(|set| set.0["spec"]["replicas"].as_i64());
+    let replicas = set.and_then(Object::replicas);
     let revision = set.and_then(current_revision);
     let mut record = observed.record(cluster).unwrap_or_default();
     let confirmed = cluster.annotations.get(START_EMPTY).map(String::as_str);
+
     let pods = observed.pods.iter();
     let mut pods: Vec<Pod> = pods
         .filter_map(|found| pod(cluster, observed, found, revision, answers, now))
@@ -36,9 +37,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
 
     View {
         wanted: cluster.spec.replicas,
-        replicas: replicas
-            .and_then(|replicas| i32::try_from(replicas).ok())
-            .unwrap_or(0),
+        replicas: replicas.unwrap_or(0),
         unobserved: set.is_some() && revision.is_none(),
         paused: cluster.spec.paused,
         hibernated: cluster.spec.hibernated,
@@ -47,7 +46,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
         noted_id: cluster.annotations.get(CLUSTER_ID).cloned(),
         pods,
         volumes: volumes(cluster, observed),
-        creation_trouble: pod_diagnosis::of_creation(
+        creation_diagnosis: pod_diagnosis::of_creation(
             observed.events_of("StatefulSet", cluster.names.cluster()),
         ),
         ..View::default()
@@ -56,7 +55,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
 
 fn volumes(cluster: &Cluster, observed: &Observed) -> Vec<Volume> {
     let claims = observed.claims.iter();
-    let lasting = claims.filter(|claim| claim.0["metadata"]["deletionTimestamp"].is_null());
+    let lasting = claims.filter(|claim| !claim.is_terminating());
     let mut volumes: Vec<Volume> = lasting
         .filter_map(|claim| {
             let ordinal = cluster.names.ordinal_of_claim(claim.name())?;
@@ -84,16 +83,19 @@ fn pod(
     let ordinal = cluster.names.ordinal(&name)?;
     let label = |key: &str| meta.labels.as_ref()?.get(key);
     let annotation = |key: &str| meta.annotations.as_ref()?.get(key);
+
     let serving = label(SERVING).is_some_and(|value| value == "true");
     let draining: Option<Timestamp> = annotation(DRAINING_SINCE).and_then(|at| at.parse().ok());
+
     let claim = cluster.names.claim(ordinal);
     let events = observed.events_of("PersistentVolumeClaim", &claim);
     let claim = observed.claims.iter().find(|found| found.name() == claim);
-    let claim_deleted =
-        claim.is_some_and(|claim| !claim.0["metadata"]["deletionTimestamp"].is_null());
+    let claim_deleted = claim.is_some_and(Object::is_terminating);
+
     let answer = answers.get(&name);
     let rescued = annotation(REPLACE).is_some_and(|value| value == "rescued");
     let answered = answer.is_some_and(Result::is_ok);
+
     Some(Pod {
         ordinal,
         uid: meta.uid.clone().unwrap_or_default(),
@@ -103,7 +105,7 @@ fn pod(
             .is_some_and(|(wanted, own)| wanted != own),
         terminating: meta.deletion_timestamp.is_some(),
         serving,
-        // If there is no time, somebody else removed the label, and long enough ago.
+        // Without the annotation, somebody else removed the label, and the operator does not wait.
         drained: !serving && draining.is_none_or(|since| is_past(since, cluster.spec.drain(), now)),
         running: is_running(found),
         ready: is_ready(found),
@@ -112,7 +114,7 @@ fn pod(
             || rescued
             || annotation(REPLACE).is_some_and(|value| value == "volume"),
         claim_deleted,
-        trouble: pod_diagnosis::of_pod(found, claim, events, answered, now),
+        diagnosis: pod_diagnosis::of_pod(found, claim, events, answered, now),
         node: answer.and_then(|answer| answer.as_ref().ok().cloned()),
         silence: answer.and_then(|answer| answer.as_ref().err().cloned()),
         name,
@@ -122,8 +124,7 @@ fn pod(
 /// The revision that pods should have. It is unknown until the StatefulSet's controller has
 /// observed the latest template.
 fn current_revision(set: &Object) -> Option<&str> {
-    let observed = set.0["status"]["observedGeneration"] == set.0["metadata"]["generation"];
-    set.0["status"]["updateRevision"]
-        .as_str()
-        .filter(|_| observed)
+    let status = set.stateful_set_status()?;
+    let is_observed = status.observed_generation == set.meta().generation;
+    status.update_revision.as_deref().filter(|_| is_observed)
 }

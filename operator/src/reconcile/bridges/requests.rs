@@ -32,7 +32,7 @@ impl<'a> Requests<'a> {
 
 impl Setting for Requests<'_> {
     const NAME: &'static str = "bridges";
-    const LEVEL: u16 = 0;
+    const LEVEL: Level = Level::OLDEST;
 
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
         Some(hash(&self.pass.wanted))
@@ -47,7 +47,8 @@ impl Setting for Requests<'_> {
 
         // A leader that is still replaying its log shows secrets that it has long replaced.
         if changes.replaces && !run.leader.ready.ok {
-            (self.is_postponed, run.is_unfinished) = (true, true);
+            self.is_postponed = true;
+            run.is_unfinished = true;
             return Ok(());
         }
         for request in &changes.requests {
@@ -83,7 +84,7 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
             "bridge {name}: spec.bridges[].gateway requires cluster level {needed} (release \
              0.5.0), but the cluster is at level {present}: see `xmpp cluster level`"
         );
-        pass.fault(&name, ("WaitsForLevel", message));
+        pass.problem(&name, ("WaitsForLevel", message));
         return Ok(());
     }
 
@@ -98,7 +99,7 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
                 *own = new.generation.min(*own);
             }
             run.changed = true;
-            run.events.push(event_of(request.name(), name));
+            run.events.push(event_of(request, name));
             return Ok(());
         }
     };
@@ -110,7 +111,7 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
             error: ClientError::Refused(error),
             ..
         } if is_of_bridge(error) || (is_asked && !failure.is_race()) => {
-            pass.fault(&name, ("ClusterRefused", error.to_string()));
+            pass.problem(&name, ("ClusterRefused", error.to_string()));
             Ok(())
         }
         _ => Err(failure),
@@ -151,20 +152,20 @@ fn bridge_of(request: &Request) -> String {
     }
 }
 
-fn event_of(request: &str, bridge: String) -> NewEvent {
+fn event_of(request: &Request, bridge: String) -> NewEvent {
     let reason = match request {
-        "put_bridge" => "BridgeAdded",
-        "rotate_bridge" => "SecretRotated",
-        "retire_secret" => "SecretRetired",
-        "limit_bridge" => "BridgeLimited",
-        "share_bridge" => "BridgeShared",
-        "set_gateway" => "GatewayChanged",
+        Request::PutBridge { .. } => "BridgeAdded",
+        Request::RotateBridge { .. } => "SecretRotated",
+        Request::RetireSecret { .. } => "SecretRetired",
+        Request::LimitBridge { .. } => "BridgeLimited",
+        Request::ShareBridge { .. } => "BridgeShared",
+        Request::SetGateway { .. } => "GatewayChanged",
         _ => "BridgeRemoved",
     };
     NewEvent {
         warning: false,
         reason: reason.to_owned(),
-        note: format!("bridge {bridge}: {request}"),
+        note: format!("bridge {bridge}: {}", request.name()),
         subject: bridge,
     }
 }

@@ -1,8 +1,9 @@
 //! `spec.applications`: sends the requests of [`crate::settings::applications`].
 //!
-//! The spec owns all applications, so the operator removes any other. An entry with a fault keeps
+//! The spec owns all applications, so the operator removes any other. An entry with a problem keeps
 //! its previous settings, and affects only [`CONDITION`].
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, call};
 use xmpp_node_api::status::NodeStatus;
 
@@ -34,7 +35,7 @@ pub(in crate::reconcile) fn applications_wait(condition: &Verdict) -> bool {
 
 impl Setting for Applications {
     const NAME: &str = "applications";
-    const LEVEL: u16 = 7;
+    const LEVEL: Level = Level::APPLICATIONS;
 
     fn inputs(&self, ctx: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
         let asked = ctx.cluster.spec.applications.iter();
@@ -76,9 +77,10 @@ impl Setting for Applications {
 
         run.note(NOTE, (!self.record.is_empty()).then_some(&self.record))
             .await?;
-        let held = match self.sent.is_empty() {
-            true => held,
-            false => self.remember_results(run).await?,
+        let held = if self.sent.is_empty() {
+            held
+        } else {
+            self.remember_results(run).await?
         };
         check_rooms(run, &held).await
     }
@@ -92,6 +94,7 @@ impl Setting for Applications {
         let calls = |it: &&ApplicationSpec| it.post_to.is_some() || !it.scopes.is_empty();
         let unserved = spec.applications.iter().find(calls);
         let rotating = self.rotating().join(", ");
+
         let (holds, text) = match (state, unserved.filter(|_| spec.web_socket().is_none())) {
             (_, Some(asked)) => {
                 let what = "needs the HTTPS port: enable spec.clients and spec.clients.webSocket";
@@ -100,7 +103,7 @@ impl Setting for Applications {
                     ("NoPort", format!("{} {what}", field(&asked.name))),
                 )
             }
-            (State::Failed(fault), _) => (Some(false), fault),
+            (State::Failed(problem), _) => (Some(false), problem),
             (State::NoLeader, _) => (None, no_leader()),
             (State::TooEarly(_), _) => {
                 let message = "spec.applications requires cluster level 7: upgrade all members to \
@@ -137,7 +140,7 @@ impl Applications {
             .collect()
     }
 
-    /// A request of its own, so that a fault in the spec does not prolong an old token.
+    /// A request of its own, so that a problem in the spec does not prolong an old token.
     async fn end_overlap(&mut self, run: &mut Run<'_>, name: &str) -> Result<()> {
         let entry = self.record.get_mut(name);
         if let Some(entry) = entry.filter(|it| it.overlap_has_ended(run.ctx.now)) {
@@ -171,7 +174,7 @@ impl Applications {
         let entry = Entry::after(self.record.get(name), &credentials, run.ctx.now);
 
         let wanted = settings(asked, &run.ctx.observed.secrets);
-        let wanted = wanted.map_err(|fault| run.faults.push(fault)).ok();
+        let wanted = wanted.map_err(|problem| run.problems.push(problem)).ok();
         // The back end already reads new credentials, so they must work despite a faulty entry.
         let fallback = held.filter(|_| self.record.get(name) != Some(&entry));
         let fallback = fallback.map(|it| it.application.clone());
@@ -207,15 +210,16 @@ impl Applications {
     }
 }
 
-/// Events without texts are no fault, since a back end may need only their addresses.
+/// Events without texts are no problem, since a back end may need only their addresses.
 fn applied(spec: &XmppClusterSpec) -> String {
     let mut events = spec.applications.iter().flat_map(|it| &it.events);
     let has_messages = events.any(|it| it == "*" || it.starts_with("message."));
     let has_archive = spec.chat.iter().any(|it| it.archive != Some(false));
 
-    let caveat = match has_messages && !has_archive {
-        true => ", but events lack the texts of messages: enable the archive with spec.chat",
-        false => "",
+    let caveat = if has_messages && !has_archive {
+        ", but events lack the texts of messages: enable the archive with spec.chat"
+    } else {
+        ""
     };
     format!("the applications match the spec{caveat}")
 }
@@ -245,7 +249,7 @@ async fn check_rooms(run: &mut Run<'_>, held: &[ApplicationState]) -> Result<()>
 
 /// Ends the credentials in a Secret, and deletes it. The next reconciliation generates another.
 async fn revoke(run: &mut Run<'_>, secret: &Object, held: Option<&ApplicationState>) -> Result<()> {
-    let marker = (secret.uid(), &secret.0["data"]);
+    let marker = (secret.uid(), secret.secret_data());
     if let Some(held) = held.filter(|it| !run.remembers(&it.application.name, &marker)) {
         // With credentials that nobody knows, its events are still recorded.
         let name = &held.application.name;

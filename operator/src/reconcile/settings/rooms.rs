@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureTarget, Request, Rooms, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
@@ -11,12 +12,12 @@ use xmpp_node_client::admin::ClientError;
 use super::{Results, Run, Setting, State, hash, level, no_leader};
 use crate::crd::{RoomsSpec, XmppClusterSpec};
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
-use crate::settings::domains::Fault;
+use crate::settings::domains::Problem;
 use crate::settings::erasure::{self, Method, Policy};
 use crate::settings::grants::Grants;
 
 /// The level of a cluster from which there are rooms.
-const LEVEL: u16 = 2;
+const LEVEL: Level = Level::ROOMS;
 /// Key of the cluster's record: the default service that the cluster had before the spec named one.
 const NOTE: &str = "rooms";
 
@@ -24,7 +25,7 @@ pub(super) struct DefaultRooms {
     /// The field, or after its removal the service that the cluster had before it.
     asked: RoomsSpec,
     /// Names the removed users whom the field lists.
-    withheld: Option<Fault>,
+    withheld: Option<Problem>,
 }
 
 impl DefaultRooms {
@@ -44,7 +45,7 @@ impl DefaultRooms {
 
 impl Setting for DefaultRooms {
     const NAME: &str = "rooms";
-    const LEVEL: u16 = LEVEL;
+    const LEVEL: Level = LEVEL;
 
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
         Some(hash(&self.withheld))
@@ -60,7 +61,7 @@ impl Setting for DefaultRooms {
         if has_field || is_revert {
             offer(run, &self.asked, is_revert).await?;
         }
-        if !has_field && run.faults.is_empty() {
+        if !has_field && run.problems.is_empty() {
             run.note(NOTE, None::<&RoomsSpec>).await?;
         }
         Ok(())
@@ -70,7 +71,7 @@ impl Setting for DefaultRooms {
         let spec = &ctx.cluster.spec;
         let asked = &self.asked;
         let (holds, text) = match (state, self.withheld) {
-            (State::Failed(fault), _) => (Some(false), fault),
+            (State::Failed(problem), _) => (Some(false), problem),
             _ if spec.rooms.is_none() => return,
             (State::NoLeader, _) => (None, no_leader()),
             _ if !asked.enabled => (Some(true), ("Off", describe(spec, asked))),
@@ -82,7 +83,7 @@ impl Setting for DefaultRooms {
                     ("WaitsForLevel", waiting(level(leader), &blocked)),
                 )
             }
-            (_, Some(fault)) => (Some(false), fault),
+            (_, Some(problem)) => (Some(false), problem),
             (_, None) => (Some(true), ("Served", describe(spec, asked))),
         };
         results.set("RoomsReady", holds, text);
@@ -101,12 +102,13 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
     });
     run.note(NOTE, Some(&before)).await?;
 
-    // The cluster writes addresses in their normal form, so what it made of the spec counts as
-    // that.
+    // The cluster writes addresses in their normal form, so the result of the last request counts
+    // as equal to the spec.
     let is_same = run.remembers("service", &(asked, &held));
     let Some(request) = change(spec, asked, &held).filter(|_| !is_same) else {
         return Ok(());
     };
+
     let policy = ctx.erasure_policy(run.leader);
     let Some(requests) = requests(spec, policy, held.domain.as_deref(), request) else {
         let domain = held.domain.unwrap_or_default();
@@ -118,6 +120,7 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
         run.held_back.push(ErasureTarget::RoomService { domain });
         return run.fail("WaitsForLevel", message);
     };
+
     if let Some(other) = holder(spec, asked, run.leader) {
         let domain = asked.domain_in(spec);
         let message = format!("spec.rooms.domain: {domain} is {other}: choose another domain");
@@ -148,6 +151,7 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
             Err(error) => return Err(error),
         }
     }
+
     run.changed = true;
     let reason = if asked.enabled {
         "RoomsServed"
@@ -180,9 +184,10 @@ fn waiting(level: u16, blocked: &[&str]) -> String {
 }
 
 fn describe(spec: &XmppClusterSpec, asked: &RoomsSpec) -> String {
-    match asked.enabled {
-        true => format!("chat rooms are at {}", asked.domain_in(spec)),
-        false => "spec.rooms.enabled is false, and there are no chat rooms".to_owned(),
+    if asked.enabled {
+        format!("chat rooms are at {}", asked.domain_in(spec))
+    } else {
+        "spec.rooms.enabled is false, and there are no chat rooms".to_owned()
     }
 }
 
@@ -191,6 +196,7 @@ fn change(spec: &XmppClusterSpec, asked: &RoomsSpec, held: &Rooms) -> Option<Req
     if !asked.enabled {
         return held.domain.is_some().then_some(Request::StopRooms {});
     }
+
     let wanted = asked.domain_in(spec);
     let same = |asked: &[String], held: &[String]| {
         let normal = |all: &[String]| -> BTreeSet<String> {
@@ -201,6 +207,7 @@ fn change(spec: &XmppClusterSpec, asked: &RoomsSpec, held: &Rooms) -> Option<Req
     let in_force = held.domain.as_ref() == Some(&wanted)
         && same(&asked.creators, &held.creators)
         && same(&asked.owners, &held.owners);
+
     (!in_force).then(|| Request::ServeRooms {
         domain: Some(wanted),
         creators: asked.creators.clone(),
@@ -223,12 +230,14 @@ fn requests(
     let Some(old) = old.filter(|old| Some(*old) != new) else {
         return Some(vec![change]);
     };
+
     let target = ErasureTarget::RoomService {
         domain: old.to_owned(),
     };
     // A service whose erasure is cancelled stays as a further one.
     let stays = spec.room_services.iter().any(|it| it.domain == old);
     let policy = if stays { policy.cautious() } else { policy };
+
     match policy.method(target.clone()) {
         Method::Schedule(first) => {
             let kept = stays.then(|| erasure::cancel(target));

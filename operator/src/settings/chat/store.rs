@@ -5,27 +5,28 @@
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 
 use crate::members::view::View;
-use crate::model::Verdict;
 use crate::model::names::{Names, REPLACE};
+use crate::model::{Verdict, pod_message};
 
 /// *Pure.* The condition `StoreReady`, if a member has a store.
 #[must_use]
 pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
-    let told = |holds, reason: &str, message| Verdict {
+    let verdict = |holds, reason: &str, message| Verdict {
         kind: "StoreReady",
         holds: Some(holds),
         reason: reason.to_owned(),
         message,
     };
     if let Some((reason, message)) =
-        store_trouble(names, view).or_else(|| fault(names, view, |_| true))
+        lasting_store_problem(names, view).or_else(|| problem(names, view, |_| true))
     {
-        return Some(told(false, reason, message));
+        return Some(verdict(false, reason, message));
     }
+
     let own = view.leader().and_then(|it| it.store.as_ref());
     let store = own.or_else(|| Some(stores(view).next()?.1))?;
     Some(match store.moving {
-        Some((to, _)) => told(
+        Some((to, _)) => verdict(
             true,
             "Moving",
             format!(
@@ -33,7 +34,7 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
                 store.backend
             ),
         ),
-        None => told(
+        None => verdict(
             true,
             "Complete",
             format!(
@@ -44,10 +45,10 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
     })
 }
 
-/// *Pure.* A fault of a store that does not end by itself: a reason in one word, and a message.
+/// *Pure.* A problem of a store that does not end by itself: a reason in one word, and a message.
 #[must_use]
-pub fn store_trouble(names: &Names, view: &View) -> Option<(&'static str, String)> {
-    let lasting = fault(names, view, |state| {
+pub fn lasting_store_problem(names: &Names, view: &View) -> Option<(&'static str, String)> {
+    let lasting = problem(names, view, |state| {
         matches!(
             state,
             StoreState::Full | StoreState::Failed | StoreState::Gap
@@ -68,7 +69,7 @@ fn stores(view: &View) -> impl Iterator<Item = (&NodeStatus, &StoreStatus)> {
         .filter_map(|node| Some((node, node.store.as_ref()?)))
 }
 
-fn fault(
+fn problem(
     names: &Names,
     view: &View,
     counts: impl Fn(StoreState) -> bool,
@@ -84,6 +85,7 @@ fn fault(
             StoreState::Failed => "StoreFailed",
             StoreState::Gap => "StoreGap",
         };
+
         let fix = match (store.state, store.backend) {
             (StoreState::Filling, _) => "no action is required".to_owned(),
             (StoreState::Gap, StoreBackend::Postgresql) => format!("if the database is being restored, wait for the restore to finish. Otherwise, point \
@@ -99,8 +101,10 @@ fn fault(
              `kubectl annotate pod {pod} -n {namespace} {REPLACE}=volume`"),
             (StoreState::Slow | StoreState::Complete, _) => "check the pod's volume and Node".to_owned(),
         };
+
         let cause = store.cause.as_ref().filter(|_| store.state == StoreState::Failed);
         let cause = cause.map(|it| format!(": {it}")).unwrap_or_default();
-        Some((reason, format!("{pod}: its store {}{cause}; {fix}", store.state.words())))
+        let text = format!("its store {}{cause}; {fix}", store.state.words());
+        Some((reason, pod_message(pod, &text)))
     })
 }

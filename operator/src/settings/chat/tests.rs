@@ -1,4 +1,4 @@
-//! `spec.chat` with its Secrets, and the requests, objects or faults that come of it.
+//! `spec.chat` with its Secrets, and the requests, objects or problems that come of it.
 
 use serde_json::{Value, json};
 use xmpp_node_client::issue::Authority;
@@ -40,7 +40,7 @@ fn upload_of(cluster: &Cluster) -> Option<Upload> {
 fn first_object(cluster: &Cluster) -> Option<Value> {
     integrations(cluster, true, &[])
         .into_iter()
-        .find_map(|it| it.object)
+        .find_map(|it| Some(it.object?.to_json()))
 }
 
 #[test]

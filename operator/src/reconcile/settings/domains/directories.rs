@@ -9,7 +9,6 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use serde_json::json;
 use tokio::time::Instant;
 use xmpp_node_api::admin::{
     Directory, DirectoryFault, DomainPart, JitsiLogin, Request, TryDirectory, call,
@@ -17,9 +16,10 @@ use xmpp_node_api::admin::{
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
+use crate::api::to_json;
 use crate::build::port_of;
 use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
-use crate::settings::domains::{Fault, Kind, Wanted, field_of};
+use crate::settings::domains::{Kind, Problem, Wanted, field_of};
 
 const RETRY: Duration = Duration::from_secs(30);
 /// Key of the cluster's record: the ports of the directories in force.
@@ -29,8 +29,8 @@ const NOTE: &str = "directoryPorts";
 pub(in crate::reconcile) type Trials = BTreeMap<u64, (Instant, Option<DirectoryFault>)>;
 
 impl Reconciler {
-    /// *Reads.* Gives each entry whose directory fails its trial a fault, and a request that leaves
-    /// the directory in force as it is.
+    /// *Reads.* Gives each entry whose directory fails its trial a problem, and a request that
+    /// leaves the directory in force as it is.
     pub(super) async fn try_directories(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -87,6 +87,7 @@ async fn vet(
     let Some((domain, directory)) = entry.request.as_ref().and_then(directory_of) else {
         return Ok(trials);
     };
+
     let mut trial = Trial {
         ctx,
         domain: &domain,
@@ -94,11 +95,12 @@ async fn vet(
         made: &mut trials,
     };
     let failure = trial.run(&leader.name, Some(directory)).await?;
+
     let in_force = |node: &NodeStatus| {
         let status = node.domains.iter().find(|it| it.name == domain)?;
         status.directory.clone()
     };
-    let at = entry.thing.field();
+    let at = entry.item.field();
     let has_one = in_force(leader).is_some();
     let Some(failure) = failure else {
         // A member notices the end of a failure only when it calls the directory.
@@ -109,11 +111,14 @@ async fn vet(
         }
         return Ok(trials);
     };
+
     let is_outage = has_one && trial.run(&leader.name, None).await?.is_some();
-    let reason = match is_outage {
-        true => "DirectoryUnavailable",
-        false => "DirectoryRefused",
+    let reason = if is_outage {
+        "DirectoryUnavailable"
+    } else {
+        "DirectoryRefused"
     };
+
     let what = described(&at, &failure);
     let kept = match &mut entry.request {
         Some(Request::PutDomain { keep, .. }) if has_one => {
@@ -122,12 +127,13 @@ async fn vet(
         }
         request => {
             *request = None;
-            format!("{} is not updated", entry.thing)
+            format!("{} is not updated", entry.item)
         }
     };
-    // An outage leaves `Ready` true, so it must not hide another fault.
-    if !is_outage || entry.fault.is_none() {
-        entry.fault = Some((reason, format!("{what}; until this is fixed, {kept}")));
+
+    // An outage leaves `Ready` true, so it must not hide another problem.
+    if !is_outage || entry.problem.is_none() {
+        entry.problem = Some((reason, format!("{what}; until this is fixed, {kept}")));
     }
     Ok(trials)
 }
@@ -153,10 +159,13 @@ impl Trial<'_> {
             directory,
         }));
         let mut hasher = DefaultHasher::new();
-        (json!(request.0).to_string(), (!is_new).then_some(pod)).hash(&mut hasher);
+        (to_json(&request.0).to_string(), (!is_new).then_some(pod)).hash(&mut hasher);
         let key = hasher.finish();
+
         let outcome = match self.known.get(&key) {
-            Some(known @ (at, fault)) if at.elapsed() < RETRY || (is_new && fault.is_none()) => {
+            Some(known @ (at, problem))
+                if at.elapsed() < RETRY || (is_new && problem.is_none()) =>
+            {
                 known.clone()
             }
             _ => (Instant::now(), self.ask(pod, request).await?),
@@ -192,22 +201,22 @@ fn directory_of(request: &Request) -> Option<(String, Directory)> {
     }
 }
 
-/// *Pure.* The fault of a member whose last call to the directory of an entry has failed.
-pub(super) fn failing(entry: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Fault)> {
-    let domain = entry.things().find(|it| it.kind == Kind::Domain)?;
+/// *Pure.* The problem of a member whose last call to the directory of an entry has failed.
+pub(super) fn failing(entry: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
+    let domain = entry.items().find(|it| it.kind == Kind::Domain)?;
     members
         .iter()
-        .filter(|_| entry.fault.is_none())
+        .filter(|_| entry.problem.is_none())
         .find_map(|node| {
             let status = node.domains.iter().find(|it| it.name == domain.name)?;
-            let fault = status.directory.as_ref()?.fault.as_ref()?;
-            let what = described(&entry.thing.field(), fault);
+            let problem = status.directory.as_ref()?.fault.as_ref()?;
+            let what = described(&entry.item.field(), problem);
             let message = format!("{what} (reported by {})", node.name);
-            Some((entry.thing.kind, ("DirectoryUnavailable", message)))
+            Some((entry.item.kind, ("DirectoryUnavailable", message)))
         })
 }
 
-fn described(at: &str, fault: &DirectoryFault) -> String {
-    let field = field_of(format!("directory.{}", fault.field).trim_end_matches('.'));
-    format!("{at}.{field}: {}; {}", fault.what, fault.fix)
+fn described(at: &str, problem: &DirectoryFault) -> String {
+    let field = field_of(format!("directory.{}", problem.field).trim_end_matches('.'));
+    format!("{at}.{field}: {}; {}", problem.what, problem.fix)
 }

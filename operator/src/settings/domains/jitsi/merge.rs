@@ -11,28 +11,28 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::json;
 use xmpp_jitsi::feature_variable;
 use xmpp_node_api::admin::{Directory, Jitsi, JitsiFeatures, JitsiLogin, Ldap, TokenKeys, Tokens};
 
 use super::AT;
+use crate::api::to_json;
 use crate::crd::JitsiSpec;
 use crate::keyring::jitsi_chart::Chart;
-use crate::settings::domains::{Fault, field_of};
+use crate::settings::domains::{Problem, field_of};
 
 pub(super) struct Merged {
     pub(super) jitsi: Jitsi,
     /// The variables whose values were taken over.
     pub(super) adopted: BTreeSet<&'static str>,
     /// The first one.
-    pub(super) contradiction: Option<Fault>,
+    pub(super) contradiction: Option<Problem>,
 }
 
 struct Merge<'a> {
     asked: &'a JitsiSpec,
     chart: &'a Chart,
     adopted: BTreeSet<&'static str>,
-    contradiction: Option<Fault>,
+    contradiction: Option<Problem>,
 }
 
 /// Completes `ours`, the settings that the spec alone gives, with `theirs`, those of the chart.
@@ -43,6 +43,7 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
         adopted: BTreeSet::new(),
         contradiction: None,
     };
+
     // The chart enables guests by default, which means nothing without authentication.
     if theirs.login != JitsiLogin::Anonymous {
         merge.login(&mut ours.login, theirs.login);
@@ -50,6 +51,7 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
         let variable = merge.first_set(&["ENABLE_GUESTS"]);
         merge.take(field, variable, &mut ours.guests, theirs.guests);
     }
+
     merge.features(&mut ours.features, &theirs.features);
     let variable = merge.first_set(&["PROSODY_ADMINS"]);
     merge.take_list("admins", variable, &mut ours.admins, theirs.admins);
@@ -57,6 +59,7 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
         let variable = merge.first_set(&["TURN_HOST", "TURNS_HOST", "STUN_HOST"]);
         merge.take(("relays", false), variable, &mut ours.relays, theirs.relays);
     }
+
     Merged {
         jitsi: ours,
         adopted: merge.adopted,
@@ -64,8 +67,8 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
     }
 }
 
-/// The fault of a field that contradicts a variable.
-pub(super) fn differs(chart: &Chart, field: &str, variable: &str, fix: &str) -> Fault {
+/// The problem of a field that contradicts a variable.
+pub(super) fn differs(chart: &Chart, field: &str, variable: &str, fix: &str) -> Problem {
     let location = match chart.variables.get(variable).map(|it| &it.location) {
         Some(xmpp_jitsi::Location::Object(object)) => format!("{object} of "),
         _ => String::new(),
@@ -129,6 +132,7 @@ impl Merge<'_> {
                 *allow_empty = allows_empty.unwrap_or(*allow_empty);
             }
         }
+
         match (ours, theirs) {
             (
                 JitsiLogin::Tokens {
@@ -222,7 +226,7 @@ impl Merge<'_> {
     }
 
     fn features(&mut self, ours: &mut JitsiFeatures, theirs: &JitsiFeatures) {
-        let asked = json!(self.asked.features);
+        let asked = to_json(&self.asked.features);
         for (name, is_on) in theirs.switches() {
             let key = field_of(name);
             let field = (&*format!("features.{key}"), !asked[&key].is_null());
@@ -231,6 +235,7 @@ impl Merge<'_> {
                 self.take(field, variable, ours, is_on);
             }
         }
+
         let field = ("features.maxParticipants", ours.max_participants.is_some());
         let variable = self.first_set(&[
             "MAX_PARTICIPANTS",
