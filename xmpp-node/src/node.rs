@@ -132,6 +132,7 @@ impl Node {
             node: identity.id(),
             run: identity.run(),
         };
+
         let peers = parts::peers(&settings, &identity, at.node);
         let metrics = Arc::new(Metrics::new(&settings.limits, &settings.clients));
         let refusals = Arc::new(Refusals::default());
@@ -140,6 +141,7 @@ impl Node {
         let applied = Arc::new(applied.with_windows(&settings.limits));
         let proposals = Arc::new(Proposals::new(at));
         let contact = Arc::new(LeaderContact::new(settings.timing.silence));
+
         let local = local(at.node, &settings);
         let parts = Parts {
             applied: Arc::clone(&applied),
@@ -157,6 +159,7 @@ impl Node {
             parts,
         )
         .await?;
+
         let limits = stream_limits(&settings);
         let store = Store::new(
             Embedded::new(&settings.dir, &settings.store, at.node),
@@ -167,6 +170,7 @@ impl Node {
             Arc::clone(&metrics),
             (Arc::clone(&contact), Arc::clone(&sealing)),
         );
+
         let streams = Arc::new(StreamContext {
             started: tokio::time::Instant::now(),
             store,
@@ -202,7 +206,6 @@ impl Node {
             chat_detach_times: DetachTimes::for_chat(&settings.clients, &settings.timing),
             certified_bridges: settings.certified_bridges,
             origins: settings.clients.websocket_origins.clone(),
-
             relays: Arc::clone(&settings.relays),
             turns: Arc::default(),
             welcome: watch::Sender::new(Welcome::Open),
@@ -210,6 +213,7 @@ impl Node {
             refusals,
             metrics: Arc::clone(&metrics),
         });
+
         info!(
             name = settings.name,
             id = %NodeId(at.node),

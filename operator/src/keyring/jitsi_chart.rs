@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::{EnvFromSource, EnvVar};
-use xmpp_jitsi::{Origin, Location, Reading, Variable, Variables};
+use xmpp_jitsi::{Location, Origin, Reading, Variable, Variables};
 use xmpp_node_api::admin::{Directory, JitsiLogin, TokenKeys};
 
 use crate::api::Object;

@@ -176,7 +176,10 @@ impl External {
         let slow = is_slow.then(|| {
             (
                 StoreState::Slow,
-                format!("PostgreSQL at {} has not answered yet", self.server.location),
+                format!(
+                    "PostgreSQL at {} has not answered yet",
+                    self.server.location
+                ),
             )
         });
         seen.obstacle.clone().or(slow)
@@ -334,10 +337,12 @@ impl Store {
         }
 
         if status.state == StoreState::Complete {
-            let left = plan
-                .former
-                .first()
-                .map(|it| format!("PostgreSQL at {} has not been emptied yet", it.server.location));
+            let left = plan.former.first().map(|it| {
+                format!(
+                    "PostgreSQL at {} has not been emptied yet",
+                    it.server.location
+                )
+            });
             status.cause = waits.map(|it| format!("{WAITS}{it}")).or(left);
         }
         status

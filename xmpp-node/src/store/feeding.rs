@@ -268,7 +268,9 @@ impl Feeder<'_> {
             );
         }
         let mut cause = match self.found.cursor {
-            Some(_) => format!("PostgreSQL at {location} has lost the records {first} to {trimmed}"),
+            Some(_) => {
+                format!("PostgreSQL at {location} has lost the records {first} to {trimmed}")
+            }
             None => format!(
                 "PostgreSQL at {location} has lost the records or has not been restored yet: the database has no store"
             ),

@@ -137,8 +137,7 @@ impl Tls {
 
     /// The invitations that this node has issued to hosts.
     pub fn invitations(&self) -> MutexGuard<'_, Register> {
-        let invitations = self.invitations.lock();
-        invitations
+        self.invitations.lock()
     }
 
     /// The peer port's configuration for invited hosts, which have no certificate yet; `None`: this

@@ -22,8 +22,8 @@ use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::transfer::{Import, Imported, LeftOut, Record};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::time::Timestamp;
-use xmpp_replication::consensus::ConsensusError;
 use xmpp_node_api::wire_text;
+use xmpp_replication::consensus::ConsensusError;
 use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
 
 use super::bridges::not_initialized;

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use xmpp_core::router::{Command, LinkFailureKind, RouteStep, Router, Session, SessionId, StanzaPacker};
+use xmpp_core::router::{
+    Command, LinkFailureKind, RouteStep, Router, Session, SessionId, StanzaPacker,
+};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::server::Dropped;
 use xmpp_replication::applied_state::Signal;

@@ -26,9 +26,10 @@ impl Failure {
             LinkFailureKind::Connect => TrialStep::Connect,
             LinkFailureKind::Tls => TrialStep::Tls,
             LinkFailureKind::Certificate => TrialStep::Certificate,
-            LinkFailureKind::Refused | LinkFailureKind::Lost | LinkFailureKind::Rejected | LinkFailureKind::Unconfirmed => {
-                TrialStep::Authentication
-            }
+            LinkFailureKind::Refused
+            | LinkFailureKind::Lost
+            | LinkFailureKind::Rejected
+            | LinkFailureKind::Unconfirmed => TrialStep::Authentication,
         };
         Self {
             step,

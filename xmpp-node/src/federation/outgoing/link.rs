@@ -27,7 +27,9 @@ use xmpp_core::router::{LinkFailureKind, Session, ping_id};
 use xmpp_core::stream::confirmation::Mode;
 use xmpp_core::stream::handled_too_high;
 use xmpp_core::stream::server::Dropped;
-use xmpp_core::stream::server::outgoing::{OutgoingError, InFlight, Negotiated, OutgoingStream, Step};
+use xmpp_core::stream::server::outgoing::{
+    InFlight, Negotiated, OutgoingError, OutgoingStream, Step,
+};
 
 use self::fair_queuing::FairQueuing;
 use super::attachment::Attachment;
@@ -350,7 +352,9 @@ impl Link<'_> {
         match read.map(|bytes| (bytes, self.allowance.checked_sub(bytes))) {
             Ok((0, _)) => return Err(self.lost(CONNECTION_CLOSED)),
             Ok((_, Some(rest))) => self.allowance = rest,
-            Ok((_, None)) => return Err(End::Failed(LinkFailureKind::Lost, TOO_MUCH_DATA.to_owned())),
+            Ok((_, None)) => {
+                return Err(End::Failed(LinkFailureKind::Lost, TOO_MUCH_DATA.to_owned()));
+            }
             // Many servers omit TLS's `close_notify`.
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
                 return Err(self.lost(CONNECTION_CLOSED));

@@ -17,7 +17,7 @@ use xmpp_base::runtime::workers::{Rank, Requester};
 use xmpp_base::security::tls::provider;
 use xmpp_core::framer::{Framer, Limits};
 use xmpp_core::router::LinkFailureKind;
-use xmpp_core::stream::server::outgoing::{OutgoingError, Negotiated, OutgoingStream, Step};
+use xmpp_core::stream::server::outgoing::{Negotiated, OutgoingError, OutgoingStream, Step};
 use xmpp_core::stream::server::{ALPN, DialbackSecret, ascii_name, domain};
 use xmpp_node_api::admin::TrialStep;
 
@@ -74,7 +74,10 @@ impl Stream {
                 // The peer's next bytes belong to TLS, and plain text must not be taken for
                 // protected data (RFC 6120, 5.4.3.3).
                 if !stream.framer.buffer().iter().all(u8::is_ascii_whitespace) {
-                    return Err(Failure::new(LinkFailureKind::Tls, "data follows <proceed/>"));
+                    return Err(Failure::new(
+                        LinkFailureKind::Tls,
+                        "data follows <proceed/>",
+                    ));
                 }
             }
             stream.socket = secure(stream.socket, candidate, pair.remote, credentials).await?;
@@ -217,7 +220,8 @@ async fn secure(
 ) -> Result<Box<dyn Socket>, Failure> {
     let name = ascii_name(remote).and_then(|it| ServerName::try_from(it.into_owned()).ok());
     let name = name.or_else(|| literal(remote).map(ServerName::from));
-    let name = name.ok_or_else(|| Failure::new(LinkFailureKind::Tls, "the domain is not a DNS name"))?;
+    let name =
+        name.ok_or_else(|| Failure::new(LinkFailureKind::Tls, "the domain is not a DNS name"))?;
     let certificate = SingleCertAndKey::from(Arc::clone(&credentials.certificate));
     let mut config = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
@@ -237,14 +241,20 @@ async fn secure(
     let handshake = async move {
         let connected = TlsConnector::from(Arc::new(config)).connect(name, socket);
         let socket = connected.await.map_err(|error| {
-            Failure::of_alert(&error)
-                .unwrap_or_else(|| Failure::new(LinkFailureKind::Tls, format!("TLS failed: {error}")))
+            Failure::of_alert(&error).unwrap_or_else(|| {
+                Failure::new(LinkFailureKind::Tls, format!("TLS failed: {error}"))
+            })
         })?;
         let chain = socket.get_ref().1.peer_certificates().unwrap_or_default();
         roots
             .verify(chain, Side::Server)
             .and_then(|it| it.proves(&remote))
-            .map_err(|it| Failure::new(LinkFailureKind::Certificate, format!("the certificate {it}")))?;
+            .map_err(|it| {
+                Failure::new(
+                    LinkFailureKind::Certificate,
+                    format!("the certificate {it}"),
+                )
+            })?;
         Ok(Box::new(socket) as Box<dyn Socket>)
     };
     Requester::new(Rank::Server, None).drive(handshake).await

@@ -35,6 +35,7 @@ pub struct Leaf<'a> {
 
 impl TestPki {
     /// Creates a CA in a temporary directory.
+    #[expect(clippy::new_without_default, reason = "it writes files")]
     pub fn new() -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let ca = authority("internal");

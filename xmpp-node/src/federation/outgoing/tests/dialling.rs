@@ -124,7 +124,10 @@ async fn a_private_address_is_dialled_only_if_it_is_allowed_or_fixed() {
         None,
     );
     for remote in [REMOTE, "127.0.0.1", "[::1]"] {
-        assert_eq!(cause(&cluster, remote).await, Some(LinkFailureKind::Forbidden));
+        assert_eq!(
+            cause(&cluster, remote).await,
+            Some(LinkFailureKind::Forbidden)
+        );
     }
     assert_eq!(failed_step(&cluster).await, Some(TrialStep::Address));
     assert_eq!(dialled(&cluster), [""; 0]);
@@ -141,7 +144,10 @@ async fn a_private_address_is_dialled_only_if_it_is_allowed_or_fixed() {
         .change(Change::Address(REMOTE.to_owned(), Some(fixed)))
         .await;
     cluster.network.world().lookups.clear();
-    assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFailureKind::Connect));
+    assert_eq!(
+        cause(&cluster, REMOTE).await,
+        Some(LinkFailureKind::Connect)
+    );
     assert_eq!(dialled(&cluster), ["10.1.0.1:1", "10.3.0.1:3"]);
     assert!(cluster.network.world().lookups.is_empty());
 }
@@ -167,7 +173,10 @@ async fn the_target_dot_prevents_the_fallback_to_the_domain() {
     for service in ["xmpp-server", "xmpps-server"] {
         let cluster = federated(SM).await;
         publish(&cluster, service, "", "192.0.2.1:5269", None);
-        assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFailureKind::NotFound));
+        assert_eq!(
+            cause(&cluster, REMOTE).await,
+            Some(LinkFailureKind::NotFound)
+        );
         assert_eq!(failed_step(&cluster).await, Some(TrialStep::Dns));
         assert_eq!(dialled(&cluster), [""; 0]);
     }
@@ -184,9 +193,15 @@ async fn a_certificate_for_the_target_is_refused_but_another_host_may_return() {
         "192.0.2.1:1",
         Some(listener),
     );
-    assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFailureKind::Certificate));
+    assert_eq!(
+        cause(&cluster, REMOTE).await,
+        Some(LinkFailureKind::Certificate)
+    );
     publish(&cluster, "xmpp-server", "down.test", "192.0.2.2:2", None);
-    assert_eq!(cause(&cluster, REMOTE).await, Some(LinkFailureKind::Connect));
+    assert_eq!(
+        cause(&cluster, REMOTE).await,
+        Some(LinkFailureKind::Connect)
+    );
     assert_eq!(failed_step(&cluster).await, Some(TrialStep::Certificate));
 }
 
