@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use k8s_openapi::api::batch::v1::JobCondition;
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, Pod};
+use xmpp_node_api::wire_text::ERROR_PREFIX;
 
 use super::pod::CONTAINER;
 use crate::api::Object;
 use crate::members::pod_diagnosis;
 
-/// How `xmpp` begins the line with its error. Jobs may run the `xmpp` of an earlier release.
-const ERROR_PREFIX: &str = "Error: ";
 /// Longest output of a command that is passed on, in characters.
 pub(super) const LONGEST: usize = 800;
 /// Annotation of a Job: why its pod did not start. Kubernetes deletes that pod when the Job fails.

@@ -19,6 +19,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelecto
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::api::ObjectMeta;
 use serde_json::Value;
+use xmpp_node_api::wire_text::MANAGED_BY_PREFIX;
 
 use super::Inputs;
 use super::parts::{
@@ -30,8 +31,8 @@ use crate::api::{Object, quantity};
 use crate::crd::{PullPolicy, TemplateMetadata};
 use crate::model::cluster::Cluster;
 use crate::model::names::{
-    ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, MANAGED_BY_PREFIX, MANAGED_BY_VARIABLE,
-    METRICS_PORT, PEER_PORT, SERVES_WEB, SERVING,
+    ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, MANAGED_BY_VARIABLE, METRICS_PORT,
+    PEER_PORT, SERVES_WEB, SERVING,
 };
 use crate::model::origin::Origin;
 

@@ -38,9 +38,7 @@ pub const JITSI_HTTP_PORT: u16 = 5280;
 /// Name of the member's own container. Its pod may have others.
 pub const CONTAINER: &str = "xmpp-node";
 /// Variable of that container that names the member's `XmppCluster`.
-pub const MANAGED_BY_VARIABLE: &str = "XMPP_MANAGED_BY";
-/// The text before `<namespace>/<name>` in that variable. Released pods have it, so it must stay.
-pub const MANAGED_BY_PREFIX: &str = "XmppCluster ";
+pub const MANAGED_BY_VARIABLE: &str = xmpp_doctor::Platform::VARIABLE;
 
 /// Name of the operator as field manager, in the label `managed-by`, and as the source of events.
 pub const MANAGER: &str = "xmpp-operator";

@@ -1,12 +1,13 @@
 //! Decides what a restored copy waits for before its members start. Pure.
 
 use k8s_openapi::api::core::v1::{Pod, PodSpec};
+use xmpp_node_api::wire_text::MANAGED_BY_PREFIX;
 
 use super::update;
 use crate::api::Object;
 use crate::model::Waiting;
 use crate::model::cluster::Cluster;
-use crate::model::names::{MANAGED_BY_PREFIX, MANAGED_BY_VARIABLE};
+use crate::model::names::MANAGED_BY_VARIABLE;
 use crate::model::origin::{COPY_OPTION, Origin};
 use crate::model::release::Release;
 use crate::observe::{self, Observed};

@@ -7,6 +7,7 @@ mod conditions;
 
 use std::collections::BTreeMap;
 
+use xmpp_doctor::finding::node_object;
 use xmpp_doctor::{Platform, Severity};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
@@ -72,8 +73,9 @@ pub(super) fn findings(picture: &Picture, view: &View) -> Vec<Finding> {
     });
     // A member that answered speaks for itself.
     let answered = |object: &str| {
-        let pod = object.strip_prefix("node ").and_then(|pod| view.named(pod));
-        pod.is_some_and(|pod| pod.node.is_some())
+        view.pods
+            .iter()
+            .any(|pod| pod.node.is_some() && object == node_object(&pod.name))
     };
     let of_nodes = of_nodes.filter(|it| it.code != "member_not_ready" || !answered(&it.object));
     found.extend(of_nodes);

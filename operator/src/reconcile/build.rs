@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use url::Url;
+use xmpp_node_api::http_url;
 
 use super::retention::{IMAGE, LEVEL};
 use super::update_lock::Progress;
@@ -150,10 +150,8 @@ fn malformed_key_url(ctx: &ReconcileContext<'_>) -> Option<String> {
     ];
     urls.into_iter().find_map(|(field, url)| {
         let url = url.as_deref().filter(|it| !is_in_force(it))?;
-        let error = Url::parse(url).err()?;
-        Some(format!(
-            "spec.clients.token.{field}: {error}: correct the URL"
-        ))
+        let error = http_url::parse(url).err()?;
+        Some(format!("spec.clients.token.{field}: {error}"))
     })
 }
 

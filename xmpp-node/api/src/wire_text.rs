@@ -14,3 +14,9 @@ pub const VOLUME_OWNER: &str = "the volume belongs to XmppCluster ";
 
 /// In the reason for a refused peer certificate, before the path of the trust bundle.
 pub const NOT_IN_BUNDLE: &str = " is not in ";
+
+/// In the output of `xmpp`, before its error. The operator reads it from a failed Job.
+pub const ERROR_PREFIX: &str = "Error: ";
+
+/// In a pod's variable `XMPP_MANAGED_BY`, before `NAMESPACE/NAME` of its cluster.
+pub const MANAGED_BY_PREFIX: &str = "XmppCluster ";

@@ -73,6 +73,7 @@ use clap_complete::Shell;
 use serde::Serialize;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request};
 use xmpp_node_api::dns_name;
+use xmpp_node_api::wire_text::ERROR_PREFIX;
 
 use self::abuse::AbuseCommand;
 use self::acme::AcmeCommand;
@@ -479,7 +480,7 @@ impl Failure {
             Output::Text | Output::Wide => {}
         }
         let fix = error.fix.unwrap_or_default();
-        format!("Error: {}\nFix: {fix}\n", error.message)
+        format!("{ERROR_PREFIX}{}\nFix: {fix}\n", error.message)
     }
 
     /// The error as the admin API has it, always with a fix.

@@ -29,7 +29,7 @@ pub struct Finding<F = Fix> {
 }
 
 /// The object of a finding about the node with this name or address.
-pub(crate) fn node_object(name: &str) -> String {
+pub fn node_object(name: &str) -> String {
     format!("node {name}")
 }
 

@@ -15,7 +15,7 @@ use anyhow::{Context as _, ensure};
 use xmpp_base::runtime::managed;
 use xmpp_base::runtime::pod_address::PodAddress;
 use xmpp_base::security::identity::write_atomically;
-use xmpp_node_api::wire_text::VOLUME_OWNER;
+use xmpp_node_api::wire_text::{MANAGED_BY_PREFIX, VOLUME_OWNER};
 use xmpp_replication::consensus::recovery::stored_members;
 
 use super::settings::Settings;
@@ -40,7 +40,7 @@ pub fn admit(settings: &Settings, origin: Origin<'_>) -> anyhow::Result<()> {
 
     let resource = managed::resource();
     let address = settings.advertise.to_string();
-    let resource = resource.strip_prefix("XmppCluster ");
+    let resource = resource.strip_prefix(MANAGED_BY_PREFIX);
     let Some((resource, own)) = resource.zip(PodAddress::parse(&address)) else {
         return Ok(());
     };

@@ -12,6 +12,7 @@ use serde::Serialize;
 use xmpp_backup::age::{Key, Kind};
 use xmpp_backup::chain::Known;
 use xmpp_backup::{BackupError, Locked, Replay};
+use xmpp_node_api::wire_text::ERROR_PREFIX;
 use xmpp_node_client::progress::say;
 
 use super::address::{Chosen, Source};
@@ -266,7 +267,7 @@ impl Report {
                 "Success: the checksums of {count} backup(s) are correct; add --identity or --passphrase-file to test decryption too\n"
             ),
             (failed, _) => format!(
-                "Error: {failed} of {count} backup(s) failed verification\nFix: replace missing or damaged files from a copy, or create a new backup; restore only a backup that is ok\n"
+                "{ERROR_PREFIX}{failed} of {count} backup(s) failed verification\nFix: replace missing or damaged files from a copy, or create a new backup; restore only a backup that is ok\n"
             ),
         }
     }
