@@ -145,7 +145,8 @@ pub fn with_real_size(spec: &XmppClusterSpec, claims: &[Object]) -> XmppClusterS
 /// *Pure.* Whether a claim has never had a volume, and would get an empty one.
 #[must_use]
 pub fn is_blank(claim: &Object) -> bool {
-    let has_source = claim.claim_spec().is_some_and(|spec| {
+    // A blank claim may be deleted, so an unreadable one must not count as blank.
+    let has_source = claim.claim_spec().is_none_or(|spec| {
         spec.volume_name.is_some()
             || spec.selector.is_some()
             || spec.data_source.is_some()

@@ -132,15 +132,15 @@ impl Reconciler {
 /// Earlier releases accepted malformed URLs, and such a cluster must go on being reconciled.
 fn malformed_key_url(ctx: &ReconcileContext<'_>) -> Option<String> {
     let token = ctx.cluster.spec.token()?;
-    let mut conditions = ctx.resource.status.iter().flat_map(|it| &it.conditions);
-    let was_invalid = conditions.any(|it| it.type_ == "Reconciled" && it.reason == "InvalidSpec");
-    if ctx.spec_was_seen() && !was_invalid {
-        return None;
-    }
-
     let names = &ctx.cluster.names;
     let files = ctx.observed.object("ConfigMap", &names.config());
     let file = files.and_then(|it| it.text(&format!("{}.toml", names.pod(0))));
+
+    // A cluster that returns on retained volumes has no file to compare with.
+    if file.is_none() && !matches!(ctx.view.record, Record::New(_)) {
+        return None;
+    }
+
     let is_in_force =
         |url: &str| file.is_some_and(|it| it.contains(&toml::Value::from(url).to_string()));
 

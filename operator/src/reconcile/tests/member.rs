@@ -5,13 +5,14 @@ mod state;
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use axum::extract::{self, Path};
 use axum::http::StatusCode;
 use axum::{Json, Router};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use parking_lot::{Mutex, MutexGuard};
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -40,7 +41,7 @@ pub(super) struct Member {
 
 impl Member {
     pub(super) fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 
@@ -95,7 +96,7 @@ async fn answer(
     Path(request): Path<String>,
     Json(fields): Json<Value>,
 ) -> (StatusCode, Json<Value>) {
-    let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut state = state.lock();
     let target = serde_json::from_value::<ErasureTarget>(fields["targets"][0].clone());
     let target = json!(target.ok().map(|it| it.to_string()));
     let places = [

@@ -125,7 +125,8 @@ async fn a_malformed_key_url_is_refused_only_if_it_is_new() {
     world.resource.spec.image = Some("xmpp-node:0.5.0".to_owned());
     let accepted = "https://keys.example.test:84433/a";
 
-    // The status has seen generation 1, as if an earlier release had accepted its URL.
+    // Without its ConfigMap, as on retained volumes, an earlier release may have accepted the URL.
+    world.server.remove("configmaps", "xmpp-config");
     for (generation, url, is_refused) in [
         (1, accepted, false),
         (2, accepted, false),
@@ -137,6 +138,9 @@ async fn a_malformed_key_url_is_refused_only_if_it_is_new() {
         clients.token = serde_json::from_value(json!({ "jwksUrl": url })).expect("a token");
         world.resource.metadata.generation = Some(generation);
         for _ in 0..3 {
+            // An unrelated failure replaces the condition, which must not end the refusal.
+            let status = world.resource.status.as_mut().expect("a status");
+            status.conditions.retain(|it| it.type_ != "Reconciled");
             world.reconcile().await;
         }
 
