@@ -185,7 +185,7 @@ impl Chart {
 
     fn set(&mut self, name: String, object: &Name, value: Option<&str>) {
         let variable = Variable {
-            location: Location::Object(shown(object)),
+            place: Location::Object(shown(object)),
             value: value.unwrap_or_default().to_owned(),
             origin: value.map_or(Origin::Undefined, |_| Origin::Literal),
         };

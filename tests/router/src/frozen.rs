@@ -1,8 +1,11 @@
 //! The whole state as bytes that are kept in `testdata`, for each version of the snapshot.
 //!
 //! Once a version is released, its file never changes. Until then this command writes the file of
-//! the newest one anew: `XMPP_WRITE_FROZEN=1 cargo test -p xmpp-router-tests
-//! a_snapshot_keeps_its_bytes`
+//! the newest one anew:
+//!
+//! ```text
+//! XMPP_WRITE_FROZEN=1 cargo test -p xmpp-router-tests a_snapshot_keeps_its_bytes
+//! ```
 
 use super::rooms::state::everything as rooms;
 use super::snapshots::everything;

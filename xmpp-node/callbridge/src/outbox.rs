@@ -4,6 +4,7 @@
 //! Each call takes one short lock, and the task takes many stanzas per call.
 
 use std::collections::VecDeque;
+use std::panic::RefUnwindSafe;
 use std::pin::pin;
 
 use bytes::Bytes;
@@ -27,6 +28,10 @@ pub(crate) struct Outbox {
     work: Notify,
     accepted: watch::Sender<u64>,
 }
+
+// `Bridge` was released with this trait, which the mutex lacks. No code of the application runs
+// under the lock, so its panics cannot leave the queue half changed.
+impl RefUnwindSafe for Outbox {}
 
 #[derive(Debug, Default)]
 struct Queue {

@@ -22,6 +22,8 @@ pub use self::error::{PemError, Problem, Wanted};
 pub use self::reading::{Reading, either, warnings};
 use crate::text;
 
+pub use self::PemError as Fault; // A released name.
+
 /// Why a key that was read cannot be used, for messages.
 pub const UNUSABLE_KEY: &str = "the key cannot be used: the supported types are ECDSA (P-256 or P-384), Ed25519, and RSA (2048, 3072 or \
  4096 bits, exponent 65537). An ECDSA key must include its public key; to add it, run `openssl ec -in FILE \
@@ -39,7 +41,7 @@ pub struct Blocks {
     /// The public keys that stand by themselves (`SubjectPublicKeyInfo`).
     pub public_keys: Vec<Vec<u8>>,
     /// What cannot be used.
-    pub errors: Vec<PemError>,
+    pub faults: Vec<PemError>,
 }
 
 /// Reads all certificates of a file, at least one.
@@ -113,13 +115,13 @@ impl Blocks {
             }
         }
         blocks.misspelled(rest, 1 + line_ends(&text[..text.len() - rest.len()]));
-        if blocks.is_empty() && blocks.errors.is_empty() {
+        if blocks.is_empty() && blocks.faults.is_empty() {
             let problem = binary(bytes).or_else(|| unframed(&text));
             let problem = problem.map(|problem| PemError {
                 line: None,
                 problem,
             });
-            blocks.errors.extend(problem);
+            blocks.faults.extend(problem);
         }
         blocks
     }
@@ -162,7 +164,7 @@ impl Blocks {
         if wanted == Wanted::Key && !self.keys.is_empty() {
             return Ok(());
         }
-        let mut errors = self.errors.iter();
+        let mut errors = self.faults.iter();
         if let Some(error) = errors.find(|error| error.problem.concerns(wanted)) {
             return Err(*error);
         }
@@ -171,7 +173,7 @@ impl Blocks {
     }
 
     fn add_error(&mut self, line: usize, problem: Problem) {
-        self.errors.push(PemError {
+        self.faults.push(PemError {
             line: Some(line),
             problem,
         });

@@ -55,7 +55,7 @@ pub fn parse(text: &str, environment: Environment<'_>) -> Result<Variables, Stri
         variables.insert(
             name.to_owned(),
             Variable {
-                location: Location::Line(line),
+                place: Location::Line(line),
                 value,
                 origin,
             },
@@ -322,7 +322,7 @@ mod tests {
         ] {
             let found = &variables[name];
             assert_eq!(
-                (&found.location, found.origin),
+                (&found.place, found.origin),
                 (&Location::Line(line), origin)
             );
         }

@@ -10,7 +10,7 @@ pub type Variables = BTreeMap<String, Variable>;
 #[derive(Clone)]
 pub struct Variable {
     /// Where it is defined.
-    pub location: Location,
+    pub place: Location,
     /// Its value.
     pub value: String,
     /// How certain the value is.
@@ -43,7 +43,7 @@ pub enum Origin {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Refusal {
     /// Where the variable is defined.
-    pub location: Location,
+    pub place: Location,
     /// Its name.
     pub variable: String,
     /// The reason and the fix.
@@ -65,7 +65,7 @@ impl Location {
     pub fn of(variables: &Variables, name: &str) -> Self {
         variables
             .get(name)
-            .map_or(Self::Unset, |it| it.location.clone())
+            .map_or(Self::Unset, |it| it.place.clone())
     }
 
     /// The name of a variable with this location before it.
@@ -82,7 +82,7 @@ impl Location {
 impl Refusal {
     pub(crate) fn new(variables: &Variables, name: &str, reason: &str) -> Self {
         Self {
-            location: Location::of(variables, name),
+            place: Location::of(variables, name),
             variable: name.to_owned(),
             reason: reason.to_owned(),
         }
@@ -91,12 +91,7 @@ impl Refusal {
 
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{}: {}",
-            self.location.before(&self.variable),
-            self.reason
-        )
+        write!(f, "{}: {}", self.place.before(&self.variable), self.reason)
     }
 }
 

@@ -13,3 +13,5 @@ mod variables;
 pub use self::environment::{Location, Origin, Refusal, Variable, Variables};
 pub use self::origins::{blame, feature_variable};
 pub use self::variables::{Files, Reading, Report, Unused, lockout, read, settings};
+
+pub use self::Location as Place; // A released name.

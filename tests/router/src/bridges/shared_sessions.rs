@@ -18,8 +18,8 @@ fn one_that_ends_hands_over_in_order_and_the_last_one_leaves_its_queue_with_the_
             let at = place_of(&cluster, &[2, 3], user);
             assert_eq!(at.len(), 1);
             let waiting = cluster.waiting(at[0]);
-            let fixture = |id: String| waiting.iter().position(|other| *other == id);
-            assert!(fixture(format!("{user}-0")) < fixture(format!("{user}-1")));
+            let position = |id: String| waiting.iter().position(|other| *other == id);
+            assert!(position(format!("{user}-0")) < position(format!("{user}-1")));
         }
         for session in [2, 3] {
             let session = cluster.session(session);
@@ -184,11 +184,11 @@ fn when_sharing_ends_the_oldest_that_is_attached_stays_and_has_all() {
     let waiting = cluster.waiting(2);
     assert_eq!(waiting.len(), 60);
     for user in 0..30 {
-        let fixture = |round: u32| {
+        let position = |round: u32| {
             let id = format!("{user}-{round}");
             waiting.iter().position(|other| *other == id)
         };
-        assert!(fixture(0) < fixture(1), "{user}");
+        assert!(position(0) < position(1), "{user}");
     }
     cluster.bind(4, 4, "a", true);
     assert_eq!(

@@ -415,7 +415,7 @@ fn a_busy_room_removes_no_occupants_of_other_rooms_and_does_not_delay_them() {
         };
         let (before, route) = (split(&fixture), SessionId::of_route(ROOMS, REMOTE));
         let stream = fixture.harness.claim_route(1, route);
-        let turns = RouteStep::Interleave { stream, written: 0 };
+        let turns = RouteStep::Turns { stream, written: 0 };
         fixture.harness.step_route(1, route, turns);
         assert_eq!(split(&fixture), before, "each room keeps its order");
         let sorted = fixture.harness.routed(ROOMS, REMOTE);

@@ -12,7 +12,7 @@ fn burst(fixture: &mut Fixture, user: &str, ids: &[&str]) {
 }
 
 fn turns(fixture: &mut Fixture, stream: u64, written: u64) -> String {
-    let step = RouteStep::Interleave { stream, written };
+    let step = RouteStep::Turns { stream, written };
     fixture.harness.step_route(1, route_id(), step);
     queued(fixture, REMOTE).join(" ")
 }

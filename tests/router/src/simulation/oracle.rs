@@ -295,12 +295,12 @@ impl Oracle {
         let bridge = self.single.bridge(old.name.as_str());
         let heirs = bridge.into_iter().flat_map(Bridge::sessions);
         let heirs: Vec<&Session> = heirs.filter_map(|id| self.single.session(id)).collect();
-        let fixture = |item: &Item| (item.index, item.offset);
+        let position = |item: &Item| (item.index, item.offset);
         let mut moved = 0;
         for item in old.queue.after(0) {
             let heir = heirs.iter().find_map(|heir| {
                 let mut items = heir.queue.after(0);
-                let at = items.position(|other| fixture(other) == fixture(item))?;
+                let at = items.position(|other| position(other) == position(item))?;
                 Some((heir, heir.queue.confirmed() + at as u64 + 1))
             });
             match heir {
@@ -373,8 +373,8 @@ impl Oracle {
         item: &Item,
     ) {
         let text = short(item);
-        let fixture = self.places.get(&(item.index, item.offset));
-        assert_eq!(fixture, Some(&text), "the stanza's place in the log");
+        let logged = self.places.get(&(item.index, item.offset));
+        assert_eq!(logged, Some(&text), "the stanza's place in the log");
         if let Some(session) = session {
             let new = self.session_read.insert((session, text.clone()));
             assert!(new, "{name} was sent {text} twice in {session:?}");

@@ -126,9 +126,9 @@ impl Dir {
         match pem::certificates(&bytes) {
             Ok(certificates) => blocks.certificates = certificates,
             Err(fault) if !blocks.certificates.is_empty() => return Err(usage(fault.to_string())),
-            Err(_) => match blocks.errors.first() {
+            Err(_) => match blocks.faults.first() {
                 Some(fault) if blocks.is_empty() => return Err(usage(fault.to_string())),
-                _ => warnings.extend(&blocks.errors),
+                _ => warnings.extend(&blocks.faults),
             },
         }
         if blocks.is_empty() {

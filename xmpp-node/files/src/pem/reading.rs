@@ -74,7 +74,7 @@ pub fn warnings(bytes: &[u8], wanted: Wanted) -> Vec<PemError> {
             let Ok(strict) = Reading::Strict.certificates(bytes) else {
                 return Vec::new();
             };
-            let skipped = blocks.errors.iter().copied();
+            let skipped = blocks.faults.iter().copied();
             let skipped = skipped.filter(|error| error.problem.concerns(wanted));
             (skipped.collect(), strict != blocks.certificates)
         }

@@ -80,7 +80,7 @@ impl<'a> Reader<'a> {
     pub(super) fn text(&mut self, name: &str) -> Option<&'a str> {
         let (name, variable) = self.variables.get_key_value(name)?;
         if self.is_set(name) && self.read.insert(name) {
-            match (variable.origin, &variable.location) {
+            match (variable.origin, &variable.place) {
                 (Origin::Literal, _) => {}
                 (Origin::Environment, _) => self.doubt(name, "uses a variable from this command's environment; Compose must have the same value"),
                 (Origin::Undefined, Location::Object(_)) => self.refuse(name, UNREADABLE),

@@ -168,7 +168,7 @@ pub(super) fn single(content: &[u8]) -> Result<Keys, String> {
             .map_err(|_| "contains an invalid certificate")?;
         found.push(public(certificate.public_key())?);
     }
-    if let Some(fault) = blocks.errors.iter().find(|fault| fault.line.is_some()) {
+    if let Some(fault) = blocks.faults.iter().find(|fault| fault.line.is_some()) {
         return Err(fault.to_string());
     }
     if found.is_empty() {

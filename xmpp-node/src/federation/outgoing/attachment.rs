@@ -98,7 +98,7 @@ impl<'a> Attachment<'a> {
     /// the request.
     pub(super) fn interleave_senders(&self, written: u64) -> u64 {
         let stream = self.stream;
-        self.propose(RouteStep::Interleave { stream, written })
+        self.propose(RouteStep::Turns { stream, written })
     }
 
     /// Gives the route up after a failure. `written` is the last position that may have reached the

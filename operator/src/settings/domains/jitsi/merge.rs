@@ -69,7 +69,7 @@ pub(super) fn merge(asked: &JitsiSpec, chart: &Chart, mut ours: Jitsi, theirs: J
 
 /// The problem of a field that contradicts a variable.
 pub(super) fn differs(chart: &Chart, field: &str, variable: &str, fix: &str) -> Problem {
-    let location = match chart.variables.get(variable).map(|it| &it.location) {
+    let location = match chart.variables.get(variable).map(|it| &it.place) {
         Some(xmpp_jitsi::Location::Object(object)) => format!("{object} of "),
         _ => String::new(),
     };

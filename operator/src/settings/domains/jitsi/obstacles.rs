@@ -86,7 +86,7 @@ fn is_replaced(asked: &JitsiSpec, refusal: &Refusal) -> bool {
         // The accounts have their own checks.
         "JICOFO_AUTH_PASSWORD" | "JVB_AUTH_PASSWORD" => true,
         "JWT_APP_SECRET" => asked.tokens.is_some(),
-        "JWT_APP_ID" => asked.tokens.is_some() && refusal.location == Location::Unset,
+        "JWT_APP_ID" => asked.tokens.is_some() && refusal.place == Location::Unset,
         "LDAP_FILTER" => false,
         _ if name.starts_with("LDAP_") => asked.directory.is_some(),
         _ => (name.starts_with("STUN_") || name.starts_with("TURN")) && !asked.relays.is_empty(),

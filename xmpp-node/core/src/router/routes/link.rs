@@ -3,7 +3,7 @@
 //! Any ready node may claim a route that has stanzas and no link. The first claim for the current
 //! epoch wins. Positions in the queue change only while no node is attached, and then the epoch
 //! rises, which also voids the pings that are under way. The exception is
-//! [`RouteStep::Interleave`], by which the attached node itself asks for a new order of what it has
+//! [`RouteStep::Turns`], by which the attached node itself asks for a new order of what it has
 //! not written.
 //!
 //! A claim is a compare-and-set on the epoch, so the leader needs no code for it, and a failed node
@@ -70,7 +70,7 @@ pub enum RouteStep {
     },
     /// The link has fallen behind, so the senders of the unwritten stanzas take turns. The node
     /// writes nothing until this is applied.
-    Interleave {
+    Turns {
         /// The claim.
         stream: u64,
         /// The last position in the queue that was written.
@@ -115,7 +115,7 @@ impl Router {
             RouteStep::Established { stream }
             | RouteStep::Failed { stream, .. }
             | RouteStep::TooLarge { stream, .. }
-            | RouteStep::Interleave { stream, .. }
+            | RouteStep::Turns { stream, .. }
                 if !serves(stream) => {}
             RouteStep::Established { .. } => {
                 if let Some(route) = self.route_mut(id) {
@@ -130,7 +130,7 @@ impl Router {
                 written,
                 ..
             } => self.fail_route(id, at.node, (cause, detail), written, context),
-            RouteStep::Interleave { written, .. } => {
+            RouteStep::Turns { written, .. } => {
                 self.interleave_senders(id, written);
                 context.events.push(ApplyEvent::Session(id));
             }

@@ -6,7 +6,7 @@
 //!
 //! # Round robin
 //! Stanzas are appended to a queue, which is all that a fast link needs. If a link falls behind,
-//! its node proposes [`RouteStep::Interleave`](super::RouteStep::Interleave), and `apply` sorts the
+//! its node proposes [`RouteStep::Turns`](super::RouteStep::Turns), and `apply` sorts the
 //! unwritten stanzas so that senders alternate.
 //!
 //! # Shares

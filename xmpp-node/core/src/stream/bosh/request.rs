@@ -30,7 +30,7 @@ pub enum Purpose {
     /// To send its payload, and to end the session.
     Terminate,
     /// It is faulty, which ends its session.
-    Invalid(Condition),
+    Fault(Condition),
 }
 
 /// What a session creation request asks for, within the limits of the server.
@@ -103,7 +103,7 @@ impl Head {
             }
         });
         match (payload, self.purpose) {
-            (None, _) => self.invalid(Condition::BadRequest),
+            (None, _) => self.fault(Condition::BadRequest),
             // Stanzas in such a request are ignored (XEP-0206, 5).
             (Some(_), Purpose::Open) => self.with(Purpose::Open, ""),
             (Some(payload), purpose) => self.with(purpose, payload),
@@ -112,8 +112,8 @@ impl Head {
 
     /// The request that ends the session because of an error in its body.
     #[must_use]
-    pub fn invalid(&self, condition: Condition) -> Request {
-        self.with(Purpose::Invalid(condition), "")
+    pub fn fault(&self, condition: Condition) -> Request {
+        self.with(Purpose::Fault(condition), "")
     }
 
     fn with(&self, purpose: Purpose, payload: &str) -> Request {

@@ -70,7 +70,7 @@ impl<R> Requests<R> {
         if self.unanswered.saturating_sub(rid) > OPEN_REQUESTS {
             return Arrival::Stale(reply);
         }
-        if let Purpose::Invalid(condition) = request.purpose {
+        if let Purpose::Fault(condition) = request.purpose {
             return Arrival::Fatal(condition, reply);
         }
         self.active_at = now;
