@@ -75,8 +75,8 @@ spec:
             properties:
               clusterRef:
                 description: |-
-                  The XmppCluster to connect to. Its `spec.bridgeResources.allowedNamespaces` must include the
-                  namespace of this resource. Cannot be changed later.
+                  The XmppCluster to connect to. Its `spec.bridgeResources.allowedNamespaces` must include
+                  the namespace of this resource. Cannot be changed later.
                 properties:
                   name:
                     description: Name of the XmppCluster.
@@ -102,9 +102,9 @@ spec:
               deletionPolicy:
                 default: Retain
                 description: |-
-                  What remains when this resource is deleted. `Retain` keeps the Secret, and reserves the name
-                  for this namespace during the cluster's grace period. `Delete` deletes the Secret and
-                  releases the name. With either policy, the bridge loses access at once.
+                  What remains when this resource is deleted. `Retain` keeps the Secret, and reserves the
+                  name for this namespace during the cluster's grace period. `Delete` deletes the Secret
+                  and releases the name. With either policy, the bridge loses access at once.
                 enum:
                 - Retain
                 - Delete
@@ -115,32 +115,36 @@ spec:
                 nullable: true
                 properties:
                   bytesPerSecond:
-                    description: Maximum number of bytes per second that the bridge
-                      may send. Excess traffic is delayed, not rejected.
+                    description: |-
+                      Maximum number of bytes per second that the bridge may send. Excess traffic is delayed, not
+                      rejected.
                     format: int64
                     maximum: 1073741824
                     minimum: 1024
                     nullable: true
                     type: integer
                   queueBytes:
-                    description: Maximum number of bytes queued for the bridge. Values
-                      above `limits.sessionQueueBytes` have no effect.
+                    description: |-
+                      Maximum number of bytes queued for the bridge. Values above `limits.sessionQueueBytes` have
+                      no effect.
                     format: int64
                     maximum: 268435456
                     minimum: 65536
                     nullable: true
                     type: integer
                   queueStanzas:
-                    description: Maximum number of stanzas queued for the bridge.
-                      Values above `limits.sessionQueueStanzas` have no effect.
+                    description: |-
+                      Maximum number of stanzas queued for the bridge. Values above `limits.sessionQueueStanzas`
+                      have no effect.
                     format: int64
                     maximum: 1000000
                     minimum: 1
                     nullable: true
                     type: integer
                   stanzasPerSecond:
-                    description: Maximum number of stanzas per second that the bridge
-                      may send. Excess traffic is delayed, not rejected.
+                    description: |-
+                      Maximum number of stanzas per second that the bridge may send. Excess traffic is delayed,
+                      not rejected.
                     format: int64
                     maximum: 1000000
                     minimum: 1
@@ -155,8 +159,9 @@ spec:
                 nullable: true
                 properties:
                   key:
-                    description: Key in the Secret. The value stored under this key
-                      must be 1 to 1024 bytes long. Default `secret`.
+                    description: |-
+                      Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
+                      `secret`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -356,8 +361,9 @@ spec:
               applications:
                 description: |-
                   The back ends that use the HTTP API or receive events, at most 256. The operator writes the
-                  URL and credentials of each to the Secret `<cluster>-app-<name>`. Deleting an entry ends its
-                  access at once, and keeps its Secret for the grace period. Changes do not restart pods.
+                  URL and credentials of each to the Secret `<cluster>-app-<name>`. Deleting an entry ends
+                  its access at once, and keeps its Secret for the grace period. Changes do not restart
+                  pods.
                 items:
                   description: A back end that uses the HTTP API or receives events.
                   properties:
@@ -406,8 +412,8 @@ spec:
                       type: integer
                     scopes:
                       description: |-
-                        The requests that the application may make. `users` includes setting passwords, and so taking
-                        accounts over. Requires `clients.webSocket` or `chat`.
+                        The requests that the application may make. `users` includes setting passwords, and so
+                        taking accounts over. Requires `clients.webSocket` or `chat`.
                       items:
                         description: A group of requests that an application may make.
                         enum:
@@ -429,8 +435,9 @@ spec:
                       nullable: true
                       type: string
                     webhook:
-                      description: The receiver of the events. Without one, the application
-                        needs the scope `events` to read them.
+                      description: |-
+                        The receiver of the events. Without one, the application needs the scope `events` to read
+                        them.
                       nullable: true
                       properties:
                         authorizationRef:
@@ -439,8 +446,9 @@ spec:
                           nullable: true
                           properties:
                             key:
-                              description: Key in the Secret. The value stored under
-                                this key must be 1 to 1024 bytes long. Default `secret`.
+                              description: |-
+                                Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
+                                `secret`.
                               maxLength: 253
                               minLength: 1
                               nullable: true
@@ -465,8 +473,8 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: Key that contains the certificates.
-                                    Its value must not exceed 65 536 bytes. Default
+                                  description: |-
+                                    Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -487,8 +495,8 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: Key that contains the certificates.
-                                    Its value must not exceed 65 536 bytes. Default
+                                  description: |-
+                                    Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -517,8 +525,8 @@ spec:
                           type: string
                         url:
                           description: |-
-                            The URL. A public address requires HTTPS. The members' NetworkPolicy allows its port, and for
-                            a host such as `<service>.<namespace>.svc`, the pods of that namespace.
+                            The URL. A public address requires HTTPS. The members' NetworkPolicy allows its port, and
+                            for a host such as `<service>.<namespace>.svc`, the pods of that namespace.
                           maxLength: 2048
                           pattern: ^https?://[^/?#@ ]+([/?#][^ ]*)?$
                           type: string
@@ -547,8 +555,9 @@ spec:
                 properties:
                   fullEveryDays:
                     description: |-
-                      Number of days between full backups when `incremental` is true. Incremental backups can extend the time that
-                      erased data remains in backups by up to this number of days. Default 7.
+                      Number of days between full backups when `incremental` is true. Incremental backups can
+                      extend the time that erased data remains in backups by up to this number of days.
+                      Default 7.
                     format: int32
                     maximum: 365
                     minimum: 1
@@ -556,15 +565,15 @@ spec:
                     type: integer
                   incremental:
                     description: |-
-                      Enables incremental backups, which contain only the changes since the previous backup. Restoring one requires
-                      the preceding full backup and all incremental backups in between. Recommended if `spec.chat` is set. Default
-                      false.
+                      Enables incremental backups, which contain only the changes since the previous backup.
+                      Restoring one requires the preceding full backup and all incremental backups in
+                      between. Recommended if `spec.chat` is set. Default false.
                     nullable: true
                     type: boolean
                   keep:
                     description: |-
-                      Number of backups to keep. Older backups of the same cluster are deleted, unless a retained incremental backup
-                      depends on them. Default 14.
+                      Number of backups to keep. Older backups of the same cluster are deleted, unless a retained
+                      incremental backup depends on them. Default 14.
                     format: int32
                     maximum: 1000
                     minimum: 1
@@ -572,13 +581,14 @@ spec:
                     type: integer
                   passphraseRef:
                     description: |-
-                      A Secret that contains the passphrase used to encrypt backups. Keep a copy of the passphrase outside this
-                      Kubernetes cluster.
+                      A Secret that contains the passphrase used to encrypt backups. Keep a copy of the
+                      passphrase outside this Kubernetes cluster.
                     nullable: true
                     properties:
                       key:
-                        description: Key in the Secret. The value stored under this
-                          key must be 1 to 1024 bytes long. Default `secret`.
+                        description: |-
+                          Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
+                          `secret`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -595,8 +605,8 @@ spec:
                     type: object
                   recipients:
                     description: |-
-                      Public keys used to encrypt backups, as printed by `xmpp backup key`. Decrypting a backup requires one of
-                      the matching private keys.
+                      Public keys used to encrypt backups, as printed by `xmpp backup key`. Decrypting a backup
+                      requires one of the matching private keys.
                     items:
                       maxLength: 100
                       pattern: ^age1[a-z0-9]+$
@@ -624,8 +634,9 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                description: |-
+                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                  `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -645,8 +656,9 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                description: |-
+                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                  `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -667,9 +679,10 @@ spec:
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
                         description: |-
-                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this field is
-                          required. In `backup.s3` and `restoreFrom.s3`, it is optional and defaults to the workload identity of the
-                          service account in `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
+                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In
+                          `chat.upload.s3`, this field is required. In `backup.s3` and `restoreFrom.s3`, it is
+                          optional and defaults to the workload identity of the service account in
+                          `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
                           `AWS_SESSION_TOKEN`.
                         properties:
                           name:
@@ -693,8 +706,8 @@ spec:
                         additionalProperties:
                           type: string
                         description: |-
-                          Up to 16 additional environment variables for the `xmpp backup` command. Examples: `HTTPS_PROXY`,
-                          `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
+                          Up to 16 additional environment variables for the `xmpp backup` command. Examples:
+                          `HTTPS_PROXY`, `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
                         maxProperties: 16
                         type: object
                       prefix:
@@ -717,7 +730,8 @@ spec:
                     type: object
                   schedule:
                     description: |-
-                      Backup schedule in cron format: minute, hour, day of the month, month, day of the week. For example, `0 3 *
+                      Backup schedule in cron format: minute, hour, day of the month, month, day of the week. For
+                      example, `0 3 *
                       * *` runs daily at 03:00.
                     maxLength: 100
                     minLength: 1
@@ -733,8 +747,9 @@ spec:
                     pattern: ^[A-Za-z0-9_+/-]+$
                     type: string
                   timeoutMinutes:
-                    description: Minutes after which a running backup or verification
-                      is stopped, if the next one is due. Default 720.
+                    description: |-
+                      Minutes after which a running backup or verification is stopped, if the next one is due.
+                      Default 720.
                     format: int32
                     maximum: 43200
                     minimum: 1
@@ -742,19 +757,21 @@ spec:
                     type: integer
                   verify:
                     description: |-
-                      Regularly reads the newest backup and all files that it needs. The condition `BackupsVerified` has the result.
-                      Disabled by default.
+                      Regularly reads the newest backup and all files that it needs. The condition
+                      `BackupsVerified` has the result. Disabled by default.
                     nullable: true
                     properties:
                       identityRef:
                         description: |-
-                          A Secret with the private key of one of the `recipients`, to test decryption too. Without it, only the checksums
-                          are verified. Not used with `passphraseRef`, because those backups are always decrypted.
+                          A Secret with the private key of one of the `recipients`, to test decryption too. Without
+                          it, only the checksums are verified. Not used with `passphraseRef`, because those
+                          backups are always decrypted.
                         nullable: true
                         properties:
                           key:
-                            description: Key in the Secret. The value stored under
-                              this key must be 1 to 1024 bytes long. Default `secret`.
+                            description: |-
+                              Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
+                              `secret`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -793,8 +810,8 @@ spec:
                         type: string
                       size:
                         description: |-
-                          Size of a new volume. The operator creates the claim `<cluster>-backups` and expands it when you increase
-                          this value. The operator never deletes the volume.
+                          Size of a new volume. The operator creates the claim `<cluster>-backups` and expands it
+                          when you increase this value. The operator never deletes the volume.
                         maxLength: 32
                         minLength: 1
                         nullable: true
@@ -826,8 +843,8 @@ spec:
                   rule: has(self.recipients) != has(self.passphraseRef)
               bridgeResources:
                 description: |-
-                  Lets applications add bridges with XmppBridge resources in their own namespaces. By default, the cluster
-                  accepts none.
+                  Lets applications add bridges with XmppBridge resources in their own namespaces. By
+                  default, the cluster accepts none.
                 nullable: true
                 properties:
                   allowedNamespaces:
@@ -879,8 +896,8 @@ spec:
                   properties:
                     gateway:
                       description: |-
-                        Lets the bridge manage the contacts, bookmarks, read markers and sent messages that any user has at its
-                        domain (XEP-0356), as slidge does. Default false.
+                        Lets the bridge manage the contacts, bookmarks, read markers and sent messages that any
+                        user has at its domain (XEP-0356), as slidge does. Default false.
                       type: boolean
                     limits:
                       description: Limits for this bridge. The cluster-wide limits
@@ -888,32 +905,36 @@ spec:
                       nullable: true
                       properties:
                         bytesPerSecond:
-                          description: Maximum number of bytes per second that the
-                            bridge may send. Excess traffic is delayed, not rejected.
+                          description: |-
+                            Maximum number of bytes per second that the bridge may send. Excess traffic is delayed, not
+                            rejected.
                           format: int64
                           maximum: 1073741824
                           minimum: 1024
                           nullable: true
                           type: integer
                         queueBytes:
-                          description: Maximum number of bytes queued for the bridge.
-                            Values above `limits.sessionQueueBytes` have no effect.
+                          description: |-
+                            Maximum number of bytes queued for the bridge. Values above `limits.sessionQueueBytes` have
+                            no effect.
                           format: int64
                           maximum: 268435456
                           minimum: 65536
                           nullable: true
                           type: integer
                         queueStanzas:
-                          description: Maximum number of stanzas queued for the bridge.
-                            Values above `limits.sessionQueueStanzas` have no effect.
+                          description: |-
+                            Maximum number of stanzas queued for the bridge. Values above `limits.sessionQueueStanzas`
+                            have no effect.
                           format: int64
                           maximum: 1000000
                           minimum: 1
                           nullable: true
                           type: integer
                         stanzasPerSecond:
-                          description: Maximum number of stanzas per second that the
-                            bridge may send. Excess traffic is delayed, not rejected.
+                          description: |-
+                            Maximum number of stanzas per second that the bridge may send. Excess traffic is delayed,
+                            not rejected.
                           format: int64
                           maximum: 1000000
                           minimum: 1
@@ -922,21 +943,22 @@ spec:
                       type: object
                     name:
                       description: |-
-                        Name of the bridge. The bridge's address is `<name>.<domain>`. The name can have up to 40 characters and may
-                        contain only `a-z`, `0-9` and `-`.
+                        Name of the bridge. The bridge's address is `<name>.<domain>`. The name can have up to 40
+                        characters and may contain only `a-z`, `0-9` and `-`.
                       maxLength: 40
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                       type: string
                     secretRef:
                       description: |-
-                        An existing Secret that contains the bridge's shared secret. By default, the operator creates the Secret
-                        `<cluster>-bridge-<name>`.
+                        An existing Secret that contains the bridge's shared secret. By default, the operator
+                        creates the Secret `<cluster>-bridge-<name>`.
                       nullable: true
                       properties:
                         key:
-                          description: Key in the Secret. The value stored under this
-                            key must be 1 to 1024 bytes long. Default `secret`.
+                          description: |-
+                            Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
+                            `secret`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
@@ -953,8 +975,8 @@ spec:
                       type: object
                     shared:
                       description: |-
-                        Allows up to 16 replicas of the bridge to connect at the same time. All stanzas of a conversation are routed
-                        to the same replica. Default false.
+                        Allows up to 16 replicas of the bridge to connect at the same time. All stanzas of a
+                        conversation are routed to the same replica. Default false.
                       type: boolean
                   required:
                   - name
@@ -966,10 +988,11 @@ spec:
                 x-kubernetes-list-type: map
               chat:
                 description: |-
-                  Chat services: message history, OMEMO, avatars, file uploads, push notifications and password changes. Set
-                  `chat: {}` to enable all of them. `chat` also enables client connections, chat rooms and the HTTPS port with an
-                  Ingress, and sets the volume size to `10Gi`, unless you configure these in their own fields. Removing `chat`
-                  disables the chat services but keeps the stored data.
+                  Chat services: message history, OMEMO, avatars, file uploads, push notifications and
+                  password changes. Set `chat: {}` to enable all of them. `chat` also enables client
+                  connections, chat rooms and the HTTPS port with an Ingress, and sets the volume size to
+                  `10Gi`, unless you configure these in their own fields. Removing `chat` disables the
+                  chat services but keeps the stored data.
                 nullable: true
                 properties:
                   archive:
@@ -979,8 +1002,8 @@ spec:
                     type: boolean
                   archiveDailySize:
                     description: |-
-                      Daily quota per user for archived messages and other stored data. Applies when `archive` is true. Default
-                      `100Mi`.
+                      Daily quota per user for archived messages and other stored data. Applies when `archive` is
+                      true. Default `100Mi`.
                     maxLength: 32
                     minLength: 1
                     nullable: true
@@ -995,8 +1018,9 @@ spec:
                     nullable: true
                     type: integer
                   organization:
-                    description: 'The name that invitations and the web client show.
-                      Requires cluster level 7. Default: the domain.'
+                    description: |-
+                      The name that invitations and the web client show. Requires cluster level 7. Default: the
+                      domain.
                     maxLength: 100
                     minLength: 1
                     nullable: true
@@ -1013,8 +1037,9 @@ spec:
                     type: boolean
                   postgresql:
                     description: |-
-                      Stores chat data, such as the message archive, in PostgreSQL. If you add, change or remove this field, the data
-                      is migrated while the cluster keeps running. Default: SQLite on each member's volume.
+                      Stores chat data, such as the message archive, in PostgreSQL. If you add, change or remove
+                      this field, the data is migrated while the cluster keeps running. Default: SQLite on
+                      each member's volume.
                     nullable: true
                     properties:
                       ca:
@@ -1028,8 +1053,9 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                description: |-
+                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                  `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -1049,8 +1075,9 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                description: |-
+                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                  `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -1079,8 +1106,8 @@ spec:
                         type: string
                       secretName:
                         description: |-
-                          Name of a Secret that contains the connection URL. With CloudNativePG, use the Secret `<database cluster>-app`.
-                          The operator never changes the Secret.
+                          Name of a Secret that contains the connection URL. With CloudNativePG, use the Secret
+                          `<database cluster>-app`. The operator never changes the Secret.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -1095,9 +1122,10 @@ spec:
                     type: boolean
                   pushTimeoutSeconds:
                     description: |-
-                      Seconds during which a disconnected client with a push registration can resume its session, and stays in its
-                      rooms. With 0, the usual timeout applies. Requires cluster level 6. Default 259200 (72 hours), unless
-                      `detachTimeoutSeconds` is set in `spec.clients` or `spec.limits`.
+                      Seconds during which a disconnected client with a push registration can resume its session,
+                      and stays in its rooms. With 0, the usual timeout applies. Requires cluster level 6.
+                      Default 259200 (72 hours), unless `detachTimeoutSeconds` is set in `spec.clients` or
+                      `spec.limits`.
                     format: int32
                     maximum: 2592000
                     minimum: 0
@@ -1108,8 +1136,9 @@ spec:
                     nullable: true
                     properties:
                       dailySize:
-                        description: 'Maximum amount of data that one user may upload
-                          per day. Default: ten times the maximum file size.'
+                        description: |-
+                          Maximum amount of data that one user may upload per day. Default: ten times the maximum
+                          file size.
                         maxLength: 32
                         minLength: 1
                         nullable: true
@@ -1137,8 +1166,9 @@ spec:
                         type: string
                       s3:
                         description: |-
-                          An S3 bucket for uploaded files. Both members and clients must be able to reach it. `credentialsRef` is
-                          required, and `env` is not supported. By default, files are kept in the store (SQLite or PostgreSQL).
+                          An S3 bucket for uploaded files. Both members and clients must be able to reach it.
+                          `credentialsRef` is required, and `env` is not supported. By default, files are kept in
+                          the store (SQLite or PostgreSQL).
                         nullable: true
                         properties:
                           bucket:
@@ -1157,8 +1187,8 @@ spec:
                                 nullable: true
                                 properties:
                                   key:
-                                    description: Key that contains the certificates.
-                                      Its value must not exceed 65 536 bytes. Default
+                                    description: |-
+                                      Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
                                       `ca.crt`.
                                     maxLength: 253
                                     minLength: 1
@@ -1179,8 +1209,8 @@ spec:
                                 nullable: true
                                 properties:
                                   key:
-                                    description: Key that contains the certificates.
-                                      Its value must not exceed 65 536 bytes. Default
+                                    description: |-
+                                      Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
                                       `ca.crt`.
                                     maxLength: 253
                                     minLength: 1
@@ -1203,9 +1233,10 @@ spec:
                               rule: has(self.secretRef) != has(self.configMapRef)
                           credentialsRef:
                             description: |-
-                              A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this field is
-                              required. In `backup.s3` and `restoreFrom.s3`, it is optional and defaults to the workload identity of the
-                              service account in `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
+                              A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In
+                              `chat.upload.s3`, this field is required. In `backup.s3` and `restoreFrom.s3`, it is
+                              optional and defaults to the workload identity of the service account in
+                              `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
                               `AWS_SESSION_TOKEN`.
                             properties:
                               name:
@@ -1229,8 +1260,8 @@ spec:
                             additionalProperties:
                               type: string
                             description: |-
-                              Up to 16 additional environment variables for the `xmpp backup` command. Examples: `HTTPS_PROXY`,
-                              `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
+                              Up to 16 additional environment variables for the `xmpp backup` command. Examples:
+                              `HTTPS_PROXY`, `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
                             maxProperties: 16
                             type: object
                           prefix:
@@ -1253,8 +1284,8 @@ spec:
                         type: object
                       totalSize:
                         description: |-
-                          Maximum total size of all files. The default is 40% of a member's volume with SQLite, `4Gi` if `postgresql` is
-                          set, and unlimited if `s3` is set.
+                          Maximum total size of all files. The default is 40% of a member's volume with SQLite, `4Gi`
+                          if `postgresql` is set, and unlimited if `s3` is set.
                         maxLength: 32
                         minLength: 1
                         nullable: true
@@ -1262,8 +1293,9 @@ spec:
                         type: string
                       url:
                         description: |-
-                          Public URL of the HTTPS port, such as `https://chat.example.test`. Files are served under `/upload`.
-                          Default: `https://<host>`, using the host of the Ingress or HTTPRoute in `clients.webSocket`.
+                          Public URL of the HTTPS port, such as `https://chat.example.test`. Files are served under
+                          `/upload`. Default: `https://<host>`, using the host of the Ingress or HTTPRoute in
+                          `clients.webSocket`.
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -1280,8 +1312,8 @@ spec:
                       rule: '!has(self.s3) || !has(self.s3.env)'
                   webClient:
                     description: |-
-                      Serves Converse.js under `/chat/` on the HTTPS port, so that people can chat in a browser. The members' image
-                      must contain it. Requires cluster level 7. Default false.
+                      Serves Converse.js under `/chat/` on the HTTPS port, so that people can chat in a browser.
+                      The members' image must contain it. Requires cluster level 7. Default false.
                     nullable: true
                     type: boolean
                 type: object
@@ -1298,9 +1330,9 @@ spec:
                         description: Allows clients to log in anonymously.
                         type: boolean
                       users:
-                        description: Maximum number of anonymous clients that each
-                          member admits. Default 1000, or 10000 if `spec.jitsi` is
-                          set.
+                        description: |-
+                          Maximum number of anonymous clients that each member admits. Default 1000, or 10000 if
+                          `spec.jitsi` is set.
                         format: int64
                         maximum: 100000
                         minimum: 1
@@ -1311,9 +1343,10 @@ spec:
                     type: object
                   clientCA:
                     description: |-
-                      The CAs that are trusted when users log in with a client certificate instead of a password. The client
-                      certificate must contain the user's address (`id-on-xmppAddr`) and be issued by one of these CAs. CA changes
-                      take effect without a restart. By default, certificate login is disabled.
+                      The CAs that are trusted when users log in with a client certificate instead of a password.
+                      The client certificate must contain the user's address (`id-on-xmppAddr`) and be issued
+                      by one of these CAs. CA changes take effect without a restart. By default, certificate
+                      login is disabled.
                     nullable: true
                     properties:
                       configMapRef:
@@ -1321,8 +1354,9 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                            description: |-
+                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                              `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -1342,8 +1376,9 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                            description: |-
+                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                              `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -1364,10 +1399,11 @@ spec:
                       rule: has(self.secretRef) != has(self.configMapRef)
                   detachTimeoutSeconds:
                     description: |-
-                      Seconds during which a disconnected client can resume its session. A client can request a shorter timeout.
-                      Default: the value of `limits.detachTimeoutSeconds`. If you set neither this field nor
-                      `limits.detachTimeoutSeconds`, the timeout is 600 seconds for chat clients, and after a member failure.
-                      In Jitsi's domains it is then 60 seconds, or 15 if jicofo or a videobridge disconnects from a healthy member.
+                      Seconds during which a disconnected client can resume its session. A client can request a
+                      shorter timeout. Default: the value of `limits.detachTimeoutSeconds`. If you set
+                      neither this field nor `limits.detachTimeoutSeconds`, the timeout is 600 seconds for
+                      chat clients, and after a member failure. In Jitsi's domains it is then 60 seconds, or
+                      15 if jicofo or a videobridge disconnects from a healthy member.
                     format: int64
                     maximum: 86400
                     minimum: 5
@@ -1375,13 +1411,13 @@ spec:
                     type: integer
                   enabled:
                     description: |-
-                      Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. If `spec.expose` is set,
-                      both ports are exposed by default.
+                      Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. If
+                      `spec.expose` is set, both ports are exposed by default.
                     type: boolean
                   idleTimeoutSeconds:
                     description: |-
-                      Seconds that a client may be idle before the server pings it. Default 30, or 600 for chat clients if
-                      `spec.chat` is set.
+                      Seconds that a client may be idle before the server pings it. Default 30, or 600 for chat
+                      clients if `spec.chat` is set.
                     format: int64
                     maximum: 86400
                     minimum: 5
@@ -1389,14 +1425,15 @@ spec:
                     type: integer
                   plain:
                     description: |-
-                      Offers the SASL mechanism PLAIN in addition to SCRAM. Each PLAIN login uses a few milliseconds of CPU time.
-                      Default false.
+                      Offers the SASL mechanism PLAIN in addition to SCRAM. Each PLAIN login uses a few
+                      milliseconds of CPU time. Default false.
                     type: boolean
                   relays:
                     description: STUN and TURN servers for calls, at most 16.
                     items:
-                      description: A STUN or TURN server that is advertised to clients
-                        (XEP-0215) so that calls work across firewalls.
+                      description: |-
+                        A STUN or TURN server that is advertised to clients (XEP-0215) so that calls work across
+                        firewalls.
                       properties:
                         host:
                           description: DNS name or IP address of the server.
@@ -1414,8 +1451,9 @@ spec:
                           type: integer
                         secretName:
                           description: |-
-                            Name of a Secret whose key `secret` contains the TURN server's shared secret (`static-auth-secret` in
-                            coturn). Clients receive temporary passwords that are derived from this secret and expire after `ttl`.
+                            Name of a Secret whose key `secret` contains the TURN server's shared secret
+                            (`static-auth-secret` in coturn). Clients receive temporary passwords that are derived
+                            from this secret and expire after `ttl`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
@@ -1462,8 +1500,9 @@ spec:
                     nullable: true
                     properties:
                       algorithm:
-                        description: 'The required signature algorithm, such as `RS256`.
-                          Default: any algorithm that matches the key type.'
+                        description: |-
+                          The required signature algorithm, such as `RS256`. Default: any algorithm that matches the
+                          key type.
                         maxLength: 5
                         nullable: true
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
@@ -1529,8 +1568,9 @@ spec:
                         - name
                         type: object
                       jwksUrl:
-                        description: URL of a JSON Web Key Set. The members' NetworkPolicy
-                          allows connections to the port in this URL.
+                        description: |-
+                          URL of a JSON Web Key Set. The members' NetworkPolicy allows connections to the port in
+                          this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -1566,8 +1606,9 @@ spec:
                         type: object
                       keyServer:
                         description: |-
-                          URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`, where `<hash>` is the
-                          SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy allows connections to the port in this URL.
+                          URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`,
+                          where `<hash>` is the SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy
+                          allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -1596,15 +1637,15 @@ spec:
                         : !has(self.key) && !has(self.jwks)'
                   usersFrom:
                     description: |-
-                      The source of users and their passwords. If this field is not set, the operator does not change any users,
-                      including users that it created earlier.
+                      The source of users and their passwords. If this field is not set, the operator does not
+                      change any users, including users that it created earlier.
                     nullable: true
                     properties:
                       secretRef:
                         description: |-
-                          A Secret with at most 1000 users. Each key is a user name, and its value is the password. Deleting a key
-                          removes the user only if the operator created that user. For a user that already existed, the operator only
-                          sets the password.
+                          A Secret with at most 1000 users. Each key is a user name, and its value is the password.
+                          Deleting a key removes the user only if the operator created that user. For a user that
+                          already existed, the operator only sets the password.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -1625,8 +1666,9 @@ spec:
                     properties:
                       appProtocol:
                         description: |-
-                          The `appProtocol` value of the WebSocket port in the Service `<cluster>-websocket`. Proxies use it to select the
-                          backend protocol. Default: `kubernetes.io/wss`, or `kubernetes.io/ws` if `plainHttp` is true.
+                          The `appProtocol` value of the WebSocket port in the Service `<cluster>-websocket`. Proxies
+                          use it to select the backend protocol. Default: `kubernetes.io/wss`, or
+                          `kubernetes.io/ws` if `plainHttp` is true.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -1704,8 +1746,9 @@ spec:
                             maxProperties: 32
                             type: object
                           className:
-                            description: 'Class of the Ingress, such as `nginx`. Default:
-                              the default class of the Kubernetes cluster.'
+                            description: |-
+                              Class of the Ingress, such as `nginx`. Default: the default class of the Kubernetes
+                              cluster.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -1718,9 +1761,9 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             type: string
                           tlsSecretName:
-                            description: 'Name of the Secret with the TLS certificate
-                              for the Ingress. Default: the ingress controller''s
-                              certificate.'
+                            description: |-
+                              Name of the Secret with the TLS certificate for the Ingress. Default: the ingress
+                              controller's certificate.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -1729,8 +1772,8 @@ spec:
                         type: object
                       origins:
                         description: |-
-                          Origins of the web pages that may connect, at most 64. Example: `https://meet.example.test`. By default, all
-                          origins are allowed.
+                          Origins of the web pages that may connect, at most 64. Example: `https://meet.example.test`.
+                          By default, all origins are allowed.
                         items:
                           maxLength: 300
                           pattern: ^https?://[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}))?$
@@ -1739,9 +1782,10 @@ spec:
                         type: array
                       plainHttp:
                         description: |-
-                          Serves plain HTTP instead of HTTPS on the WebSocket and BOSH port. Use this setting if your proxy terminates TLS
-                          and cannot re-encrypt traffic. WebSocket connections are then accepted only from trusted proxies, and passwords
-                          cross the pod network unencrypted. Default false.
+                          Serves plain HTTP instead of HTTPS on the WebSocket and BOSH port. Use this setting if your
+                          proxy terminates TLS and cannot re-encrypt traffic. WebSocket connections are then
+                          accepted only from trusted proxies, and passwords cross the pod network unencrypted.
+                          Default false.
                         type: boolean
                       port:
                         description: The HTTPS port on which members listen. Default
@@ -1766,15 +1810,16 @@ spec:
                 type: object
               config:
                 description: |-
-                  Additional settings for the members' configuration file (`node.toml`), using the same sections and keys.
-                  Example: `limits: {connections_per_address: 5000}`. The settings are validated before any pod is restarted. Keys
-                  that the operator manages, such as ports and certificates, are rejected.
+                  Additional settings for the members' configuration file (`node.toml`), using the same
+                  sections and keys. Example: `limits: {connections_per_address: 5000}`. The settings are
+                  validated before any pod is restarted. Keys that the operator manages, such as ports
+                  and certificates, are rejected.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               domain:
                 description: |-
-                  The XMPP domain. It must be a lowercase DNS name in ASCII form, and cannot be changed later. Each bridge has the
-                  address `<bridge>.<domain>`.
+                  The XMPP domain. It must be a lowercase DNS name in ASCII form, and cannot be changed
+                  later. Each bridge has the address `<bridge>.<domain>`.
                 maxLength: 200
                 minLength: 1
                 pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
@@ -1790,8 +1835,8 @@ spec:
                   rule: '!self.matches(''(^|[.])xn--'')'
               domains:
                 description: |-
-                  Additional user domains, at most 32. Changes do not restart pods. Deleting an entry removes the domain only
-                  if the operator created the domain and it has no users.
+                  Additional user domains, at most 32. Changes do not restart pods. Deleting an entry removes
+                  the domain only if the operator created the domain and it has no users.
                 items:
                   description: A user domain.
                   properties:
@@ -1801,13 +1846,14 @@ spec:
                       type: boolean
                     directory:
                       description: |-
-                        An external directory that authenticates users. If this field is set, passwords stored in the cluster (see
-                        `passwords`) work only for users who are not in the directory.
+                        An external directory that authenticates users. If this field is set, passwords stored in
+                        the cluster (see `passwords`) work only for users who are not in the directory.
                       nullable: true
                       properties:
                         caRef:
-                          description: 'The PEM-encoded CA used to verify the directory''s
-                            certificate. Default: the CAs in the member image.'
+                          description: |-
+                            The PEM-encoded CA used to verify the directory's certificate. Default: the CAs in the
+                            member image.
                           nullable: true
                           properties:
                             key:
@@ -1869,8 +1915,8 @@ spec:
                           properties:
                             activeDirectory:
                               description: |-
-                                Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID` as the unique
-                                ID. Default false.
+                                Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID`
+                                as the unique ID. Default false.
                               type: boolean
                             base:
                               description: Base DN for user searches.
@@ -1922,8 +1968,9 @@ spec:
                               type: string
                             idAttribute:
                               description: |-
-                                The LDAP attribute that identifies a person, used to detect renames and to keep a new person with a reused name out of
-                                the existing account. Default: the server's ID of the entry, such as `entryUUID` or `objectGUID`.
+                                The LDAP attribute that identifies a person, used to detect renames and to keep a new
+                                person with a reused name out of the existing account. Default: the server's ID of the
+                                entry, such as `entryUUID` or `objectGUID`.
                               maxLength: 2048
                               minLength: 1
                               nullable: true
@@ -1944,8 +1991,8 @@ spec:
                               type: string
                             syncSeconds:
                               description: |-
-                                Interval in seconds at which users are synchronized with the directory. 0 disables synchronization. Default
-                                300.
+                                Interval in seconds at which users are synchronized with the directory. 0 disables
+                                synchronization. Default 300.
                               format: int32
                               maximum: 86400
                               minimum: 0
@@ -1961,8 +2008,8 @@ spec:
                               type: string
                             urls:
                               description: |-
-                                URLs of the LDAP servers. All listed servers must hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or
-                                `ldap://HOST[:PORT]` for STARTTLS.
+                                URLs of the LDAP servers. All listed servers must hold the same data. Use
+                                `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for STARTTLS.
                               items:
                                 maxLength: 300
                                 pattern: ^ldaps?://[^/@ ]+/?$
@@ -2006,9 +2053,9 @@ spec:
                               nullable: true
                               type: string
                             idClaim:
-                              description: The claim that permanently identifies a
-                                person, such as `oid` for Microsoft Entra ID. Default
-                                `sub`.
+                              description: |-
+                                The claim that permanently identifies a person, such as `oid` for Microsoft Entra ID.
+                                Default `sub`.
                               maxLength: 255
                               minLength: 1
                               nullable: true
@@ -2049,13 +2096,14 @@ spec:
                                 items:
                                   type: string
                                 type: array
-                              description: 'Up to 16 claims that each token must have,
-                                each with its allowed values, such as `hd: [example.test]`.'
+                              description: |-
+                                Up to 16 claims that each token must have, each with its allowed values, such as `hd:
+                                [example.test]`.
                               maxProperties: 16
                               type: object
                             sharedGroups:
-                              description: The groups whose members appear in each
-                                other's rosters (contact lists). Use `*` to select
+                              description: |-
+                                The groups whose members appear in each other's rosters (contact lists). Use `*` to select
                                 all groups.
                               items:
                                 maxLength: 256
@@ -2075,17 +2123,17 @@ spec:
                           given)'
                     name:
                       description: |-
-                        The domain name, in lower case. If it equals `spec.domain`, this entry overrides `clients.anonymous` and
-                        `clients.token`.
+                        The domain name, in lower case. If it equals `spec.domain`, this entry overrides
+                        `clients.anonymous` and `clients.token`.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                       type: string
                     passwords:
                       description: |-
-                        Allows login with passwords stored in the cluster. The default is normally true. If `directory` is set and
-                        `usersFrom` is not, the default is false, so that users rejected by the directory cannot log in with an old
-                        password.
+                        Allows login with passwords stored in the cluster. The default is normally true. If
+                        `directory` is set and `usersFrom` is not, the default is false, so that users rejected
+                        by the directory cannot log in with an old password.
                       nullable: true
                       type: boolean
                     resources:
@@ -2097,8 +2145,9 @@ spec:
                       nullable: true
                       type: integer
                     tls:
-                      description: 'The certificate presented to clients of this domain.
-                        Default: the certificate from `spec.tls`.'
+                      description: |-
+                        The certificate presented to clients of this domain. Default: the certificate from
+                        `spec.tls`.
                       nullable: true
                       properties:
                         secretRef:
@@ -2123,8 +2172,9 @@ spec:
                       nullable: true
                       properties:
                         algorithm:
-                          description: 'The required signature algorithm, such as
-                            `RS256`. Default: any algorithm that matches the key type.'
+                          description: |-
+                            The required signature algorithm, such as `RS256`. Default: any algorithm that matches the
+                            key type.
                           maxLength: 5
                           nullable: true
                           pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
@@ -2190,8 +2240,9 @@ spec:
                           - name
                           type: object
                         jwksUrl:
-                          description: URL of a JSON Web Key Set. The members' NetworkPolicy
-                            allows connections to the port in this URL.
+                          description: |-
+                            URL of a JSON Web Key Set. The members' NetworkPolicy allows connections to the port in
+                            this URL.
                           maxLength: 2048
                           nullable: true
                           pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -2227,8 +2278,9 @@ spec:
                           type: object
                         keyServer:
                           description: |-
-                            URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`, where `<hash>` is the
-                            SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy allows connections to the port in this URL.
+                            URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`,
+                            where `<hash>` is the SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy
+                            allows connections to the port in this URL.
                           maxLength: 2048
                           nullable: true
                           pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -2257,15 +2309,15 @@ spec:
                           : !has(self.key) && !has(self.jwks)'
                     usersFrom:
                       description: |-
-                        The source of this domain's users and their passwords. If this field is not set, the operator does not
-                        change the domain's users.
+                        The source of this domain's users and their passwords. If this field is not set, the
+                        operator does not change the domain's users.
                       nullable: true
                       properties:
                         secretRef:
                           description: |-
-                            A Secret with at most 1000 users. Each key is a user name, and its value is the password. Deleting a key
-                            removes the user only if the operator created that user. For a user that already existed, the operator only
-                            sets the password.
+                            A Secret with at most 1000 users. Each key is a user name, and its value is the password.
+                            Deleting a key removes the user only if the operator created that user. For a user that
+                            already existed, the operator only sets the password.
                           properties:
                             name:
                               description: Name of the Secret.
@@ -2294,8 +2346,9 @@ spec:
                 x-kubernetes-list-type: map
               drainSeconds:
                 description: |-
-                  Seconds to wait between removing a pod from the Services and stopping the pod, at most 600. Set this to the
-                  cache TTL of the Kubernetes DNS server. Default 30, which is the TTL in most Kubernetes clusters.
+                  Seconds to wait between removing a pod from the Services and stopping the pod, at most 600.
+                  Set this to the cache TTL of the Kubernetes DNS server. Default 30, which is the TTL in
+                  most Kubernetes clusters.
                 format: int32
                 maximum: 600
                 minimum: 0
@@ -2303,11 +2356,12 @@ spec:
                 type: integer
               erasureGracePeriodSeconds:
                 description: |-
-                  Grace period, in seconds, before data removed by a configuration change is permanently erased. It applies when
-                  you delete a user from a Secret, remove a room service or a domain, or shorten the retention period of messages
-                  or files. The data becomes unavailable immediately, but reverting the change within the grace period restores
-                  it. A value of 0 erases data immediately. Changing this value does not affect pending erasures. Default 604800
-                  (seven days).
+                  Grace period, in seconds, before data removed by a configuration change is permanently
+                  erased. It applies when you delete a user from a Secret, remove a room service or a
+                  domain, or shorten the retention period of messages or files. The data becomes
+                  unavailable immediately, but reverting the change within the grace period restores
+                  it. A value of 0 erases data immediately. Changing this value does not affect pending
+                  erasures. Default 604800 (seven days).
                 format: int64
                 maximum: 315360000
                 minimum: 0
@@ -2315,9 +2369,10 @@ spec:
                 type: integer
               expectedUsers:
                 description: |-
-                  Expected number of users. The operator uses this number to calculate the defaults for limits, memory budgets,
-                  `resources` and the initial volume size. If a new value changes the pods' resources, the pods restart one at a
-                  time. Existing volumes are not resized. If this field is not set, the limits are sized for 10000 users, and the
+                  Expected number of users. The operator uses this number to calculate the defaults for
+                  limits, memory budgets, `resources` and the initial volume size. If a new value changes
+                  the pods' resources, the pods restart one at a time. Existing volumes are not resized.
+                  If this field is not set, the limits are sized for 10000 users, and the
                   resource requests and volumes for 1000 users.
                 format: int32
                 maximum: 1000000
@@ -2325,21 +2380,23 @@ spec:
                 nullable: true
                 type: integer
               expose:
-                description: Exposes the members to bridges, clients and other servers
-                  outside the Kubernetes network. Disabled by default.
+                description: |-
+                  Exposes the members to bridges, clients and other servers outside the Kubernetes network.
+                  Disabled by default.
                 nullable: true
                 properties:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations for the per-member Services, at most
-                      16. Use them to configure a cloud load balancer, for example.
+                    description: |-
+                      Annotations for the per-member Services, at most 16. Use them to configure a cloud load
+                      balancer, for example.
                     maxProperties: 16
                     type: object
                   clientService:
                     description: |-
-                      One Service, `<cluster>-clients`, that leads to all members. It inherits no settings from the
-                      per-member Services. Disabled by default.
+                      One Service, `<cluster>-clients`, that leads to all members. It inherits no settings from
+                      the per-member Services. Disabled by default.
                     nullable: true
                     properties:
                       annotations:
@@ -2350,8 +2407,8 @@ spec:
                         type: object
                       host:
                         description: |-
-                          DNS name or IP address of the Service in `status.dns.zone`. Default: the address of the load
-                          balancer, or the internal addresses of the members' Kubernetes nodes.
+                          DNS name or IP address of the Service in `status.dns.zone`. Default: the address of the
+                          load balancer, or the internal addresses of the members' Kubernetes nodes.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -2366,8 +2423,9 @@ spec:
                         nullable: true
                         type: string
                       loadBalancerSourceRanges:
-                        description: 'The networks that may connect through the load
-                          balancer, such as `192.0.2.0/24`. Default: all.'
+                        description: |-
+                          The networks that may connect through the load balancer, such as `192.0.2.0/24`. Default:
+                          all.
                         items:
                           maxLength: 49
                           minLength: 4
@@ -2418,8 +2476,9 @@ spec:
                       rule: self.type != 'nodePort' || !has(self.loadBalancerSourceRanges)
                         || size(self.loadBalancerSourceRanges) == 0
                   dnsEndpoint:
-                    description: Creates a DNSEndpoint so that ExternalDNS publishes
-                      the records in `status.dns.zone`. Default false.
+                    description: |-
+                      Creates a DNSEndpoint so that ExternalDNS publishes the records in `status.dns.zone`.
+                      Default false.
                     type: boolean
                   loadBalancerClass:
                     description: |-
@@ -2430,8 +2489,9 @@ spec:
                     nullable: true
                     type: string
                   loadBalancerSourceRanges:
-                    description: 'The networks that may connect through the load balancer,
-                      such as `192.0.2.0/24`. Default: all.'
+                    description: |-
+                      The networks that may connect through the load balancer, such as `192.0.2.0/24`. Default:
+                      all.
                     items:
                       maxLength: 49
                       minLength: 4
@@ -2455,8 +2515,8 @@ spec:
                           type: object
                         host:
                           description: |-
-                            DNS name or IP address that external bridges use to reach this member. Default: the address of the load
-                            balancer, or the internal address of the pod's Kubernetes node.
+                            DNS name or IP address that external bridges use to reach this member. Default: the address
+                            of the load balancer, or the internal address of the pod's Kubernetes node.
                           maxLength: 253
                           minLength: 1
                           nullable: true
@@ -2485,8 +2545,8 @@ spec:
                   ports:
                     description: |-
                       The ports of the per-member Services: `xmpp-component`, `xmpp-client`, `xmpps-client`,
-                      `xmpp-websocket`, `xmpp-server` or `xmpps-server`. A port is exposed only while its feature is
-                      enabled. Default: all ports that `clientService` does not have.
+                      `xmpp-websocket`, `xmpp-server` or `xmpps-server`. A port is exposed only while its feature
+                      is enabled. Default: all ports that `clientService` does not have.
                     items:
                       maxLength: 15
                       pattern: ^(xmpp-component|xmpp-client|xmpps-client|xmpp-websocket|xmpp-server|xmpps-server)$
@@ -2496,8 +2556,8 @@ spec:
                     type: array
                   type:
                     description: |-
-                      Type of the Services that are created, one for each member. With `none`, only `clientService`
-                      is created.
+                      Type of the Services that are created, one for each member. With `none`, only
+                      `clientService` is created.
                     enum:
                     - none
                     - nodePort
@@ -2513,9 +2573,9 @@ spec:
                     || size(self.loadBalancerSourceRanges) == 0
               federation:
                 description: |-
-                  Federation with other XMPP servers. Set `federation: {}` to let the users of `spec.domain` reach all servers.
-                  Public servers also need `expose`, and a certificate from a public CA in `tls`. Changes do not restart pods.
-                  Disabled by default.
+                  Federation with other XMPP servers. Set `federation: {}` to let the users of `spec.domain`
+                  reach all servers. Public servers also need `expose`, and a certificate from a public
+                  CA in `tls`. Changes do not restart pods. Disabled by default.
                 nullable: true
                 properties:
                   abuseAddress:
@@ -2545,8 +2605,8 @@ spec:
                           type: string
                         host:
                           description: |-
-                            DNS name or IP address of the server, which may be private. Use the full name of a Service, such as
-                            `xmpp.chat.svc.cluster.local`.
+                            DNS name or IP address of the server, which may be private. Use the full name of a Service,
+                            such as `xmpp.chat.svc.cluster.local`.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$
@@ -2580,8 +2640,8 @@ spec:
                     type: array
                   allowedNetworks:
                     description: |-
-                      Private networks in which DNS may place remote servers, such as `10.0.0.0/8`. At most 64. By default, members
-                      connect only to public addresses and to those in `addresses`.
+                      Private networks in which DNS may place remote servers, such as `10.0.0.0/8`. At most 64.
+                      By default, members connect only to public addresses and to those in `addresses`.
                     items:
                       maxLength: 49
                       minLength: 4
@@ -2591,8 +2651,8 @@ spec:
                     type: array
                   blocked:
                     description: |-
-                      Blocked remote domains, each with its subdomains. At most 1000. Domains that were blocked with `kubectl xmpp
-                      federation block` also stay blocked.
+                      Blocked remote domains, each with its subdomains. At most 1000. Domains that were blocked
+                      with `kubectl xmpp federation block` also stay blocked.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -2620,8 +2680,9 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                            description: |-
+                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                              `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -2641,8 +2702,9 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                            description: |-
+                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                              `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -2662,8 +2724,9 @@ spec:
                     - message: a CA must have exactly one of secretRef and configMapRef
                       rule: has(self.secretRef) != has(self.configMapRef)
                   domains:
-                    description: Additional local domains that federate, at most 32.
-                      Domains that are not listed do not federate.
+                    description: |-
+                      Additional local domains that federate, at most 32. Domains that are not listed do not
+                      federate.
                     items:
                       description: A local domain that federates.
                       properties:
@@ -2687,9 +2750,9 @@ spec:
                           nullable: true
                           type: string
                         name:
-                          description: The name of a domain in `spec.domains`. If
-                            it equals `spec.domain`, this entry overrides the settings
-                            for that domain.
+                          description: |-
+                            The name of a domain in `spec.domains`. If it equals `spec.domain`, this entry overrides
+                            the settings for that domain.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
@@ -2733,8 +2796,9 @@ spec:
                     type: boolean
                   roomServices:
                     description: |-
-                      The domains of the room services that remote users may use, such as `conference.example.test`. At most 32. The
-                      domain that a service belongs to needs the mode `List` or `Open`. By default, all rooms are closed to remote users.
+                      The domains of the room services that remote users may use, such as
+                      `conference.example.test`. At most 32. The domain that a service belongs to needs the
+                      mode `List` or `Open`. By default, all rooms are closed to remote users.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -2743,8 +2807,9 @@ spec:
                     maxItems: 32
                     type: array
                   trusted:
-                    description: Certificates or CAs that are each trusted only for
-                      one remote domain. At most 64. Requires cluster level 7.
+                    description: |-
+                      Certificates or CAs that are each trusted only for one remote domain. At most 64. Requires
+                      cluster level 7.
                     items:
                       description: What is trusted for one remote domain, in addition
                         to the CAs for all domains.
@@ -2758,8 +2823,8 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: Key that contains the certificates.
-                                    Its value must not exceed 65 536 bytes. Default
+                                  description: |-
+                                    Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -2780,8 +2845,8 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: Key that contains the certificates.
-                                    Its value must not exceed 65 536 bytes. Default
+                                  description: |-
+                                    Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -2823,8 +2888,8 @@ spec:
                   rule: '!has(self.allow) || has(self.mode)'
               groups:
                 description: |-
-                  Groups of users with their rooms, at most 32. Changes do not restart pods. Deleting an entry ends what it has
-                  granted, and erases no user, room or message.
+                  Groups of users with their rooms, at most 32. Changes do not restart pods. Deleting an
+                  entry ends what it has granted, and erases no user, room or message.
                 items:
                   description: A group, whose members have each other as contacts
                     and share its rooms.
@@ -2837,12 +2902,14 @@ spec:
                       pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                       type: string
                     everyone:
-                      description: Includes all present and future users of the domain,
-                        up to 1000. A domain can have one such group.
+                      description: |-
+                        Includes all present and future users of the domain, up to 1000. A domain can have one such
+                        group.
                       type: boolean
                     members:
-                      description: Up to 100 users, by name or address, in lower case.
-                        Members who were added in another way stay.
+                      description: |-
+                        Up to 100 users, by name or address, in lower case. Members who were added in another way
+                        stay.
                       items:
                         maxLength: 255
                         minLength: 1
@@ -2851,8 +2918,9 @@ spec:
                       maxItems: 100
                       type: array
                     name:
-                      description: The name that apps show in the contact list. To
-                        give rooms to a group of a directory, use that group's name.
+                      description: |-
+                        The name that apps show in the contact list. To give rooms to a group of a directory, use
+                        that group's name.
                       maxLength: 255
                       minLength: 1
                       type: string
@@ -2860,9 +2928,9 @@ spec:
                       description: Up to 16 rooms that members can enter, and that
                         their apps join automatically.
                       items:
-                        description: A room of a group. If it does not exist, the
-                          operator creates a private room. The operator never destroys
-                          it.
+                        description: |-
+                          A room of a group. If it does not exist, the operator creates a private room. The operator never
+                          destroys it.
                         properties:
                           name:
                             description: The name in the default room service, or
@@ -2890,13 +2958,13 @@ spec:
                 type: array
               hibernated:
                 description: |-
-                  Stops all pods of the cluster but keeps its volumes, Secrets and addresses. Set it back to false to start
-                  the cluster again. Default false.
+                  Stops all pods of the cluster but keeps its volumes, Secrets and addresses. Set it back to
+                  false to start the cluster again. Default false.
                 type: boolean
               image:
                 description: |-
-                  Container image of the members. Defaults to the image configured in the operator. `updatePolicy` controls when a
-                  new default image is applied.
+                  Container image of the members. Defaults to the image configured in the operator.
+                  `updatePolicy` controls when a new default image is applied.
                 maxLength: 512
                 minLength: 1
                 nullable: true
@@ -2911,9 +2979,9 @@ spec:
                 type: string
               jitsi:
                 description: |-
-                  Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections. Adding or removing this
-                  field causes a rolling restart. Changing its subfields does not restart pods. Removing this field ends all
-                  conferences.
+                  Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections.
+                  Adding or removing this field causes a rolling restart. Changing its subfields does not
+                  restart pods. Removing this field ends all conferences.
                 nullable: true
                 properties:
                   admins:
@@ -2927,8 +2995,9 @@ spec:
                     type: array
                   allowEmptyToken:
                     description: |-
-                      Allows login to the participant domain (`jitsi.domain`) without a token, even if `login` is `Tokens`. This
-                      corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default: the setting of the Jitsi chart, or false.
+                      Allows login to the participant domain (`jitsi.domain`) without a token, even if `login` is
+                      `Tokens`. This corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default: the setting of the
+                      Jitsi chart, or false.
                     nullable: true
                     type: boolean
                   authDomain:
@@ -2945,8 +3014,9 @@ spec:
                     nullable: true
                     properties:
                       caRef:
-                        description: 'The PEM-encoded CA used to verify the directory''s
-                          certificate. Default: the CAs in the member image.'
+                        description: |-
+                          The PEM-encoded CA used to verify the directory's certificate. Default: the CAs in the
+                          member image.
                         nullable: true
                         properties:
                           key:
@@ -3008,8 +3078,8 @@ spec:
                         properties:
                           activeDirectory:
                             description: |-
-                              Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID` as the unique
-                              ID. Default false.
+                              Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID`
+                              as the unique ID. Default false.
                             type: boolean
                           base:
                             description: Base DN for user searches.
@@ -3061,8 +3131,9 @@ spec:
                             type: string
                           idAttribute:
                             description: |-
-                              The LDAP attribute that identifies a person, used to detect renames and to keep a new person with a reused name out of
-                              the existing account. Default: the server's ID of the entry, such as `entryUUID` or `objectGUID`.
+                              The LDAP attribute that identifies a person, used to detect renames and to keep a new
+                              person with a reused name out of the existing account. Default: the server's ID of the
+                              entry, such as `entryUUID` or `objectGUID`.
                             maxLength: 2048
                             minLength: 1
                             nullable: true
@@ -3083,8 +3154,8 @@ spec:
                             type: string
                           syncSeconds:
                             description: |-
-                              Interval in seconds at which users are synchronized with the directory. 0 disables synchronization. Default
-                              300.
+                              Interval in seconds at which users are synchronized with the directory. 0 disables
+                              synchronization. Default 300.
                             format: int32
                             maximum: 86400
                             minimum: 0
@@ -3100,8 +3171,8 @@ spec:
                             type: string
                           urls:
                             description: |-
-                              URLs of the LDAP servers. All listed servers must hold the same data. Use `ldaps://HOST[:PORT]` for TLS, or
-                              `ldap://HOST[:PORT]` for STARTTLS.
+                              URLs of the LDAP servers. All listed servers must hold the same data. Use
+                              `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for STARTTLS.
                             items:
                               maxLength: 300
                               pattern: ^ldaps?://[^/@ ]+/?$
@@ -3145,8 +3216,9 @@ spec:
                             nullable: true
                             type: string
                           idClaim:
-                            description: The claim that permanently identifies a person,
-                              such as `oid` for Microsoft Entra ID. Default `sub`.
+                            description: |-
+                              The claim that permanently identifies a person, such as `oid` for Microsoft Entra ID.
+                              Default `sub`.
                             maxLength: 255
                             minLength: 1
                             nullable: true
@@ -3187,13 +3259,15 @@ spec:
                               items:
                                 type: string
                               type: array
-                            description: 'Up to 16 claims that each token must have,
-                              each with its allowed values, such as `hd: [example.test]`.'
+                            description: |-
+                              Up to 16 claims that each token must have, each with its allowed values, such as `hd:
+                              [example.test]`.
                             maxProperties: 16
                             type: object
                           sharedGroups:
-                            description: The groups whose members appear in each other's
-                              rosters (contact lists). Use `*` to select all groups.
+                            description: |-
+                              The groups whose members appear in each other's rosters (contact lists). Use `*` to select
+                              all groups.
                             items:
                               maxLength: 256
                               minLength: 1
@@ -3211,16 +3285,17 @@ spec:
                         given)'
                   domain:
                     description: |-
-                      Domain for participants (`xmpp.domain` in the Jitsi chart). It may equal `spec.domain`. Default
-                      `meet.jitsi`.
+                      Domain for participants (`xmpp.domain` in the Jitsi chart). It may equal `spec.domain`.
+                      Default `meet.jitsi`.
                     maxLength: 200
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
                   features:
-                    description: Conference features and restrictions. The settings
-                      of the Jitsi chart take precedence over the defaults.
+                    description: |-
+                      Conference features and restrictions. The settings of the Jitsi chart take precedence over
+                      the defaults.
                     nullable: true
                     properties:
                       allModerators:
@@ -3247,8 +3322,9 @@ spec:
                         nullable: true
                         type: boolean
                       filterMessages:
-                        description: Rejects messages from non-moderators while a
-                          moderator has restricted the chat. Default false.
+                        description: |-
+                          Rejects messages from non-moderators while a moderator has restricted the chat. Default
+                          false.
                         nullable: true
                         type: boolean
                       hostsAreModerators:
@@ -3268,8 +3344,9 @@ spec:
                         nullable: true
                         type: boolean
                       maxParticipants:
-                        description: Maximum number of participants per conference,
-                          excluding Jitsi components. Default 1000.
+                        description: |-
+                          Maximum number of participants per conference, excluding Jitsi components. Default
+                          1000.
                         format: int32
                         maximum: 1000
                         minimum: 1
@@ -3291,9 +3368,9 @@ spec:
                         type: boolean
                       tokenLobbyAutostart:
                         description: |-
-                          Every conference starts with the lobby enabled, and a token whose `context.room.lobby_autostart` is false
-                          disables that lobby.
-                          Requires cluster level 6. Default false.
+                          Every conference starts with the lobby enabled, and a token whose
+                          `context.room.lobby_autostart` is false disables that lobby. Requires cluster level 6.
+                          Default false.
                         nullable: true
                         type: boolean
                       tokenLobbyBypass:
@@ -3304,9 +3381,8 @@ spec:
                         type: boolean
                       tokenLobbyOnDemand:
                         description: |-
-                          A token whose `context.user.lobby` is true enables the lobby, and its holder waits there. All other tokens
-                          bypass the lobby.
-                          Requires cluster level 6. Default false.
+                          A token whose `context.user.lobby` is true enables the lobby, and its holder waits there.
+                          All other tokens bypass the lobby. Requires cluster level 6. Default false.
                         nullable: true
                         type: boolean
                       tokenNames:
@@ -3322,26 +3398,29 @@ spec:
                         nullable: true
                         type: boolean
                       validateNicks:
-                        description: Restricts nicknames to ASCII letters, digits
-                          and `_`, and prevents nickname changes. Default true.
+                        description: |-
+                          Restricts nicknames to ASCII letters, digits and `_`, and prevents nickname changes. Default
+                          true.
                         nullable: true
                         type: boolean
                       verifySubject:
                         description: |-
-                          Requires a token's `sub` claim to be either `*` or the name of the room's tenant. For a room without a tenant,
-                          the claim must be `*` or the value of `jitsi.domain`. Default false.
+                          Requires a token's `sub` claim to be either `*` or the name of the room's tenant. For a room
+                          without a tenant, the claim must be `*` or the value of `jitsi.domain`. Default false.
                         nullable: true
                         type: boolean
                       waitForHost:
-                        description: Guests wait in the lobby until a host (a participant
-                          with a token or password) joins. Default false.
+                        description: |-
+                          Guests wait in the lobby until a host (a participant with a token or password) joins.
+                          Default false.
                         nullable: true
                         type: boolean
                     type: object
                   fullname:
                     description: |-
-                      Name prefix of the Jitsi chart's objects. Set it if the chart uses `fullnameOverride` or `nameOverride`.
-                      Default: `<release>-jitsi-meet`, or `<release>` if the release name contains `jitsi-meet`.
+                      Name prefix of the Jitsi chart's objects. Set it if the chart uses `fullnameOverride` or
+                      `nameOverride`. Default: `<release>-jitsi-meet`, or `<release>` if the release name
+                      contains `jitsi-meet`.
                     maxLength: 63
                     minLength: 1
                     nullable: true
@@ -3356,8 +3435,8 @@ spec:
                     type: string
                   guests:
                     description: |-
-                      Allows login to the guest domain without a password or token (`enableGuests` in the Jitsi chart). Default:
-                      the setting of the Jitsi chart, or false.
+                      Allows login to the guest domain without a password or token (`enableGuests` in the Jitsi
+                      chart). Default: the setting of the Jitsi chart, or false.
                     nullable: true
                     type: boolean
                   hiddenDomain:
@@ -3369,8 +3448,9 @@ spec:
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
                   internalMucDomain:
-                    description: Domain of the rooms in which videobridges announce
-                      themselves. Default `internal-muc.<jitsi.domain>`.
+                    description: |-
+                      Domain of the rooms in which videobridges announce themselves. Default
+                      `internal-muc.<jitsi.domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -3398,16 +3478,18 @@ spec:
                     nullable: true
                     properties:
                       image:
-                        description: A container image that contains `haproxy` 2.6
-                          or later. Default `docker.io/library/haproxy:3.2-alpine`.
+                        description: |-
+                          A container image that contains `haproxy` 2.6 or later. Default
+                          `docker.io/library/haproxy:3.2-alpine`.
                         maxLength: 512
                         minLength: 1
                         nullable: true
                         type: string
                       podTemplate:
                         description: |-
-                          Customizes the proxy pods. The main container is named `haproxy`. A proxy pod must run on every Node that
-                          runs a Jitsi pod. By default, proxy pods run on all Nodes and tolerate all taints.
+                          Customizes the proxy pods. The main container is named `haproxy`. A proxy pod must run on
+                          every Node that runs a Jitsi pod. By default, proxy pods run on all Nodes and tolerate
+                          all taints.
                         nullable: true
                         properties:
                           metadata:
@@ -3430,19 +3512,22 @@ spec:
                                 type: object
                             type: object
                           spec:
-                            description: Fields of a pod's `spec`, such as `affinity`,
-                              `tolerations`, `imagePullSecrets` or `containers`.
+                            description: |-
+                              Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or
+                              `containers`.
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                     type: object
                   relays:
                     description: |-
-                      STUN and TURN servers, at most 16. The Secret of a TURN server may store the shared secret under the key
-                      `secret` or, as in the Jitsi chart, under `TURN_CREDENTIALS`. Default: the relays of the Jitsi chart, or `clients.relays`.
+                      STUN and TURN servers, at most 16. The Secret of a TURN server may store the shared secret
+                      under the key `secret` or, as in the Jitsi chart, under `TURN_CREDENTIALS`. Default:
+                      the relays of the Jitsi chart, or `clients.relays`.
                     items:
-                      description: A STUN or TURN server that is advertised to clients
-                        (XEP-0215) so that calls work across firewalls.
+                      description: |-
+                        A STUN or TURN server that is advertised to clients (XEP-0215) so that calls work across
+                        firewalls.
                       properties:
                         host:
                           description: DNS name or IP address of the server.
@@ -3460,8 +3545,9 @@ spec:
                           type: integer
                         secretName:
                           description: |-
-                            Name of a Secret whose key `secret` contains the TURN server's shared secret (`static-auth-secret` in
-                            coturn). Clients receive temporary passwords that are derived from this secret and expire after `ttl`.
+                            Name of a Secret whose key `secret` contains the TURN server's shared secret
+                            (`static-auth-secret` in coturn). Clients receive temporary passwords that are derived
+                            from this secret and expire after `ttl`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
@@ -3501,9 +3587,10 @@ spec:
                     type: array
                   release:
                     description: |-
-                      Name of the Jitsi Helm release. The operator reads the credentials of the Jitsi components and the settings of
-                      Prosody from the release. These settings are the defaults of `login`, `tokens`, `directory`, `allowEmptyToken`,
-                      `guests`, `features`, `relays` and `admins`.
+                      Name of the Jitsi Helm release. The operator reads the credentials of the Jitsi components
+                      and the settings of Prosody from the release. These settings are the defaults of
+                      `login`, `tokens`, `directory`, `allowEmptyToken`, `guests`, `features`, `relays` and
+                      `admins`.
                     maxLength: 53
                     minLength: 1
                     nullable: true
@@ -3511,8 +3598,8 @@ spec:
                     type: string
                   secrets:
                     description: |-
-                      Secrets with the credentials of the Jitsi components, to use instead of the Secrets of the Helm release. This
-                      corresponds to `existingSecretName` in the Jitsi chart.
+                      Secrets with the credentials of the Jitsi components, to use instead of the Secrets of the
+                      Helm release. This corresponds to `existingSecretName` in the Jitsi chart.
                     nullable: true
                     properties:
                       jibri:
@@ -3566,8 +3653,9 @@ spec:
                     nullable: true
                     properties:
                       algorithm:
-                        description: 'The required signature algorithm, such as `RS256`.
-                          Default: any algorithm that matches the key type.'
+                        description: |-
+                          The required signature algorithm, such as `RS256`. Default: any algorithm that matches the
+                          key type.
                         maxLength: 5
                         nullable: true
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
@@ -3633,8 +3721,9 @@ spec:
                         - name
                         type: object
                       jwksUrl:
-                        description: URL of a JSON Web Key Set. The members' NetworkPolicy
-                          allows connections to the port in this URL.
+                        description: |-
+                          URL of a JSON Web Key Set. The members' NetworkPolicy allows connections to the port in
+                          this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -3670,8 +3759,9 @@ spec:
                         type: object
                       keyServer:
                         description: |-
-                          URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`, where `<hash>` is the
-                          SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy allows connections to the port in this URL.
+                          URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`,
+                          where `<hash>` is the SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy
+                          allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -3705,9 +3795,9 @@ spec:
                     properties:
                       secretRef:
                         description: |-
-                          A Secret with at most 1000 users. Each key is a user name, and its value is the password. Deleting a key
-                          removes the user only if the operator created that user. For a user that already existed, the operator only
-                          sets the password.
+                          A Secret with at most 1000 users. Each key is a user name, and its value is the password.
+                          Deleting a key removes the user only if the operator created that user. For a user that
+                          already existed, the operator only sets the password.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -3733,8 +3823,9 @@ spec:
                     set together'
                   rule: (has(self.login) && self.login == 'Directory') == has(self.directory)
               jobTemplate:
-                description: Labels, annotations, resources and pod settings of the
-                  Jobs that create, verify and restore backups.
+                description: |-
+                  Labels, annotations, resources and pod settings of the Jobs that create, verify and restore
+                  backups.
                 nullable: true
                 properties:
                   metadata:
@@ -3758,8 +3849,9 @@ spec:
                         type: object
                     type: object
                   podTemplate:
-                    description: Further customizations of the pods, merged like `spec.podTemplate`.
-                      The container is named `xmpp`.
+                    description: |-
+                      Further customizations of the pods, merged like `spec.podTemplate`. The container is named
+                      `xmpp`.
                     nullable: true
                     properties:
                       metadata:
@@ -3782,15 +3874,16 @@ spec:
                             type: object
                         type: object
                       spec:
-                        description: Fields of a pod's `spec`, such as `affinity`,
-                          `tolerations`, `imagePullSecrets` or `containers`.
+                        description: |-
+                          Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or
+                          `containers`.
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   resources:
                     description: |-
-                      CPU and memory of a Job. By default, it requests `100m` and `64Mi`, and is limited to `1Gi` and to the CPU limit of
-                      the members. A passphrase needs 256 MiB of memory.
+                      CPU and memory of a Job. By default, it requests `100m` and `64Mi`, and is limited to `1Gi`
+                      and to the CPU limit of the members. A passphrase needs 256 MiB of memory.
                     nullable: true
                     properties:
                       limits:
@@ -3836,8 +3929,8 @@ spec:
                 type: object
               limits:
                 description: |-
-                  Limits on stanzas, connections and queues, and memory budgets for server modules such as `roster`. These
-                  settings apply to all members.
+                  Limits on stanzas, connections and queues, and memory budgets for server modules such as
+                  `roster`. These settings apply to all members.
                 nullable: true
                 properties:
                   budgets:
@@ -3848,15 +3941,16 @@ spec:
                       pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
                       type: string
                     description: |-
-                      Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must be at least twice the
-                      sum of the budgets. Changes do not restart pods. Modules that are not listed keep their current budget. The
-                      default budgets are calculated from `expectedUsers`.
+                      Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must
+                      be at least twice the sum of the budgets. Changes do not restart pods. Modules that are
+                      not listed keep their current budget. The default budgets are calculated from
+                      `expectedUsers`.
                     maxProperties: 32
                     type: object
                   connections:
                     description: |-
-                      Maximum number of connections per member, counting both bridges and clients. Default: three times
-                      `expectedUsers` or 10000, whichever is higher.
+                      Maximum number of connections per member, counting both bridges and clients. Default: three
+                      times `expectedUsers` or 10000, whichever is higher.
                     format: int64
                     maximum: 1000000
                     minimum: 1000
@@ -3864,8 +3958,8 @@ spec:
                     type: integer
                   detachTimeoutSeconds:
                     description: |-
-                      Seconds to keep stanzas queued for a disconnected bridge before returning them to their senders as errors.
-                      Default 30.
+                      Seconds to keep stanzas queued for a disconnected bridge before returning them to their
+                      senders as errors. Default 30.
                     format: int64
                     maximum: 3600
                     minimum: 5
@@ -3901,8 +3995,9 @@ spec:
                     >= 2 * (has(self.maxStanzaBytes) ? self.maxStanzaBytes : 262144)'
               networkPolicy:
                 description: |-
-                  Narrows or disables the operator's NetworkPolicies. By default, the ports for bridges, clients,
-                  other servers and metrics are open to all sources. Changes do not restart pods.
+                  Narrows or disables the operator's NetworkPolicies. By default, the ports for bridges,
+                  clients, other servers and metrics are open to all sources. Changes do not restart
+                  pods.
                 nullable: true
                 properties:
                   bridgePeers:
@@ -4385,13 +4480,13 @@ spec:
                 type: object
               paused:
                 description: |-
-                  Pauses reconciliation: the operator only updates the status and renews certificates. The cluster keeps
-                  running. Default false.
+                  Pauses reconciliation: the operator only updates the status and renews certificates. The
+                  cluster keeps running. Default false.
                 type: boolean
               podTemplate:
                 description: |-
-                  Customizes the member pods, for example with scheduling rules or additional containers. The main container
-                  is named `xmpp-node`. Changes cause a rolling restart.
+                  Customizes the member pods, for example with scheduling rules or additional containers. The
+                  main container is named `xmpp-node`. Changes cause a rolling restart.
                 nullable: true
                 properties:
                   metadata:
@@ -4414,8 +4509,9 @@ spec:
                         type: object
                     type: object
                   spec:
-                    description: Fields of a pod's `spec`, such as `affinity`, `tolerations`,
-                      `imagePullSecrets` or `containers`.
+                    description: |-
+                      Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or
+                      `containers`.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
@@ -4433,9 +4529,10 @@ spec:
                   rule: self in [1, 3, 5, 7]
               resources:
                 description: |-
-                  CPU and memory of each member. The default requests are 100m of CPU and 128Mi of memory. The default memory
-                  limit is 1Gi, or 1900Mi with `clients`, and at least the memory request. These defaults follow `expectedUsers`.
-                  A cluster that has served clients with the former default of 1Gi keeps it until you set a limit or `expectedUsers`.
+                  CPU and memory of each member. The default requests are 100m of CPU and 128Mi of memory.
+                  The default memory limit is 1Gi, or 1900Mi with `clients`, and at least the memory
+                  request. These defaults follow `expectedUsers`. A cluster that has served clients with
+                  the former default of 1Gi keeps it until you set a limit or `expectedUsers`.
                 nullable: true
                 properties:
                   limits:
@@ -4484,13 +4581,14 @@ spec:
                 properties:
                   identityRef:
                     description: |-
-                      A Secret that contains the private key for decrypting the backup. This is the key that `xmpp backup key`
-                      generated.
+                      A Secret that contains the private key for decrypting the backup. This is the key that
+                      `xmpp backup key` generated.
                     nullable: true
                     properties:
                       key:
-                        description: Key in the Secret. The value stored under this
-                          key must be 1 to 1024 bytes long. Default `secret`.
+                        description: |-
+                          Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
+                          `secret`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -4506,8 +4604,9 @@ spec:
                     - name
                     type: object
                   name:
-                    description: 'Name of the backup, such as `xmpp-20261221T030000Z-0123456789abcdef.backup`.
-                      Default: the newest one.'
+                    description: |-
+                      Name of the backup, such as `xmpp-20261221T030000Z-0123456789abcdef.backup`. Default: the
+                      newest one.
                     maxLength: 255
                     minLength: 1
                     nullable: true
@@ -4519,8 +4618,9 @@ spec:
                     nullable: true
                     properties:
                       key:
-                        description: Key in the Secret. The value stored under this
-                          key must be 1 to 1024 bytes long. Default `secret`.
+                        description: |-
+                          Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
+                          `secret`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -4555,8 +4655,9 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                description: |-
+                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                  `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -4576,8 +4677,9 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                description: |-
+                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                  `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -4598,9 +4700,10 @@ spec:
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
                         description: |-
-                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this field is
-                          required. In `backup.s3` and `restoreFrom.s3`, it is optional and defaults to the workload identity of the
-                          service account in `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
+                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In
+                          `chat.upload.s3`, this field is required. In `backup.s3` and `restoreFrom.s3`, it is
+                          optional and defaults to the workload identity of the service account in
+                          `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
                           `AWS_SESSION_TOKEN`.
                         properties:
                           name:
@@ -4624,8 +4727,8 @@ spec:
                         additionalProperties:
                           type: string
                         description: |-
-                          Up to 16 additional environment variables for the `xmpp backup` command. Examples: `HTTPS_PROXY`,
-                          `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
+                          Up to 16 additional environment variables for the `xmpp backup` command. Examples:
+                          `HTTPS_PROXY`, `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
                         maxProperties: 16
                         type: object
                       prefix:
@@ -4668,15 +4771,17 @@ spec:
                   rule: has(self.identityRef) != has(self.passphraseRef)
               roomServices:
                 description: |-
-                  Additional chat room services, at most 32. Changes do not restart pods. If you delete the entry of a service
-                  that the operator created, its rooms are disabled immediately and erased after `erasureGracePeriodSeconds`.
+                  Additional chat room services, at most 32. Changes do not restart pods. If you delete the
+                  entry of a service that the operator created, its rooms are disabled immediately and
+                  erased after `erasureGracePeriodSeconds`.
                 items:
                   description: A chat room service and the settings that apply to
                     all its rooms.
                   properties:
                     creators:
-                      description: Addresses and user domains that may create rooms,
-                        at most 100. By default, anyone can create rooms.
+                      description: |-
+                        Addresses and user domains that may create rooms, at most 100. By default, anyone can
+                        create rooms.
                       items:
                         maxLength: 1023
                         minLength: 1
@@ -4746,8 +4851,8 @@ spec:
                       type: string
                     fixed:
                       description: |-
-                        Room configuration fields that room owners cannot change. Omit the `muc#roomconfig_` prefix, as in
-                        `persistentroom`.
+                        Room configuration fields that room owners cannot change. Omit the `muc#roomconfig_`
+                        prefix, as in `persistentroom`.
                       items:
                         maxLength: 32
                         minLength: 1
@@ -4765,8 +4870,8 @@ spec:
                       type: array
                     senders:
                       description: |-
-                        Up to 100 addresses and domains that may use the service. The addresses in `owners` may also use it. By default,
-                        anyone can use the service.
+                        Up to 100 addresses and domains that may use the service. The addresses in `owners` may
+                        also use it. By default, anyone can use the service.
                       items:
                         maxLength: 1023
                         minLength: 1
@@ -4779,8 +4884,8 @@ spec:
                       type: boolean
                     wildcard:
                       description: |-
-                        Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches exactly one DNS label. Each
-                        tenant has separate rooms.
+                        Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches exactly
+                        one DNS label. Each tenant has separate rooms.
                       maxLength: 253
                       nullable: true
                       pattern: ^[-a-z0-9.]+\.\*\.[-a-z0-9.]+$
@@ -4795,8 +4900,8 @@ spec:
                 x-kubernetes-list-type: map
               rooms:
                 description: |-
-                  Settings for the chat room service. If this field is not set, the operator leaves the service's current settings
-                  unchanged.
+                  Settings for the chat room service. If this field is not set, the operator leaves the
+                  service's current settings unchanged.
                 nullable: true
                 properties:
                   creators:
@@ -4809,8 +4914,9 @@ spec:
                     maxItems: 100
                     type: array
                   domain:
-                    description: 'Domain of the room service. Changing it closes all
-                      existing rooms. Default: `conference.<XMPP domain>`.'
+                    description: |-
+                      Domain of the room service. Changing it closes all existing rooms. Default:
+                      `conference.<XMPP domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -4834,8 +4940,8 @@ spec:
                 type: object
               secretTemplate:
                 description: |-
-                  Additional labels and annotations for the Secrets that the operator creates for this resource,
-                  including those with the keys of its CAs.
+                  Additional labels and annotations for the Secrets that the operator creates for this
+                  resource, including those with the keys of its CAs.
                 nullable: true
                 properties:
                   metadata:
@@ -4888,9 +4994,10 @@ spec:
                 properties:
                   size:
                     description: |-
-                      Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows it, but cannot shrink.
-                      The `VolumesReady` condition reports a pending or failed resize. Default `1Gi`, or `10Gi` if `chat` is set. If
-                      `expectedUsers` is set, the default for a new cluster is large enough for one year of message history.
+                      Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows
+                      it, but cannot shrink. The `VolumesReady` condition reports a pending or failed resize.
+                      Default `1Gi`, or `10Gi` if `chat` is set. If `expectedUsers` is set, the default for a
+                      new cluster is large enough for one year of message history.
                     maxLength: 32
                     minLength: 1
                     nullable: true
@@ -4901,8 +5008,8 @@ spec:
                       rule: quantity(self).compareTo(quantity('64Mi')) >= 0
                   storageClassName:
                     description: |-
-                      Storage class for new volumes. Existing volumes keep their class until you replace them. Default: the
-                      default class of the Kubernetes cluster.
+                      Storage class for new volumes. Existing volumes keep their class until you replace them.
+                      Default: the default class of the Kubernetes cluster.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -4918,15 +5025,16 @@ spec:
                 type: object
               tls:
                 description: |-
-                  The certificate that members present to bridges and clients. By default, the operator creates a CA and
-                  issues the certificate.
+                  The certificate that members present to bridges and clients. By default, the operator
+                  creates a CA and issues the certificate.
                 nullable: true
                 properties:
                   bridgeCA:
                     description: |-
-                      Requires every bridge to present a client certificate in addition to its secret. The certificate must be valid
-                      for the bridge's address and issued by one of the CAs that this field references. CA changes take effect without
-                      a restart. By default, no client certificate is required.
+                      Requires every bridge to present a client certificate in addition to its secret. The
+                      certificate must be valid for the bridge's address and issued by one of the CAs that
+                      this field references. CA changes take effect without a restart. By default, no client
+                      certificate is required.
                     nullable: true
                     properties:
                       configMapRef:
@@ -4934,8 +5042,9 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                            description: |-
+                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                              `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -4955,8 +5064,9 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                            description: |-
+                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                              `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -4976,14 +5086,15 @@ spec:
                     - message: a CA must have exactly one of secretRef and configMapRef
                       rule: has(self.secretRef) != has(self.configMapRef)
                   generated:
-                    description: If set, the operator creates its own CA and uses
-                      it to issue and renew the server certificate.
+                    description: |-
+                      If set, the operator creates its own CA and uses it to issue and renew the server
+                      certificate.
                     nullable: true
                     type: object
                   issuerRef:
                     description: |-
-                      The cert-manager issuer that issues and renews the certificate. The operator creates a Certificate resource
-                      for the XMPP domain.
+                      The cert-manager issuer that issues and renews the certificate. The operator creates a
+                      Certificate resource for the XMPP domain.
                     nullable: true
                     properties:
                       group:
@@ -5009,9 +5120,9 @@ spec:
                     type: object
                   secretRef:
                     description: |-
-                      A Secret of type `kubernetes.io/tls` with the keys `tls.crt`, `tls.key` and `ca.crt`, for example from
-                      cert-manager. The operator copies `ca.crt` into each bridge's Secret. A new certificate takes effect without
-                      a restart.
+                      A Secret of type `kubernetes.io/tls` with the keys `tls.crt`, `tls.key` and `ca.crt`, for
+                      example from cert-manager. The operator copies `ca.crt` into each bridge's Secret. A
+                      new certificate takes effect without a restart.
                     nullable: true
                     properties:
                       name:
@@ -5038,8 +5149,8 @@ spec:
                 type: string
               updateWindow:
                 description: |-
-                  The maintenance window in which updates may start. Applies when `updatePolicy` is `Automatic`. Default: any
-                  time.
+                  The maintenance window in which updates may start. Applies when `updatePolicy` is
+                  `Automatic`. Default: any time.
                 nullable: true
                 properties:
                   days:
@@ -5051,8 +5162,9 @@ spec:
                     pattern: ^(\*|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?(,([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)*)$
                     type: string
                   hours:
-                    description: 'Hours of the day in cron format. For example, `2-4`
-                      means 02:00 to 04:59. Default: all hours.'
+                    description: |-
+                      Hours of the day in cron format. For example, `2-4` means 02:00 to 04:59. Default: all
+                      hours.
                     maxLength: 100
                     minLength: 1
                     nullable: true
@@ -5069,8 +5181,8 @@ spec:
                 type: object
               volumeClaimTemplate:
                 description: |-
-                  Additional labels and annotations for the PersistentVolumeClaims of the members, and for the
-                  one that the operator creates for backups. Changes also apply to existing claims.
+                  Additional labels and annotations for the PersistentVolumeClaims of the members, and for
+                  the one that the operator creates for backups. Changes also apply to existing claims.
                 nullable: true
                 properties:
                   metadata:
@@ -5095,20 +5207,22 @@ spec:
                 type: object
               web:
                 description: |-
-                  Enables the administration web pages. They are served only on the loopback address of each pod, so use
-                  `kubectl xmpp web` to open them. Adding or removing this field restarts the pods one at a time. Changing web
-                  accounts does not restart pods. Default: disabled.
+                  Enables the administration web pages. They are served only on the loopback address of each
+                  pod, so use `kubectl xmpp web` to open them. Adding or removing this field restarts the
+                  pods one at a time. Changing web accounts does not restart pods. Default: disabled.
                 nullable: true
                 properties:
                   adminsFrom:
-                    description: Administrator accounts. They can view all pages,
-                      download backups, and change users, rooms and domains.
+                    description: |-
+                      Administrator accounts. They can view all pages, download backups, and change users, rooms
+                      and domains.
                     nullable: true
                     properties:
                       secretRef:
                         description: |-
-                          A Secret in which each key is an account name and each value is a password of 8 to 1024 bytes. Deleting a key removes the
-                          account. A cluster can have a maximum of 100 web accounts.
+                          A Secret in which each key is an account name and each value is a password of 8 to 1024
+                          bytes. Deleting a key removes the account. A cluster can have a maximum of 100 web
+                          accounts.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -5129,8 +5243,9 @@ spec:
                     properties:
                       secretRef:
                         description: |-
-                          A Secret in which each key is an account name and each value is a password of 8 to 1024 bytes. Deleting a key removes the
-                          account. A cluster can have a maximum of 100 web accounts.
+                          A Secret in which each key is an account name and each value is a password of 8 to 1024
+                          bytes. Deleting a key removes the account. A cluster can have a maximum of 100 web
+                          accounts.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -5228,14 +5343,14 @@ spec:
                       type: string
                     registeredOn:
                       description: |-
-                        The member to which the bridge is connected. For a shared bridge, this is the member that holds the bridge's
-                        oldest connection.
+                        The member to which the bridge is connected. For a shared bridge, this is the member that
+                        holds the bridge's oldest connection.
                       nullable: true
                       type: string
                     rotatingSince:
                       description: |-
-                        Start time of the current secret rotation. The cluster accepts both the old and the new secret for ten
-                        minutes.
+                        Start time of the current secret rotation. The cluster accepts both the old and the new
+                        secret for ten minutes.
                       nullable: true
                       type: string
                     secretGeneration:
@@ -5256,8 +5371,8 @@ spec:
                     state:
                       default: ""
                       description: |-
-                        `Registered` (connected), `Detached` (disconnected, with stanzas still being queued), `Absent`
-                        (disconnected), or `Pending` (not yet added to the cluster).
+                        `Registered` (connected), `Detached` (disconnected, with stanzas still being queued),
+                        `Absent` (disconnected), or `Pending` (not yet added to the cluster).
                       type: string
                   type: object
                 type: array
@@ -5320,9 +5435,10 @@ spec:
                     type: string
                   zone:
                     description: |-
-                      Records to add to the DNS zone of the XMPP domain. Bridges need these records if they are configured with the
-                      domain but no server address. If `spec.expose` is not set, the host names in the records resolve only inside the
-                      Kubernetes cluster. With `spec.federation`, the list includes the records for other XMPP servers.
+                      Records to add to the DNS zone of the XMPP domain. Bridges need these records if they are
+                      configured with the domain but no server address. If `spec.expose` is not set, the host
+                      names in the records resolve only inside the Kubernetes cluster. With
+                      `spec.federation`, the list includes the records for other XMPP servers.
                     items:
                       type: string
                     type: array
@@ -5368,9 +5484,9 @@ spec:
                 type: string
               level:
                 description: |-
-                  The cluster level, which determines the features and data formats in use. The cluster level is raised when all
-                  members support the next level. Members cannot be downgraded to a release that does not support the current
-                  cluster level.
+                  The cluster level, which determines the features and data formats in use. The cluster level
+                  is raised when all members support the next level. Members cannot be downgraded to a
+                  release that does not support the current cluster level.
                 format: int32
                 nullable: true
                 type: integer
@@ -5381,8 +5497,8 @@ spec:
                   properties:
                     address:
                       description: |-
-                        The `host:port` address at which bridges outside the Kubernetes network reach this member. Present only if the
-                        member's own Service exposes the port for bridges.
+                        The `host:port` address at which bridges outside the Kubernetes network reach this member.
+                        Present only if the member's own Service exposes the port for bridges.
                       nullable: true
                       type: string
                     caughtUp:
@@ -5478,8 +5594,8 @@ spec:
               replicas:
                 default: 0
                 description: |-
-                  Number of pods that the operator currently wants to run. It differs from `spec.replicas` while members join or
-                  leave.
+                  Number of pods that the operator currently wants to run. It differs from `spec.replicas`
+                  while members join or leave.
                 format: int32
                 type: integer
               selector:

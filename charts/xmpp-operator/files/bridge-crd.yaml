@@ -47,8 +47,8 @@ spec:
             properties:
               clusterRef:
                 description: |-
-                  The XmppCluster to connect to. Its `spec.bridgeResources.allowedNamespaces` must include the
-                  namespace of this resource. Cannot be changed later.
+                  The XmppCluster to connect to. Its `spec.bridgeResources.allowedNamespaces` must include
+                  the namespace of this resource. Cannot be changed later.
                 properties:
                   name:
                     description: Name of the XmppCluster.
@@ -72,9 +72,9 @@ spec:
               deletionPolicy:
                 default: Retain
                 description: |-
-                  What remains when this resource is deleted. `Retain` keeps the Secret, and reserves the name
-                  for this namespace during the cluster's grace period. `Delete` deletes the Secret and
-                  releases the name. With either policy, the bridge loses access at once.
+                  What remains when this resource is deleted. `Retain` keeps the Secret, and reserves the
+                  name for this namespace during the cluster's grace period. `Delete` deletes the Secret
+                  and releases the name. With either policy, the bridge loses access at once.
                 enum:
                 - Retain
                 - Delete
@@ -84,36 +84,36 @@ spec:
                 nullable: true
                 properties:
                   bytesPerSecond:
-                    description: >-
-                      Maximum number of bytes per second that the bridge may send. Excess traffic is
-                      delayed, not rejected.
+                    description: |-
+                      Maximum number of bytes per second that the bridge may send. Excess traffic is delayed, not
+                      rejected.
                     format: int64
                     maximum: 1073741824.0
                     minimum: 1024.0
                     nullable: true
                     type: integer
                   queueBytes:
-                    description: >-
-                      Maximum number of bytes queued for the bridge. Values above
-                      `limits.sessionQueueBytes` have no effect.
+                    description: |-
+                      Maximum number of bytes queued for the bridge. Values above `limits.sessionQueueBytes` have
+                      no effect.
                     format: int64
                     maximum: 268435456.0
                     minimum: 65536.0
                     nullable: true
                     type: integer
                   queueStanzas:
-                    description: >-
-                      Maximum number of stanzas queued for the bridge. Values above
-                      `limits.sessionQueueStanzas` have no effect.
+                    description: |-
+                      Maximum number of stanzas queued for the bridge. Values above `limits.sessionQueueStanzas`
+                      have no effect.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
                     nullable: true
                     type: integer
                   stanzasPerSecond:
-                    description: >-
-                      Maximum number of stanzas per second that the bridge may send. Excess traffic
-                      is delayed, not rejected.
+                    description: |-
+                      Maximum number of stanzas per second that the bridge may send. Excess traffic is delayed,
+                      not rejected.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -128,9 +128,9 @@ spec:
                 nullable: true
                 properties:
                   key:
-                    description: >-
-                      Key in the Secret. The value stored under this key must be 1 to 1024 bytes
-                      long. Default `secret`.
+                    description: |-
+                      Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
+                      `secret`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
