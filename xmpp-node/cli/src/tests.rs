@@ -394,3 +394,24 @@ async fn an_import_is_written_for_its_owner_alone_and_over_nothing() {
         "it is there already"
     );
 }
+
+#[tokio::test]
+async fn a_malformed_url_is_refused_before_a_node_exists() {
+    let dir = TempDir::new().expect("a directory");
+    let env = tempfile::NamedTempFile::new().expect("a file");
+    let variables = "JICOFO_AUTH_PASSWORD=one\nJVB_AUTH_PASSWORD=two\nENABLE_AUTH=1\nAUTH_TYPE=jwt\n\
+                     JWT_APP_ID=app\nJWT_ASAP_KEYSERVER=https://a.test:84433\n";
+    std::fs::write(&env, variables).expect("it is ours");
+
+    for line in [
+        "init example.test --listen 127.0.0.2 --name n1 --acme=https://127.0.1/a --accept-terms",
+        &format!("jitsi setup --dry-run --env {}", env.path().display()),
+    ] {
+        let failure = xmpp(&dir, line).await.expect_err(line);
+        assert!(
+            matches!(&failure, Failure::Usage(text) if text.contains("in the URL is invalid")),
+            "{failure:?}"
+        );
+    }
+    assert_eq!(dir.path().read_dir().expect("it exists").count(), 0);
+}

@@ -169,7 +169,12 @@ impl InitCommand {
                 keep: Vec::new(),
             });
         }
-        requests.extend(self.public_certificates.request()?);
+
+        let acme = self.public_certificates.request()?;
+        if let Some(fault) = acme.as_ref().and_then(|it| it.new_url_fault(&[])) {
+            return Err(Failure::Usage(format!("--acme: {}", fault.reason)));
+        }
+        requests.extend(acme);
         Ok(requests)
     }
 }

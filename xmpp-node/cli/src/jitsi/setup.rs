@@ -121,9 +121,12 @@ impl Setup {
             false => Vec::new(),
         };
         let request = Request::SetJitsi(Box::new(jitsi));
-        if let Some(fault) = request.fault() {
+        // The node checks new URLs, but a dry run sends it nothing.
+        let url_fault = request.new_url_fault(&[]).filter(|_| self.dry_run);
+        if let Some(fault) = request.fault().or(url_fault) {
             return Err(Failure::Usage(fault.to_string()));
         }
+
         if !self.dry_run {
             let client = target.client()?;
             let status = client.status().await?;
