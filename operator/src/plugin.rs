@@ -135,7 +135,7 @@ enum Command {
     /// Show the connection settings of a bridge.
     #[command(subcommand)]
     Bridge(BridgeCommand),
-    /// Write a support report with status, Events and recent logs, but no Secrets.
+    /// Collect status, Events and logs for support, without Secrets.
     Report {
         /// Name of the XmppCluster. Optional if the namespace has only one.
         name: Option<String>,
@@ -148,27 +148,27 @@ enum Command {
     /// Manage users: list, show, add, set, remove and more.
     #[command(alias = "users")]
     User(Passed),
-    /// Manage groups, whose members share contacts and rooms: list, show, add, set and remove.
+    /// Manage groups, whose members share contacts and rooms.
     #[command(alias = "groups")]
     Group(Passed),
     /// Manage chat rooms: list, show, add, set, remove and more.
     #[command(alias = "rooms")]
     Room(Passed),
-    /// Import users and rooms from a local Prosody or ejabberd directory or file.
+    /// Import users and rooms from local Prosody or ejabberd files.
     Import(Import),
     /// List, show or create backups.
     #[command(subcommand, alias = "backups")]
     Backup(BackupCommand),
     /// List or complete pending erasures.
     Erasure(Passed),
-    /// Show the top resource users, and delete abusive messages, files or rooms.
+    /// Find top resource consumers; delete messages, files or rooms.
     Abuse(Passed),
-    /// List applications, show their events, and skip or repeat those of a webhook.
+    /// List applications; show, skip or repeat their events.
     #[command(alias = "apps")]
     App(Passed),
     /// Send a message to all users.
     Announce(Passed),
-    /// Show links to other servers, test a domain, block domains and read spam reports.
+    /// Show, test or block other servers, and read spam reports.
     Federation(Passed),
     /// Print a shell completion script.
     Completions {
