@@ -1,7 +1,7 @@
 //! Tests of the router, in the order of its modules. The simulation covers all of them together.
 //!
 //! They have a package of their own because Cargo optimises per package: inside `xmpp-core`, they
-//! would make it optimise the whole router a second time. [`testing`] gives them access to private
+//! would make it optimise the whole router a second time. `testing` gives them access to private
 //! state.
 
 #![cfg(test)]
