@@ -24,6 +24,7 @@ use tracing::warn;
 use xmpp_base::observability::refusals::Refusals;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::tls::Swapped;
+use xmpp_base::system;
 use xmpp_core::modules::federation;
 use xmpp_core::stream::server::{DialbackSecret, ascii_name};
 use xmpp_node_api::config;
@@ -176,7 +177,7 @@ impl Federation {
 }
 
 pub(crate) async fn system_roots() -> RootCertStore {
-    // A simulated clock would run on while a real thread works.
+    // A simulation must not depend on the files of its host.
     #[cfg(feature = "simulation")]
     if crate::simulation::host().is_some() {
         return RootCertStore::empty();
@@ -185,7 +186,7 @@ pub(crate) async fn system_roots() -> RootCertStore {
         return RootCertStore::empty();
     }
 
-    let read = tokio::task::spawn_blocking(|| {
+    let read = system::spawn_blocking(|| {
         let mut store = RootCertStore::empty();
         store.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         store

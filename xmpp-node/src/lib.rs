@@ -4,6 +4,8 @@
 //! Each folder is a layer that uses only the layers below it. ARCHITECTURE.md describes them, and
 //! `tests/layers.rs` checks their order.
 
+#![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
+
 pub mod admin;
 pub mod auth;
 pub mod connection;

@@ -31,12 +31,13 @@ pub(crate) mod webhooks;
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 use xmpp_base::observability::events::Event;
@@ -172,7 +173,7 @@ impl Node {
         );
 
         let streams = Arc::new(StreamContext {
-            started: tokio::time::Instant::now(),
+            started: Instant::now(),
             store,
             domains: Domains::new(
                 &settings.domain,
@@ -266,7 +267,7 @@ impl Node {
             self.note_changes();
             self.consensus.observe_progress();
             let hindered = self.consensus.obstacle_to_commands().is_some();
-            let unserved = unserved.observe(hindered, tokio::time::Instant::now());
+            let unserved = unserved.observe(hindered, Instant::now());
             let open = !*self.draining.borrow()
                 && !self.outdated.load(Ordering::Acquire)
                 && self.consensus.divergence().is_none()

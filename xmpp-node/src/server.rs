@@ -6,7 +6,6 @@ mod pages;
 mod server_ports;
 mod starting;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use xmpp_base::runtime::{managed, workers};
 use xmpp_base::security::tls;
+use xmpp_base::system::HashMap;
 use xmpp_replication::peer;
 use xmpp_replication::poison::supervision;
 
@@ -274,7 +274,7 @@ impl Node {
 async fn sync_directories(node: Arc<Node>) {
     let context = &node.streams;
     let mut applied = context.applied.index();
-    let mut tasks = HashMap::new();
+    let mut tasks = HashMap::default();
     applied.mark_changed();
 
     while applied.changed().await.is_ok() {

@@ -52,6 +52,7 @@ use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, timeout};
 use xmpp_base::observability::metrics::Metrics;
 use xmpp_base::security::sealing::SealingKey;
+use xmpp_base::system;
 use xmpp_core::modules::store::{budget, journal};
 use xmpp_node_api::status::{StoreBackend, StoreState, StoreStatus};
 use xmpp_replication::applied_state::AppliedState;
@@ -364,6 +365,6 @@ async fn blocking<T: Send + 'static>(
         tokio::time::sleep(host.store_delay()).await;
         return work();
     }
-    let ended = tokio::task::spawn_blocking(work).await;
+    let ended = system::spawn_blocking(work).await;
     ended.unwrap_or_else(|error| Err(Error::Failed(error.to_string())))
 }

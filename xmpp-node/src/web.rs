@@ -17,15 +17,16 @@ mod status;
 mod traffic;
 
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
 use axum::response::Response;
 use axum::routing::get;
 use axum::{Extension, Router};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
+use tokio::time::Instant;
 use xmpp_base::runtime::ticks;
-use xmpp_node_api::time::Timestamp;
+use xmpp_base::system::{self, now};
 use xmpp_replication::consensus::Vacancy;
 use xmpp_web::{About, Site, Visitor, live};
 
@@ -88,8 +89,7 @@ impl Pages {
             if std::mem::replace(&mut noted, vacancy) != vacancy
                 && let Some(Vacancy { from, to }) = vacancy
             {
-                let period = from.into_std()..to.into_std();
-                self.traffic().elected(period, Instant::now(), now());
+                self.traffic().elected(from..to, Instant::now(), now());
             }
 
             let led = self.node.leader().is_some();
@@ -132,7 +132,7 @@ impl Pages {
     async fn figures(&self) -> Figures {
         let backup = self.node.capacities.last_backup();
         let router = self.node.streams.applied.router().clone();
-        let counted = tokio::task::spawn_blocking(move || Figures::new(&router, backup));
+        let counted = system::spawn_blocking(move || Figures::new(&router, backup));
         counted.await.unwrap_or_default()
     }
 
@@ -170,10 +170,6 @@ async fn events(
     // The parts that were rendered last may be old.
     pages.shown.send_replace(pages.parts().await);
     site.events(visitor, live::of(shown, String::clone))
-}
-
-fn now() -> Timestamp {
-    Timestamp::from(SystemTime::now())
 }
 
 /// Time between two samples of the traffic, and between two changes of open pages.

@@ -12,6 +12,7 @@ const CRATES: [(&str, &str); 3] = [
 
 /// The layers from the bottom to the top, each with its independent modules in the same order.
 const LAYERS: &[(&str, &str)] = &[
+    ("system", ""),
     (
         "runtime",
         "config_file managed ticks token_bucket stream_threads source workers admission",

@@ -98,7 +98,10 @@ impl Bridge {
         for (due, stream) in std::mem::take(&mut self.left) {
             if now < due {
                 self.left.push((due, stream));
-            } else if let Some(node) = stream.node.upgrade() {
+            } else if let Some(node) = stream.node.upgrade()
+                && let Some(clock) = around.hosts[stream.host].handle()
+            {
+                let _clock = clock.enter();
                 stream.detach(&node);
             }
         }

@@ -40,6 +40,8 @@ pub(super) struct Client {
 /// Opens a connection that a node serves as it serves those of clients inside TLS.
 fn connect(host: &Host, source: Ipv4Addr) -> DuplexStream {
     let node = host.node().expect("it runs");
+    let clock = host.handle().expect("it runs");
+    let _its_time = clock.enter();
     let (near, far) = duplex(1 << 20);
     let source = IpAddr::from(source).into();
     let (permit, unauthenticated) = node.admission.admit(source).expect("there is room");

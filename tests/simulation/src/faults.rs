@@ -95,10 +95,11 @@ impl Faults {
                 }
                 Later::Open(from, to) => world.network.way(from, to, |way| *way = Way::default()),
                 Later::Say(words) => {
-                    let leader = world.leader().and_then(|leader| world.hosts[leader].node());
-                    if let Some(leader) = leader {
-                        let hear = |chunk| leader.consensus.hear_late(chunk);
-                        words.into_iter().for_each(hear);
+                    if let Some(leader) = world.leader().map(|leader| &world.hosts[leader])
+                        && let Some(node) = leader.node().cloned()
+                    {
+                        let hear = move |chunk| node.consensus.hear_late(chunk);
+                        leader.run(async { words.into_iter().for_each(hear) });
                     }
                 }
                 Later::Nothing => {}

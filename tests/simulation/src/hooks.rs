@@ -4,9 +4,11 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures::future::BoxFuture;
+use tokio::time::Instant;
+use xmpp_base::system::simulation::System;
 use xmpp_core::router::Level;
 use xmpp_node::node::Node;
 use xmpp_node::simulation::Host;
@@ -14,9 +16,25 @@ use xmpp_replication::simulation::{Machine, Port, Socket};
 use xmpp_store::{Database, Error};
 
 use crate::network::{TcpListener, TcpStream};
-use crate::{HERE, here, store};
+use crate::{EPOCH, HERE, NOW, here, store};
 
 pub(crate) struct Hooks;
+
+impl System for Hooks {
+    fn time(&self) -> SystemTime {
+        // The checks also call a node while it does not run. They get the right time.
+        let offset = HERE.with_borrow(|here| here.as_ref().map_or(0, |here| here.clock_offset));
+        UNIX_EPOCH + Duration::from_millis((EPOCH + NOW.get()).saturating_add_signed(offset))
+    }
+
+    fn origin(&self) -> Instant {
+        here(|here| here.origin)
+    }
+
+    fn fill_random(&self, bytes: &mut [u8]) {
+        fastrand::fill(bytes);
+    }
+}
 
 impl Machine for Hooks {
     fn connect(&self, to: SocketAddr) -> BoxFuture<'static, io::Result<Box<dyn Socket>>> {

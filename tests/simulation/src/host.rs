@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, Handle, Runtime};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use xmpp_base::security::tls::Tls;
 use xmpp_core::router::Level;
@@ -19,11 +19,10 @@ use xmpp_node::node::settings::{Listen, Settings};
 use xmpp_node_api::config::{Clients, Limits, Timing};
 use xmpp_node_api::status::IncomingSnapshot;
 
-use super::hooks::Hooks;
 use super::network::Network;
 use super::store::StoreFaults;
 use super::ways::Distances;
-use super::{HERE, Here};
+use super::{HERE, Here, NOW};
 
 pub(super) const DOMAIN: &str = "example.test";
 const PORT: u16 = 7222;
@@ -72,6 +71,8 @@ pub(super) struct Host {
     running: Option<Running>,
     /// Milliseconds for which its process is stopped, and since when.
     pub(super) frozen: Option<(u64, u64)>,
+    /// The milliseconds by which its time of day is ahead.
+    pub(super) clock_offset: i64,
     /// Until then, its disk finishes nothing.
     pub(super) disk_stalls: u64,
     /// Now and then a sync takes up to 200 ms.
@@ -111,6 +112,7 @@ impl Host {
             random,
             running: None,
             frozen: None,
+            clock_offset: 0,
             disk_stalls: 0,
             has_slow_syncs: true,
             store: StoreFaults::default(),
@@ -177,15 +179,21 @@ impl Host {
 
     /// Starts the node's process.
     pub(super) fn start(&mut self, setup: &Setup, seeds: &[SocketAddr]) {
-        xmpp_node::simulation::install(&Hooks);
         self.network.lighten(self.address, self.region);
-        self.name_node();
         let settings = self.settings(setup, seeds);
-        let runtime = Builder::new_current_thread()
+
+        let mut builder = Builder::new_current_thread();
+        #[cfg(tokio_unstable)]
+        builder.rng_seed(tokio::runtime::RngSeed::from_bytes(
+            &self.random.u64(..).to_le_bytes(),
+        ));
+        let runtime = builder
             .enable_time()
             .start_paused(true)
             .build()
             .expect("a runtime");
+        let started = runtime.block_on(async { Instant::now() });
+
         let stop = CancellationToken::new();
         let ended = Arc::new(Mutex::new(None));
         let result = Arc::clone(&ended);
@@ -201,6 +209,8 @@ impl Host {
             newest: self.newest,
             random: self.random.fork(),
             now: 0,
+            clock_offset: 0,
+            origin: started - Duration::from_millis(NOW.get() % 1000),
             disk_stalls: 0,
             has_slow_syncs: true,
             store: self.store,
@@ -212,17 +222,6 @@ impl Host {
             stop,
             ended,
         });
-    }
-
-    /// Gives a new node its id, which would else be random.
-    fn name_node(&mut self) {
-        let file = self.dir.join("identity.json");
-        if !file.exists() {
-            fs::create_dir_all(&self.dir).expect("the directory is ours");
-            let id = self.random.u64(1..);
-            let text = format!(r#"{{"id":"{id:016x}","incarnation":0,"cluster_id":null}}"#);
-            fs::write(file, text).expect("the directory is ours");
-        }
     }
 
     fn settings(&self, setup: &Setup, seeds: &[SocketAddr]) -> Settings {
@@ -287,9 +286,10 @@ impl Host {
     /// Commands that its node has sent, or was about to send, and that it does not know to be
     /// applied.
     pub(super) fn last_words(&self) -> Vec<Vec<Bytes>> {
-        let Some(node) = self.node() else {
+        let (Some(node), Some(clock)) = (self.node(), self.handle()) else {
             return Vec::new();
         };
+        let _its_time = clock.enter();
         let proposals = &node.streams.proposals;
         proposals.rewind();
         let chunks = std::iter::from_fn(|| proposals.next_chunk(true));
@@ -349,6 +349,7 @@ impl Host {
             ended,
         } = self.running.take()?;
         here.now = now;
+        here.clock_offset = self.clock_offset;
         here.disk_stalls = self.disk_stalls;
         here.has_slow_syncs = self.has_slow_syncs;
         here.store = self.store;

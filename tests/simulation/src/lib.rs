@@ -68,6 +68,7 @@
 //! time; it takes any filter of `RUST_LOG`.
 
 #![cfg(test)]
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod bridge;
 mod chat;
@@ -84,6 +85,7 @@ mod network;
 mod oracle;
 mod phone;
 mod remote;
+mod replay;
 mod scenarios;
 mod silent;
 mod slow;
@@ -92,10 +94,11 @@ mod visitor;
 mod ways;
 mod world;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use tokio::time::Instant;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
@@ -110,8 +113,12 @@ use ways::Distances;
 const SEEDS: u64 = 8;
 /// The same for silent faults, whose seeds take longer.
 const SILENT_SEEDS: u64 = 3;
+/// The right time at the start of each simulation, in milliseconds since 1970.
+const EPOCH: u64 = 1_800_000_000_000;
 
 thread_local! {
+    /// Milliseconds since the start of this thread's simulation.
+    static NOW: Cell<u64> = const { Cell::new(0) };
     /// The node that runs now on this thread.
     static HERE: RefCell<Option<Here>> = const { RefCell::new(None) };
 }
@@ -125,6 +132,10 @@ struct Here {
     random: fastrand::Rng,
     /// Milliseconds since the start of the simulation.
     now: u64,
+    /// The milliseconds by which its time of day is ahead.
+    clock_offset: i64,
+    /// A whole second of the simulation, on its monotonic clock.
+    origin: Instant,
     /// Until then, its disk finishes nothing.
     disk_stalls: u64,
     has_slow_syncs: bool,

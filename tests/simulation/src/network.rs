@@ -6,6 +6,7 @@
 //! connections; once it runs again, it resets the connections that it no longer knows.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
@@ -48,6 +49,7 @@ struct Inner {
     dark: BTreeSet<IpAddr>,
     /// The number of writes of each machine.
     packets: BTreeMap<IpAddr, u64>,
+    trace: DefaultHasher,
 }
 
 /// An attempt to connect.
@@ -136,6 +138,7 @@ impl Network {
                 regions: BTreeMap::new(),
                 dark: BTreeSet::new(),
                 packets: BTreeMap::new(),
+                trace: DefaultHasher::new(),
             }),
         })
     }
@@ -170,6 +173,12 @@ impl Network {
             .get(&machine)
             .copied()
             .unwrap_or(0)
+    }
+
+    /// A hash of the time, the ends and the length of all packets so far. Their bytes differ from
+    /// run to run, because TLS keeps its own randomness.
+    pub(super) fn trace(&self) -> u64 {
+        self.inner.lock().trace.finish()
     }
 
     /// All ways are as usual from now on.
@@ -371,7 +380,10 @@ impl Inner {
         };
         let from = connection.ends[end].at;
         let to = connection.ends[1 - end].at;
-        let due = self.arrival(from, to);
+        // The delay must not be drawn at random. A runtime drops its tasks in the order of their
+        // ids, which depend on what else this process has run.
+        let due =
+            self.now + 1 + id % 3 + self.round_trip(from, to) / 2 + self.way_between(from, to).late;
         if let Some(connection) = self.connections.get_mut(&id) {
             connection.ends[end].open = false;
             connection.ends[1 - end].send(due, Bytes::new());
@@ -478,6 +490,8 @@ impl AsyncWrite for TcpStream {
         if count > 0 {
             other.send(due, bytes);
             *inner.packets.entry(from).or_default() += 1;
+            (inner.now, self.id, from, to, count).hash(&mut inner.trace);
+            tracing::trace!(%to, connection = self.id, count, "packet");
         }
         Poll::Ready(Ok(count))
     }

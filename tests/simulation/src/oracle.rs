@@ -133,11 +133,14 @@ impl Oracle {
         let lost: Vec<&u64> = self.confirmed.iter().filter(lost).collect();
         assert!(lost.is_empty(), "accepted and lost: {lost:?}");
         format!(
-            "{} stanzas read, {} returned, {} entries, {} leaders",
+            "{} stanzas read, {} returned, {} entries, {} leaders, state {}",
             self.positions.len(),
             self.returned.len(),
             self.digests.last_key_value().map_or(0, |(index, _)| *index),
             self.leaders.len(),
+            self.digests
+                .last_key_value()
+                .map_or("", |(_, (digest, _))| digest),
         )
     }
 }

@@ -15,10 +15,12 @@ use xmpp_node::admin::Control as _;
 use xmpp_node::node::Node;
 use xmpp_node_api::admin::Request;
 
+use super::NOW;
 use super::bridge::{Bridge, Surroundings, domain};
 use super::chat::Chat;
 use super::client::add_user;
 use super::faults::Faults;
+use super::hooks::Hooks;
 use super::host::{DOMAIN, Host, Setup};
 use super::liveness::Liveness;
 use super::network::Network;
@@ -80,7 +82,7 @@ impl World {
             faults: Some(Faults::new(random.fork())),
             network: Network::new(random.fork()),
             dir: dir.expect("a directory"),
-            pki: TestPki::new(),
+            pki: TestPki::with_fixed_lengths(),
             hosts: Vec::new(),
             twin: None,
             bridges: BRIDGES.map(Bridge::new).into(),
@@ -93,6 +95,11 @@ impl World {
             addresses: 0,
             random,
         };
+
+        xmpp_node::simulation::install(&Hooks);
+        fastrand::seed(!seed);
+        NOW.set(0);
+
         world.network.spread(world.setup.distances);
         let old = world.random.u8(..) < 80 && nodes.is_none();
         let any = world.random.usize(3..=5);
@@ -295,7 +302,12 @@ impl World {
             liveness.probes = false;
         }
         self.until("everything is at rest", REST, Self::rests);
-        format!("{} nodes, {}", self.hosts.len(), self.oracle.end())
+        format!(
+            "{} nodes, {}, trace {:016x}",
+            self.hosts.len(),
+            self.oracle.end(),
+            self.network.trace()
+        )
     }
 
     /// Stanzas that were read.
@@ -306,6 +318,7 @@ impl World {
     /// Lets a millisecond pass, or as long as the nodes run in turn.
     pub(super) fn step(&mut self, talks: bool) {
         self.now += self.setup.pace;
+        NOW.set(self.now);
         self.network.step(self.setup.pace);
         for host in self.hosts.iter_mut().chain(&mut self.twin) {
             let ended = host.step(self.now, self.setup.pace);
@@ -315,7 +328,8 @@ impl World {
             if let Some(Err(error)) = ended {
                 panic!("{} ended at {}: {error:#}", host.name, self.now);
             }
-            if let Some(node) = host.node() {
+            if let (Some(node), Some(clock)) = (host.node(), host.handle()) {
+                let _its_time = clock.enter();
                 self.oracle.look(host, node);
             }
         }

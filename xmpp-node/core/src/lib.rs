@@ -30,6 +30,8 @@
 //! | `user_list` | the limits of rosters and blocklists |
 //! | [`modules`] | the ordered list of features, each in its own folder |
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 pub mod ns;
 
 pub mod jid;

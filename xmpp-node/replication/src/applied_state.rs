@@ -9,7 +9,6 @@ mod commit_interest;
 mod metering;
 mod signal;
 
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -20,6 +19,7 @@ use tokio::sync::{oneshot, watch};
 use xmpp_base::observability::metrics::Metrics;
 use xmpp_base::observability::refusals::Refusals;
 use xmpp_base::observability::trace::{self, Step};
+use xmpp_base::system::{HashMap, thread_cpu_time};
 use xmpp_core::modules::store;
 use xmpp_core::router::{
     ApplyEvent, ConfigureError, NodeRun, Observer, Router, SessionId, Unreadable, stamp_of,
@@ -118,9 +118,9 @@ impl AppliedState {
     /// A clone of the router for a snapshot. Nothing is applied meanwhile, so the time that it
     /// takes is a metric.
     pub(crate) fn clone_for_snapshot(&self) -> Router {
-        let before = metering::cpu_time();
+        let before = thread_cpu_time();
         let router = self.router().clone();
-        let pause = metering::cpu_time().saturating_sub(before);
+        let pause = thread_cpu_time().saturating_sub(before);
         self.metrics.snapshot_pause.set(pause.as_secs_f64());
         router
     }

@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
+use xmpp_base::system;
 use xmpp_node_api::time::Timestamp;
 
 /// See the module documentation.
@@ -120,7 +121,7 @@ impl LeaderContact {
     pub fn last(&self) -> Option<Timestamp> {
         let ever = self.last.load(Ordering::Acquire) > 0;
         let age = u64::try_from(self.age().as_millis()).unwrap_or(u64::MAX);
-        let now = Timestamp::now().unix_ms();
+        let now = system::now().unix_ms();
         ever.then(|| Timestamp::from_unix_ms(now.saturating_sub(age)))
     }
 

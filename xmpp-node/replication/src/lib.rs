@@ -19,6 +19,8 @@
 //! The body of an `async fn` is compiled in the crate that awaits it. So functions that lead into
 //! much code return a boxed future: it is compiled once, and optimised like the rest of this crate.
 
+#![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
+
 pub mod applied_state;
 pub mod consensus;
 pub mod detach_times;

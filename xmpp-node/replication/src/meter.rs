@@ -28,13 +28,13 @@ mod rate;
 mod tests;
 
 use std::borrow::Cow;
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
+use xmpp_base::system::HashMap;
 use xmpp_core::modules::{federation, jitsi};
 use xmpp_core::router::{Router, Session, SessionId};
 
@@ -91,8 +91,8 @@ impl Default for Meter {
             }),
             bulk: Bulk::default(),
             accounts: Mutex::new(Accounts {
-                senders: HashMap::new(),
-                origins: HashMap::new(),
+                senders: HashMap::default(),
+                origins: HashMap::default(),
                 remote: None,
                 swept: Instant::now(),
             }),

@@ -1,7 +1,5 @@
 //! The hooks by which `tests/simulation` replaces the network and the timing of the disk.
-//!
-//! Shipped programs lack this module. Development builds have it, so that tests and programs share
-//! one compiled library, but it has no effect unless the process calls [`install`].
+//! They complement those of [`simulation`], and shipped programs lack them too.
 
 use std::fmt::Debug;
 use std::io;
@@ -11,10 +9,11 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use tokio::io::{AsyncRead, AsyncWrite};
+use xmpp_base::system::simulation::{self, System};
 use xmpp_core::router::Level;
 
 /// The machine of the simulated node that runs on the calling thread.
-pub trait Machine: Sync {
+pub trait Machine: System {
     /// Opens a connection to another machine.
     fn connect(&self, to: SocketAddr) -> BoxFuture<'static, io::Result<Box<dyn Socket>>>;
 
@@ -48,6 +47,7 @@ impl Socket for tokio::net::TcpStream {
 
 /// Makes all nodes of this process simulated ones. Further calls have no effect.
 pub fn install(machine: &'static dyn Machine) {
+    simulation::install(machine);
     MACHINE.get_or_init(|| machine);
 }
 

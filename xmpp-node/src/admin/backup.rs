@@ -20,6 +20,7 @@ use serde::Deserialize;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
+use xmpp_base::system;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Response};
 use xmpp_web::Role;
 
@@ -83,7 +84,7 @@ pub(crate) async fn begin(
 pub(crate) fn body(write: WriteBackup) -> Body {
     let (sender, pieces) = mpsc::channel(PIECES);
     let runtime = Handle::current();
-    tokio::task::spawn_blocking(move || {
+    system::spawn_blocking(move || {
         let out = Outgoing {
             runtime: runtime.clone(),
             sender: sender.clone(),

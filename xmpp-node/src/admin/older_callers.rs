@@ -6,6 +6,7 @@ use axum::extract::Request;
 use axum::http::{StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use xmpp_base::system;
 use xmpp_node_api::admin::compatibility::{Answer, VERSION_HEADER, for_release_0_4};
 
 /// The middleware that omits from an answer what such a caller would reject.
@@ -29,7 +30,7 @@ pub(super) async fn trim_answer(request: Request, next: Next) -> Response {
     head.headers.remove(header::CONTENT_LENGTH);
 
     // A long list would keep the serving thread from its streams.
-    let trimmed = tokio::task::spawn_blocking(move || {
+    let trimmed = system::spawn_blocking(move || {
         let kind = match head.status.is_success() {
             true => Answer::Response(&name),
             false => Answer::Error,

@@ -11,6 +11,7 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router, middleware};
 use serde::de::IgnoredAny;
 use tokio::time::timeout;
+use xmpp_base::system;
 use xmpp_node_api::admin::transfer::MAX_IMPORT_BYTES;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, RequiredRole, Response};
 use xmpp_web::Role;
@@ -60,7 +61,7 @@ async fn request(
         return answer(outcome);
     }
     // These lists are not in pages, and their JSON would keep the serving thread from its streams.
-    let written = tokio::task::spawn_blocking(|| answer(outcome)).await;
+    let written = system::spawn_blocking(|| answer(outcome)).await;
     written.unwrap_or_else(|_| StatusCode::INTERNAL_SERVER_ERROR.into_response())
 }
 

@@ -85,7 +85,7 @@ impl Control for TestControl {
             input.read_to_end(&mut backup).map(|_| backup)
         };
         async move {
-            match tokio::task::spawn_blocking(read).await {
+            match xmpp_base::system::spawn_blocking(read).await {
                 Ok(Ok(backup)) if backup == BACKUP => Ok(()),
                 _ => Err(AdminError::new(ErrorCode::Invalid, "this is no backup")),
             }

@@ -9,7 +9,6 @@
 pub(crate) mod certificates;
 mod shared_certificate;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
@@ -18,6 +17,7 @@ use secrecy::ExposeSecret as _;
 use serde::{Deserialize, Serialize};
 use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_base::security::tls::{Shown, Swapped};
+use xmpp_base::system::{self, HashMap};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::{accounts, erasure};
 use xmpp_core::router::{self, Router};
@@ -279,7 +279,7 @@ impl Served {
             lacks_certificate: self.certificate.is_none()
                 && of_node.valid_for(name).is_none()
                 && xmpp_core::modules::acme::state(router)
-                    .certificate(name, Timestamp::now().unix_ms())
+                    .certificate(name, system::now().unix_ms())
                     .is_none(),
             relays: relays.len() as u32,
             resources: *resources,

@@ -9,6 +9,7 @@ use reqwest::redirect::Policy;
 use reqwest::{Certificate, Client, Response};
 use rustls::pki_types::CertificateDer;
 use tokio::sync::OnceCell;
+use xmpp_base::system;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_BYTES: usize = 256 << 10;
@@ -42,7 +43,7 @@ impl HttpClient {
         let build = async || {
             let this = self.clone();
             // It reads the CAs of the system.
-            let built = tokio::task::spawn_blocking(move || this.build()).await;
+            let built = system::spawn_blocking(move || this.build()).await;
             built.map_err(|error| error.to_string())?.map_err(causes)
         };
         self.built.get_or_try_init(build).await

@@ -39,12 +39,13 @@
 //! more memory. A full table forgets the entry that would matter for the shortest time. The tables
 //! end with the process.
 
-use std::hash::{BuildHasher as _, RandomState};
+use std::hash::BuildHasher as _;
 use std::time::Duration;
 
 use tokio::time::Instant;
 use xmpp_base::runtime::admission::Source;
 use xmpp_base::runtime::token_bucket::TokenBucket;
+use xmpp_base::system::RandomState;
 use xmpp_core::backoff;
 use xmpp_web::expiring::{Expires, Table};
 
@@ -92,7 +93,7 @@ impl Throttle {
     pub fn new(policy: Policy) -> Self {
         Self {
             policy,
-            hasher: RandomState::new(),
+            hasher: RandomState::default(),
             pairs: Table::default(),
             sources: Table::default(),
             names: Table::default(),

@@ -2,12 +2,12 @@
 //! other direction.
 
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tracing::debug;
 use xmpp_base::observability::trace::{self, Step};
+use xmpp_base::system;
 use xmpp_core::error::StanzaCondition;
 use xmpp_core::jid::Jid;
 use xmpp_core::router::{Command, Router, SessionId, StanzaPacker};
@@ -251,7 +251,7 @@ impl Bound {
                 let domain = host
                     .as_ref()
                     .map_or(&context.server.domain, |it| &it.settings.name);
-                stanza.fill_in_relays(domain, |user| relays.offers(user, SystemTime::now()));
+                stanza.fill_in_relays(domain, |user| relays.offers(user, system::system_time()));
                 stanza.fill_in_uptime(domain, || context.started.elapsed().as_secs());
             }
         }

@@ -13,12 +13,12 @@
 //! large one. Their presences get only half of [`FAN_OUT`], so other rooms usually find space at
 //! once, and fewer deliveries precede theirs.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use tokio::sync::{Mutex, Semaphore};
+use xmpp_base::system::HashMap;
 use xmpp_core::stanza::Kind;
 use xmpp_replication::meter::{Claim, Permits};
 use xmpp_replication::proposals::FAN_OUT;

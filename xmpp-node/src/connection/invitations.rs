@@ -14,6 +14,7 @@ use tracing::info;
 use xmpp_base::runtime::admission::Source;
 use xmpp_base::runtime::workers::Requester;
 use xmpp_base::security::sealing::{self, SealingKey};
+use xmpp_base::system;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::invitations::{self, Command, Invitation, Kind, TokenHash};
 use xmpp_core::router::{ConfigureError, Item, Session};
@@ -21,7 +22,6 @@ use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS, Password};
 use xmpp_core::stanza::Stanza;
 use xmpp_core::stream::client::registration::{Refusal, is_reserved};
 use xmpp_node_api::status::ClientRefusalCause;
-use xmpp_node_api::time::Timestamp;
 
 use super::StreamContext;
 use crate::auth::passwords;
@@ -56,7 +56,7 @@ impl StreamContext {
             return Err(Refusal::Throttled(wait.as_secs() + 1));
         }
 
-        let found = invitations::find(&self.applied.router(), hash, Timestamp::now().unix_ms());
+        let found = invitations::find(&self.applied.router(), hash, system::now().unix_ms());
         found.ok_or_else(|| self.count_failure(source, hash, ConfigureError::Unknown))
     }
 
@@ -90,7 +90,7 @@ impl StreamContext {
         // `apply` decides. This check only saves the derivation.
         let (checked, most) = {
             let router = self.applied.router();
-            let now = Timestamp::now().unix_ms();
+            let now = system::now().unix_ms();
             let checked = invitations::check_user(&router, invitation, bare, now);
             (checked, self.domains.max_users(&router))
         };
@@ -166,7 +166,7 @@ impl StreamContext {
             _ => Refusal::InvalidToken,
         };
 
-        if let Some(untold) = self.refusals.may_tell(Timestamp::now()) {
+        if let Some(untold) = self.refusals.may_tell(system::now()) {
             let id = hash.id();
             let reason = refusal.to_string();
             info!(id, reason, from = %source, untold, "refused an invitation");

@@ -19,13 +19,14 @@ mod names;
 mod tests;
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rustls::RootCertStore;
-use rustls::pki_types::{CertificateDer, TrustAnchor, UnixTime};
+use rustls::pki_types::{CertificateDer, TrustAnchor};
 use webpki::{EndEntityCert, KeyUsage, VerifiedPath};
 use x509_parser::prelude::{ASN1Time, FromDer as _, X509Certificate, X509Version};
+use xmpp_base::system::{self, HashSet};
 use xmpp_files::pem;
 
 use self::algorithms::ALGORITHMS;
@@ -159,7 +160,7 @@ impl Trust {
             .collect();
 
         let all = [&general].into_iter().chain(by_domain.values());
-        let mut seen = HashSet::new();
+        let mut seen = HashSet::default();
         let anchors = all.flat_map(|it| &it.anchors).filter(|it| seen.insert(*it));
         let anchors = anchors.cloned().collect();
         Arc::new(Self {
@@ -232,7 +233,7 @@ impl Trust {
             ALGORITHMS.all,
             &self.anchors,
             intermediates,
-            UnixTime::now(),
+            system::unix_time(),
             usage,
             None,
             Some(&note),

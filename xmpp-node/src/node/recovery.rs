@@ -21,6 +21,7 @@ use xmpp_base::runtime::managed;
 use xmpp_base::security::identity::Identity;
 use xmpp_base::security::sealing;
 use xmpp_base::security::tls::authorities;
+use xmpp_base::system;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
@@ -291,7 +292,7 @@ fn restore_ca(settings: &Settings, ca: &DomainCa) {
     let Some(dir) = settings.tls.ca_dir() else {
         return;
     };
-    match authorities::backup::adopt(dir, &settings.domain, ca, jiff::Timestamp::now()) {
+    match authorities::backup::adopt(dir, &settings.domain, ca, system::jiff_now()) {
         Ok(()) => tracing::info!("the domain CA was restored"),
         Err(error) => tracing::warn!(
             error = format!("{error:#}"),

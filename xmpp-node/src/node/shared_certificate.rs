@@ -3,11 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jiff::Timestamp;
-use tokio::task::spawn_blocking;
 use tracing::{info, warn};
 use xmpp_base::runtime::ticks;
 use xmpp_base::security::tls::authorities::shared;
+use xmpp_base::system::{self, spawn_blocking};
 use xmpp_core::modules::shared_certificate::{self, Command};
 
 use super::Node;
@@ -44,7 +43,7 @@ impl Node {
 
         let dir = dir.to_owned();
         let domain = self.settings.domain.clone();
-        let renew = move || shared::renewed(&dir, &present, &domain, &sealing, Timestamp::now());
+        let renew = move || shared::renewed(&dir, &present, &domain, &sealing, system::jiff_now());
         if let Some(next) = spawn_blocking(renew).await?? {
             self.consensus.configure(&Command::Put(next).into()).await?;
             info!("the shared certificate was renewed");

@@ -9,9 +9,8 @@ mod last_backup;
 mod names;
 pub(crate) mod services;
 
-use std::collections::HashMap;
-
 use parking_lot::Mutex;
+use xmpp_base::system::{self, HashMap};
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::status::{
@@ -49,7 +48,7 @@ impl Since {
         let mut inner = self.inner.lock();
         match inner.state {
             Some((known, since)) if known == state => since,
-            _ => inner.state.insert((state, Timestamp::now())).1,
+            _ => inner.state.insert((state, system::now())).1,
         }
     }
 
@@ -59,9 +58,9 @@ impl Since {
         let entry = inner
             .reachable
             .entry(id)
-            .or_insert_with(|| (reachable, Timestamp::now()));
+            .or_insert_with(|| (reachable, system::now()));
         if entry.0 != reachable {
-            *entry = (reachable, Timestamp::now());
+            *entry = (reachable, system::now());
         }
         entry.1
     }
@@ -129,7 +128,7 @@ impl Node {
             String::new()
         });
         let Some(router) = large else { return status };
-        let Ok(digest) = tokio::task::spawn_blocking(move || router.digest()).await else {
+        let Ok(digest) = system::spawn_blocking(move || router.digest()).await else {
             return self.status();
         };
         status.digest = digest;
@@ -286,7 +285,7 @@ impl Node {
             peer_certificate: self.settings.tls.peer_status(),
             version: VERSION.to_owned(),
             uptime_seconds: self.started.elapsed().as_secs(),
-            now: Some(Timestamp::now()),
+            now: Some(system::now()),
             serves: Some(self.serves()),
             disk: Some(DiskStatus {
                 free_bytes: self.consensus.free_bytes(),

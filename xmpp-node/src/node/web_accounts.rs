@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use secrecy::ExposeSecret as _;
 use tracing::warn;
 use xmpp_base::runtime::ticks;
+use xmpp_base::system;
 use xmpp_core::modules::web_accounts::{Record, records};
 use xmpp_web::passwords::{self, Account, Change, write_private};
 
@@ -56,7 +57,7 @@ impl Node {
         if changes.is_empty() || self.streams.sealing.load().is_none() {
             return;
         }
-        let written = tokio::task::spawn_blocking(move || {
+        let written = system::spawn_blocking(move || {
             let _guard = WRITER.lock();
             if applied(&dir, &owner) >= version {
                 return Ok(());

@@ -19,7 +19,6 @@
 mod forwarding;
 pub(crate) mod http;
 
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,6 +29,7 @@ use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 use xmpp_base::runtime::admission::{Admission, Bounds, Refused, Source};
 use xmpp_base::security::sealing;
+use xmpp_base::system::HashMap;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::router::{Level, SessionId};
 use xmpp_core::stream::bosh::{self, Condition, Creation, MAX_WAIT, Request, Sid};

@@ -30,6 +30,7 @@ impl Starting {
         Some(Self::serve(address, DELAY, metrics.encode()))
     }
 
+    #[expect(clippy::disallowed_methods, reason = "simulations have no health port")]
     fn serve(address: SocketAddr, delay: Duration, metrics: String) -> Self {
         let stop = CancellationToken::new();
         let health = Health {

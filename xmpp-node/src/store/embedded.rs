@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use tracing::{info, warn};
 use xmpp_base::security::identity::{STORE, STORE_PREFIX, sync_parent};
+use xmpp_base::system;
 use xmpp_node_api::config;
 use xmpp_node_api::status::NodeId;
 use xmpp_store::{Database, Error, Sqlite};
@@ -155,9 +156,8 @@ impl Embedded {
 
     /// The free bytes on the disk, and how many of them are reserved if a snapshot has this size.
     pub(super) fn space(&self, snapshot: u64) -> Result<(u64, u64), Error> {
-        let disk = rustix::fs::statvfs(&self.dir).map_err(io::Error::from)?;
         Ok((
-            disk.f_bavail.saturating_mul(disk.f_frsize),
+            system::free_bytes(&self.dir)?,
             self.config.reserve(snapshot),
         ))
     }

@@ -1,9 +1,10 @@
 //! Reports the free space of the store's disk through the log, so that `apply` can divide it into
 //! shares.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use xmpp_base::runtime::ticks;
+use xmpp_base::system;
 use xmpp_core::modules::shares::{Disk, disk_report, needs_disk_reports};
 
 use super::{Store, blocking};
@@ -24,9 +25,9 @@ pub(super) async fn run(store: &Store) {
         let Some(disk) = measure(store).await else {
             continue;
         };
-        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let now = system::now().unix_ms();
         let node = store.consensus.local.id;
-        let report = disk_report(&store.applied.router(), node, disk, now.as_millis() as u64);
+        let report = disk_report(&store.applied.router(), node, disk, now);
         if let Some(command) = report {
             let request = store.proposals.propose(&command);
             store.applied.wait_for(request).await;

@@ -1,9 +1,8 @@
 //! The tiles at the top of the status page: what the cluster serves. Pure.
 
-use std::collections::HashSet;
-
 use bytesize::ByteSize;
 use maud::{Markup, html};
+use xmpp_base::system::HashSet;
 use xmpp_core::router::Router;
 use xmpp_node_api::status::{BridgeState, NodeStatus};
 use xmpp_node_api::time::Timestamp;

@@ -3,9 +3,8 @@
 //!
 //! Each part has an id, by which an open page replaces it.
 
-use std::time::Instant;
-
 use maud::{Markup, html};
+use tokio::time::Instant;
 use tracing::Level;
 use xmpp_base::runtime::managed;
 use xmpp_doctor::{Finding, Platform, Severity, status::findings};

@@ -5,9 +5,10 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use maud::{Markup, html};
+use tokio::time::Instant;
 use xmpp_node_api::time::Timestamp;
 
 /// See the module documentation.

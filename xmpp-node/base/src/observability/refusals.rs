@@ -17,10 +17,10 @@
 
 mod clients;
 
-use std::collections::HashMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
+use tokio::time::Instant;
 use xmpp_node_api::status::{ClientRefusal, ClientRefusalCause, RefusalReason, RefusalStatus};
 use xmpp_node_api::time::Timestamp;
 
@@ -28,6 +28,7 @@ use crate::info;
 use crate::observability::events::Event;
 use crate::runtime::admission::Source;
 use crate::runtime::token_bucket::TokenBucket;
+use crate::system::{self, HashMap};
 use clients::ClientRefusals;
 
 /// Records of bridges: as many as a cluster can have of them.
@@ -74,7 +75,7 @@ struct Record {
 impl Refusals {
     /// A stream for the bridge of this domain was refused.
     pub fn refused(&self, domain: &str, reason: RefusalReason, from: Source) {
-        let told = self.note(domain, reason, from, Timestamp::now().unix_ms());
+        let told = self.note(domain, reason, from, system::now().unix_ms());
         if let Some((count, untold)) = told {
             let event = Event::Refused {
                 bridge: domain.to_owned(),
@@ -93,7 +94,7 @@ impl Refusals {
         let told = self
             .tables()
             .clients
-            .note(cause, from, detail, Timestamp::now());
+            .note(cause, from, detail, system::now());
         if let Some(untold) = told {
             info!(cause = cause.as_str(), %from, untold, "a connection is refused: {detail}");
         }
@@ -107,7 +108,7 @@ impl Refusals {
     /// The recent refusals of connections, one for each cause.
     #[must_use]
     pub fn of_clients(&self) -> Vec<ClientRefusal> {
-        self.tables().clients.recent(Timestamp::now())
+        self.tables().clients.recent(system::now())
     }
 
     /// A stream serves the bridge of this domain, so earlier refusals no longer matter.

@@ -5,12 +5,13 @@
 //! of the stanza. `xmpp-bench --trace` sends such stanzas and joins the lines of all nodes. Without
 //! the filter no stanza is searched.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use memchr::memmem;
 use tracing::{Level, enabled, trace};
 
 use crate::log_target;
+use crate::system;
 
 /// What stands before the number of a stanza that shall be followed.
 pub const MARK: &str = "xmpp-trace-";
@@ -46,7 +47,7 @@ pub fn passed<B: AsRef<[u8]>>(step: Step, pieces: impl IntoIterator<Item = B>) {
     if !is_on() {
         return;
     }
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
+    let now = system::system_time().duration_since(UNIX_EPOCH);
     let unix_us = now.unwrap_or_default().as_micros();
     for piece in pieces {
         for stanza in numbers(piece.as_ref()) {

@@ -18,7 +18,6 @@
 mod bridges;
 mod clients;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
@@ -30,6 +29,7 @@ use xmpp_node_api::config::Limits;
 
 pub use crate::runtime::source::Source;
 use crate::runtime::workers::{Rank, Requester};
+use crate::system::HashMap;
 use bridges::Bridges;
 use clients::{Client, Clients, SLOW};
 
@@ -94,7 +94,7 @@ impl Admission {
         let table = Table {
             bounds,
             connections: 0,
-            per_source: HashMap::new(),
+            per_source: HashMap::default(),
             bridges: Bridges::default(),
             clients: Clients::new(bounds.unauthenticated),
             next: 0,

@@ -7,6 +7,10 @@ use std::path::Path;
 /// neither can be read.
 #[must_use]
 pub fn available_memory() -> Option<u64> {
+    #[cfg(feature = "simulation")]
+    if crate::system::simulation::system().is_some() {
+        return Some(crate::system::simulation::MEMORY_BYTES);
+    }
     memory(read)
 }
 

@@ -5,17 +5,11 @@
 //! second of the system's clock. Where the clocks of members agree, their heartbeats and pings
 //! therefore arrive while the node is awake; nothing else depends on that.
 
-use std::sync::LazyLock;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use tokio::time::{Instant, Interval, MissedTickBehavior, Sleep, interval_at, sleep_until};
 
-static ORIGIN: LazyLock<Instant> = LazyLock::new(|| {
-    let now = std::time::Instant::now();
-    let over = UNIX_EPOCH.elapsed().unwrap_or_default().subsec_nanos();
-    let second = now.checked_sub(Duration::from_nanos(over.into()));
-    second.unwrap_or(now).into()
-});
+use crate::system;
 
 /// Ticks at once, and then at each multiple of `period`, which is not zero. Ticks that were missed
 /// are left out.
@@ -32,7 +26,7 @@ pub fn next(period: Duration) -> Sleep {
 
 /// The last multiple of `period` that is not after `time`.
 pub fn last_before(time: Instant, period: Duration) -> Instant {
-    let since = time.saturating_duration_since(*ORIGIN).as_nanos();
+    let since = time.saturating_duration_since(system::origin()).as_nanos();
     let over = since.checked_rem(period.as_nanos()).unwrap_or(0);
     time - Duration::from_nanos_u128(over)
 }
@@ -46,7 +40,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn timers_that_began_at_different_times_tick_together() {
         let ms = Duration::from_millis;
-        sleep_until(*ORIGIN).await;
+        sleep_until(system::origin()).await;
         let short = every(ms(50)).tick().await;
         sleep(ms(1017)).await;
         let mut long = every(ms(100));

@@ -24,10 +24,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::task::{Context, Poll, Wake, Waker};
-use std::time::Instant;
 
 use parking_lot::{Condvar, Mutex};
 use tokio::sync::{Notify, oneshot};
+use tokio::time::Instant;
 use xmpp_web::server::Welcome;
 
 use crate::runtime::source::Source;
@@ -146,6 +146,7 @@ type Job = Box<dyn FnOnce() + Send>;
 
 /// Starts the workers, and returns their number. If the system allows none, the callers do their
 /// work themselves.
+#[expect(clippy::disallowed_methods, reason = "simulations enable no workers")]
 fn start() -> usize {
     let budget = Budget::of_this_process();
     let spawn = |_: &usize| {

@@ -13,8 +13,9 @@
 use std::fmt;
 
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
-use ring::rand::{SecureRandom, SystemRandom};
 use secrecy::{ExposeSecret, SecretSlice};
+
+use crate::system;
 
 /// Bytes of a sealing key.
 pub const KEY_BYTES: usize = 32;
@@ -116,9 +117,7 @@ impl SealingKey {
 /// [`SealingError::Random`].
 pub fn random<const N: usize>() -> Result<[u8; N], SealingError> {
     let mut bytes = [0; N];
-    SystemRandom::new()
-        .fill(&mut bytes)
-        .map_err(|_| SealingError::Random)?;
+    system::fill_random(&mut bytes).map_err(|_| SealingError::Random)?;
     Ok(bytes)
 }
 

@@ -7,8 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustix::time::{ClockId, clock_gettime};
 use tokio::time::Instant;
+use xmpp_base::system::thread_cpu_time;
 use xmpp_core::modules::store;
 use xmpp_core::router::{Command, Observer, Router, SessionId, Step, Traffic};
 
@@ -47,7 +47,7 @@ impl<'a> Metering<'a> {
         Self {
             meter,
             node,
-            checked: (now, cpu_time()),
+            checked: (now, thread_cpu_time()),
             running: None,
         }
     }
@@ -90,7 +90,7 @@ impl Observer for Metering<'_> {
         let now = Instant::now();
         let mut time = now - running.began;
         if time > LONG || now - self.checked.0 > CHECK {
-            let (_, before) = std::mem::replace(&mut self.checked, (now, cpu_time()));
+            let (_, before) = std::mem::replace(&mut self.checked, (now, thread_cpu_time()));
             time = time.min(self.checked.1.saturating_sub(before));
         }
 
@@ -109,11 +109,4 @@ impl Observer for Metering<'_> {
             account.charge(cost, running.other_node, now);
         }
     }
-}
-
-/// The CPU time of this thread.
-pub(super) fn cpu_time() -> Duration {
-    clock_gettime(ClockId::ThreadCPUTime)
-        .try_into()
-        .unwrap_or_default()
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use xmpp_node_api::time::Timestamp;
+use xmpp_base::system;
 
 /// How far the own clock may be from the median, in milliseconds.
 const TOLERANCE: u64 = 60_000;
@@ -38,7 +38,7 @@ impl Clocks {
         let others = told
             .values()
             .map(|(time, at)| time.saturating_add((now - *at).as_millis() as u64));
-        agreed(Timestamp::now().unix_ms(), others)
+        agreed(system::now().unix_ms(), others)
     }
 }
 

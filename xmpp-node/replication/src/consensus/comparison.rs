@@ -34,10 +34,9 @@ use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use xmpp_base::observability::events::Event;
-use xmpp_base::{info, warn};
+use xmpp_base::{info, system, warn};
 use xmpp_core::router::Router;
 use xmpp_node_api::status::Divergence;
-use xmpp_node_api::time::Timestamp;
 
 pub(super) use self::samples::Samples;
 use self::verdict::{Answer, Point, Question, Relation, Verdict};
@@ -132,7 +131,7 @@ impl Comparison {
             version: Router::DIGEST_VERSION,
             point: point.unwrap_or_else(|| Point {
                 index: applied,
-                turn: Timestamp::now().unix_ms() / 1000,
+                turn: system::now().unix_ms() / 1000,
             }),
             applied,
         }
@@ -255,7 +254,7 @@ impl Consensus {
             divergence: Divergence {
                 from,
                 index: question.applied,
-                since: Timestamp::now(),
+                since: system::now(),
                 decided,
             },
         };

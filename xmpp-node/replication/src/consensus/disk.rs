@@ -13,6 +13,7 @@ use futures::future::join;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 use xmpp_base::runtime::ticks;
+use xmpp_base::system;
 use xmpp_node_api::status::{DiskFile, PendingWrite};
 
 use super::Consensus;
@@ -41,8 +42,7 @@ impl Space {
 
     fn read(&self) {
         let _reading = self.reading.begin();
-        let disk = rustix::fs::statvfs(&self.dir).ok();
-        let free = disk.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize));
+        let free = system::free_bytes(&self.dir).ok();
         *self.free_bytes.lock() = free;
     }
 }

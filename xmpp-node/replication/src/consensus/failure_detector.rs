@@ -7,12 +7,12 @@
 //!
 //! Bounds: one entry for each member.
 
-use std::collections::HashMap;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::Instant;
+use xmpp_base::system::HashMap;
 use xmpp_core::router::{NodeRun, Router, Session};
 
 use super::{Consensus, rpc};

@@ -21,8 +21,8 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 use xmpp_base::runtime::ticks;
+use xmpp_base::system;
 use xmpp_node_api::status::{Health, Readiness};
-use xmpp_node_api::time::Timestamp;
 
 use super::Consensus;
 
@@ -112,7 +112,7 @@ impl Consensus {
         }
         let report = Report {
             health: own(),
-            time: Some(Timestamp::now().unix_ms()),
+            time: Some(system::now().unix_ms()),
         };
         serde_json::to_vec(&report).unwrap_or_default().into()
     }

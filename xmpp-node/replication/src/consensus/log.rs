@@ -248,6 +248,7 @@ impl fmt::Debug for SegmentLog {
 
 /// Starts the writer on a thread of its own. That of a simulated node is a task, as its disk has
 /// simulated time.
+#[expect(clippy::disallowed_methods, reason = "a simulation gets a task")]
 fn start(writer: Writer) -> io::Result<Option<JoinHandle<()>>> {
     #[cfg(feature = "simulation")]
     if let Some(machine) = crate::simulation::machine() {

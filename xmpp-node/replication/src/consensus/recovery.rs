@@ -17,9 +17,8 @@ use std::path::Path;
 use anyhow::ensure;
 use openraft::RaftLogReader as _;
 use openraft::type_config::alias::StoredMembershipOf;
-use xmpp_base::info;
+use xmpp_base::{info, system};
 use xmpp_core::router::Router;
-use xmpp_node_api::time::Timestamp;
 
 use super::Local;
 use super::divergence::Record;
@@ -51,7 +50,7 @@ pub async fn restore(
 ) -> anyhow::Result<()> {
     // The log is empty, so its first term is still to come.
     let last = LogId::new_term_index(0, applied.saturating_add(INDEX_GAP));
-    router.restore(cluster, last.index, Timestamp::now().unix_ms());
+    router.restore(cluster, last.index, system::now().unix_ms());
     write(dir, local, last, router).await
 }
 
@@ -123,13 +122,7 @@ pub async fn recover<T>(
         .map(|(id, _)| *id)
         .chain(witnesses)
         .collect();
-    router.recover(
-        local.id,
-        led,
-        members,
-        first.index,
-        Timestamp::now().unix_ms(),
-    );
+    router.recover(local.id, led, members, first.index, system::now().unix_ms());
     info!(
         last = last.index,
         first = first.index,

@@ -16,7 +16,7 @@ use openraft::type_config::alias::{SnapshotOf, StoredMembershipOf};
 use openraft::{OptionalSend, RaftSnapshotBuilder};
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use xmpp_base::info;
+use xmpp_base::{info, system};
 use xmpp_core::router::{Router, SessionId};
 
 use super::comparison::Samples;
@@ -185,7 +185,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let seen = self
             .samples
             .install(router, meta.last_log_id.map(Into::into));
-        tokio::task::spawn_blocking(move || drop(former));
+        system::spawn_blocking(move || drop(former));
         info!(index, bytes, "caught up from a snapshot");
 
         self.proposals.applied(seen);
@@ -262,7 +262,7 @@ async fn unpin(applied: &AppliedState, sessions: Vec<SessionId>, index: u64) {
 pub(super) async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
-    tokio::task::spawn_blocking(work)
+    system::spawn_blocking(work)
         .await
         .map_err(io::Error::other)?
 }

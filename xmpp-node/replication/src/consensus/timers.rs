@@ -10,7 +10,6 @@
 //! quorum has confirmed that it still leads, and hands none to a later leader
 //! ([`Proposals::bind_to_term`](crate::proposals::Proposals::bind_to_term)).
 
-use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +17,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use xmpp_base::info;
 use xmpp_base::runtime::ticks;
+use xmpp_base::system::HashMap;
 use xmpp_core::modules::sleep::is_asleep;
 use xmpp_core::router::{Command, NodeRun, SessionId};
 use xmpp_node_api::status::{NodeId, NodeRole};
@@ -320,7 +320,7 @@ mod tests {
 
     #[test]
     fn what_is_due_is_due_again_after_a_second() {
-        let mut times = HashMap::new();
+        let mut times = HashMap::default();
         let start = Instant::now();
         let mut due_at = |seconds, present: &[u32]| {
             let now = start + Duration::from_secs(seconds);
@@ -360,7 +360,7 @@ mod tests {
     #[test]
     fn a_look_takes_time_linear_in_the_sessions() {
         let present: Vec<Key> = (0..2_000).map(Key).collect();
-        let mut times = HashMap::new();
+        let mut times = HashMap::default();
         let now = Instant::now();
         for _ in 0..2 {
             due(&mut times, &present, now, |_| PROBE);

@@ -17,6 +17,7 @@ const BACKGROUND_STEP: (u64, Duration) = (4 << 20, Duration::from_millis(5));
 const MAX_FILES: usize = 64;
 
 /// Frees something large on a thread of its own. If none can be started, it is dropped here.
+#[expect(clippy::disallowed_methods, reason = "nothing waits for the thread")]
 pub(super) fn in_background(free: impl FnOnce() + Send + 'static) {
     let _ = thread::Builder::new().name("trash".to_owned()).spawn(free);
 }

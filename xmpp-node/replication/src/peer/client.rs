@@ -4,13 +4,13 @@
 //! Everything lives in the connection's task, so requests need neither a lock nor tasks of their
 //! own.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
+use xmpp_base::system::HashMap;
 
 use super::connection::{Next, ProtocolViolation, Side};
 use super::frame::{Failure, Frame, Header, Tag};
@@ -54,9 +54,9 @@ impl ClientSide {
     pub(super) fn new(commands: mpsc::UnboundedReceiver<Queued>, heard: Arc<Heard>) -> Self {
         Self {
             commands,
-            pending: HashMap::new(),
+            pending: HashMap::default(),
             next_id: 1,
-            streams: HashMap::new(),
+            streams: HashMap::default(),
             heard,
             probe: Probe::Due(Instant::now()),
         }

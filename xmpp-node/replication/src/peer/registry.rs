@@ -5,7 +5,6 @@
 //! is an atomic beside the table, so that reading a connection needs no lock. Events are sent under
 //! the lock, so they come in the order of the changes.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -14,6 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, broadcast};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
+use xmpp_base::system::HashMap;
 use xmpp_node_api::status::LinkFailure;
 
 use super::event::{Direction, DownReason, LinkEvent, LinkState, PeerStatus};

@@ -4,7 +4,6 @@
 //! [`Settings::handshake_timeout`](super::Settings::handshake_timeout);
 //! [`MAX_CONNECTIONS`](super::MAX_CONNECTIONS) afterwards.
 
-use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,6 +15,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use xmpp_base::system::HashMap;
 use xmpp_base::{debug, warn};
 use xmpp_core::backoff;
 use xmpp_web::log::Repeats;

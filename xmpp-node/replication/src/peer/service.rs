@@ -1,6 +1,5 @@
 //! The trait that answers a node's peers, and the side of a connection that accepted it.
 
-use std::collections::HashMap;
 use std::net::IpAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -12,6 +11,7 @@ use futures::future::BoxFuture;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio_util::sync::PollSender;
+use xmpp_base::system::HashMap;
 
 use super::connection::{Next, ProtocolViolation, Side};
 use super::frame::{Failure, Frame, Header, MAX_BODY_BYTES, Tag};
@@ -94,7 +94,7 @@ impl ServiceSide {
             service,
             from,
             requests: JoinSet::new(),
-            streams: HashMap::new(),
+            streams: HashMap::default(),
             stalled: None,
         }
     }

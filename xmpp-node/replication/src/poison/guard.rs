@@ -60,6 +60,7 @@ impl Guard {
     }
 
     /// Runs `work` on a thread of its own, which is abandoned if a step does not return.
+    #[expect(clippy::disallowed_methods, reason = "the caller waits for the thread")]
     pub(crate) fn isolate<T: Send + 'static>(
         skipped: Vec<Fault>,
         work: impl FnOnce(&Self) -> io::Result<Result<T, Fault>> + Send + 'static,
@@ -147,6 +148,7 @@ impl Guard {
 
     /// Starts a thread that reports a step which runs for `timeout`, and ends with the guard. It
     /// counts its own checks, so the time in which the whole process is paused does not count.
+    #[expect(clippy::disallowed_methods, reason = "simulations have no watchdog")]
     pub(super) fn watch(
         self: &Arc<Self>,
         timeout: Duration,

@@ -4,7 +4,6 @@
 //! read indexes that wrong tokens cause. It is separate from that of logins, so that a back end
 //! with an old token does not delay the users at its address.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 use xmpp_base::runtime::managed;
 use xmpp_base::runtime::token_bucket::TokenBucket;
+use xmpp_base::system::HashMap;
 use xmpp_core::modules::applications::{self, APPLICATIONS, Application, TokenHash};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, DEFAULT_REQUESTS_PER_SECOND, ErrorCode};

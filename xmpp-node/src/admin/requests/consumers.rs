@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use futures::future::join_all;
+use xmpp_base::system;
 use xmpp_core::router::{Command, ConfigureError, GUESTS, Level};
 use xmpp_node_api::admin::{AdminError, Consumer, TopConsumers, Unit};
-use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::deletion::not_found;
@@ -27,9 +27,7 @@ impl Node {
         let cpu = applied.meter().top(limit).into_iter();
         let cpu =
             cpu.map(|(name, time)| (name, u64::try_from(time.as_micros()).unwrap_or(u64::MAX)));
-        let budgets = applied
-            .router()
-            .top_users(limit, Timestamp::now().unix_ms());
+        let budgets = applied.router().top_users(limit, system::now().unix_ms());
         let consumer = |(name, used): (String, u64)| Consumer {
             name: if name == GUESTS {
                 SHOWN_GUESTS.to_owned()

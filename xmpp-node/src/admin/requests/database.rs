@@ -2,6 +2,7 @@
 //! [`crate::store`] does the moving.
 
 use xmpp_base::security::sealing::{self, SealingError};
+use xmpp_base::system;
 use xmpp_core::modules::store::{Command, journal};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
@@ -78,33 +79,31 @@ impl Node {
         let others: Vec<_> = others
             .filter_map(|it| Some((it.location.clone(), Login::open(&key, &it.sealed).ok()?)))
             .collect();
-        let asked = tokio::task::spawn_blocking(
-            move || -> Result<(String, Owner, bool), AdminError> {
-                let refused =
-                    |code, error: Error| AdminError::new(code, format!("postgresql: {error}"));
-                let database = login
-                    .database("", &[])
-                    .map_err(|error| refused(ErrorCode::Invalid, error))?;
-                let owner = database.owner().map_err(|error| {
+        let asked = system::spawn_blocking(move || -> Result<(String, Owner, bool), AdminError> {
+            let refused =
+                |code, error: Error| AdminError::new(code, format!("postgresql: {error}"));
+            let database = login
+                .database("", &[])
+                .map_err(|error| refused(ErrorCode::Invalid, error))?;
+            let owner = database.owner().map_err(|error| {
                 refused(ErrorCode::Conflict, error).with_fix(
                     "check the URL and the CA; the database must exist and be reachable from every node, and the user needs permission to create tables",
                 )
             })?;
-                // Two URLs with one location can lead to different schemas.
-                let has_store = |login: &Login| {
-                    login
-                        .database("", &[])
-                        .and_then(|it| it.owner())
-                        .is_ok_and(|it| it.epoch != 0)
-                };
-                let location = database.location();
-                let is_awaited = owner.epoch == 0
-                    && !others
-                        .iter()
-                        .any(|(at, login)| *at == location && has_store(login));
-                Ok((location, owner, is_awaited))
-            },
-        );
+            // Two URLs with one location can lead to different schemas.
+            let has_store = |login: &Login| {
+                login
+                    .database("", &[])
+                    .and_then(|it| it.owner())
+                    .is_ok_and(|it| it.epoch != 0)
+            };
+            let location = database.location();
+            let is_awaited = owner.epoch == 0
+                && !others
+                    .iter()
+                    .any(|(at, login)| *at == location && has_store(login));
+            Ok((location, owner, is_awaited))
+        });
         let (location, owner, is_awaited) = asked
             .await
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))??;

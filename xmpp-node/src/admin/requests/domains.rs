@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use xmpp_base::runtime::managed;
+use xmpp_base::system;
 use xmpp_core::modules::jitsi;
 use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS};
 use xmpp_node_api::admin::{AdminError, Directory, Domain, DomainPart, ErrorCode};
-use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
 
@@ -92,7 +92,7 @@ impl Node {
         let is_new = new.certificate != old.certificate;
         let served = Served::new(new).map_err(|fault| invalid(fault.to_string()))?;
         match served.certificate {
-            Some((_, expires)) if is_new && expires < Timestamp::now() => {
+            Some((_, expires)) if is_new && expires < system::now() => {
                 Err(invalid(format!("certificate.chain: expired at {expires}")))
             }
             _ if stays_with_file => Ok(Some(self.streams.domains.with_anonymous_of_file(served))),

@@ -8,13 +8,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio::time::timeout;
+use xmpp_base::system;
 use xmpp_core::jid::BareJid;
 use xmpp_core::modules::erasure::Target;
 use xmpp_core::modules::store::{self, Collection, Content, Query};
 use xmpp_core::modules::{transfer, upload};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErasureScope, ErasureSize};
-use xmpp_node_api::time::Timestamp;
 
 use crate::node::Node;
 
@@ -30,7 +30,7 @@ impl Node {
         let targets = self.targets(&scope.targets)?.into_iter().collect();
         let ((mut size, archives), cursor) = {
             let router = self.streams.applied.router();
-            let now = Timestamp::now().unix_ms();
+            let now = system::now().unix_ms();
             let found = survey(&router, &targets, &scope.rooms, now);
             (found, store::journal(&router).last())
         };

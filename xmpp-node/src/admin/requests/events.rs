@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 use xmpp_base::runtime::managed;
+use xmpp_base::system;
 use xmpp_core::modules::applications::{self, Application, Scope};
 use xmpp_core::modules::events::{Batch, Command, feeds};
 use xmpp_core::modules::store::{Failure, RowId};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, EventPage, MAX_EVENTS};
-use xmpp_node_api::time::Timestamp;
 
 use crate::node::Node;
 use crate::node::events::MAX_WAITING;
@@ -75,7 +75,7 @@ impl Node {
         let last = feed.ok_or_else(|| no_events(name))?.last;
 
         // A reader with such an ID would wait for ever.
-        let latest = last.time.max(Timestamp::now().unix_ms()) + MAX_SKEW;
+        let latest = last.time.max(system::now().unix_ms()) + MAX_SKEW;
         match after.parse::<RowId>() {
             Ok(id) if id.time > latest => Err(AdminError::new(
                 ErrorCode::Invalid,

@@ -11,9 +11,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 use xmpp_base::security::sealing::{self, SealingKey};
+use xmpp_base::system::{self, spawn_blocking};
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::store::{self, Failure, PAGE_ROWS, Query};
 use xmpp_core::modules::transfer::{self, Command, Message, Part, Progress};
@@ -21,7 +21,6 @@ use xmpp_core::router::{self, ConfigureError, Level, Router};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::transfer::{Import, Imported, LeftOut, Record};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
-use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::wire_text;
 use xmpp_replication::consensus::ConsensusError;
 use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
@@ -139,7 +138,7 @@ impl Node {
             &self.streams.applied.router(),
             records,
             Box::new(passwords),
-            Timestamp::now(),
+            system::now(),
             max_users,
         ))
     }

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
-use tokio::task::spawn_blocking;
 use tracing::{info, warn};
 use xmpp_base::security::tls::authorities::Authorities;
 use xmpp_base::security::tls::invitation::enrolment::{Enrolled, Request};
 use xmpp_base::security::tls::invitation::{Invitation, InvitationError};
+use xmpp_base::system::{self, spawn_blocking};
 use xmpp_node_api::admin::{self, AdminError, ErrorCode, Invite, Secret};
 use xmpp_node_api::config::name_fault;
 use xmpp_node_api::status::PeerStatus;
@@ -40,7 +40,7 @@ impl Node {
         }
         let ca = self.with_authorities(|it| it.internal()).await?;
         let secret = new_secret().map_err(|error| internal(&error))?;
-        let expires = Timestamp::now().unix_ms() + 1_000 * u64::from(seconds);
+        let expires = system::now().unix_ms() + 1_000 * u64::from(seconds);
         let expires = Timestamp::from_unix_ms(expires);
         let tls = &self.settings.tls;
         tls.invitations().add(&secret, &cluster, expires);
@@ -55,7 +55,7 @@ impl Node {
 
     /// Ends the invitations of this node, and returns how many were valid.
     pub(super) fn revoke(&self) -> u32 {
-        let count = self.settings.tls.invitations().revoke(Timestamp::now());
+        let count = self.settings.tls.invitations().revoke(system::now());
         if count > 0 {
             info!(count, "invitations were revoked");
         }
@@ -101,7 +101,7 @@ impl Node {
 
     async fn enrolled(&self, from: IpAddr, request: Request) -> Result<Enrolled, AdminError> {
         let cluster = self.own_cluster()?;
-        let now = Timestamp::now();
+        let now = system::now();
         let tls = &self.settings.tls;
         let admitted = tls
             .invitations()

@@ -4,6 +4,7 @@ pub(super) mod changes;
 mod services;
 
 use xmpp_base::security::sealing;
+use xmpp_base::system;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::{erasure, groups, muc};
@@ -305,7 +306,7 @@ fn shown(router: &Router, name: &str, room: &muc::Room) -> Room {
         members_only: settings.members_only,
         password: !settings.password.is_empty(),
         public: settings.public,
-        locked: room.is_locked(router.level(), Timestamp::now().unix_ms()),
+        locked: room.is_locked(router.level(), system::now().unix_ms()),
         ownerless: !has_owner,
         needs_review: !room.self_registered(router.level()).is_empty(),
     }

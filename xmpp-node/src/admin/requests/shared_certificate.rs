@@ -1,8 +1,8 @@
 //! The request `share_certificate`.
 
-use tokio::task::spawn_blocking;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::tls::authorities::shared;
+use xmpp_base::system::spawn_blocking;
 use xmpp_core::modules::shared_certificate::Command;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode};

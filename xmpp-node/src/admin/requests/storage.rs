@@ -2,9 +2,9 @@
 
 use std::io::Write;
 
+use xmpp_base::system;
 use xmpp_core::modules::upload;
 use xmpp_node_api::admin::{AdminError, FileUsage, Storage};
-use xmpp_node_api::time::Timestamp;
 
 use crate::admin::WriteBackup;
 use crate::node::Node;
@@ -46,7 +46,7 @@ impl Node {
         let write = self.backup(after).await?;
         let cluster = self.streams.applied.router().cluster().to_owned();
         let file = self.settings.dir.join(Self::LAST_BACKUP);
-        let made = Timestamp::now();
+        let made = system::now();
         Ok(Box::new(move |out: &mut dyn Write| {
             write(out)?;
             // A full disk is a good reason for a backup, and must not make it fail.

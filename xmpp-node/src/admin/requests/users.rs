@@ -14,9 +14,9 @@ mod roles;
 mod roster;
 
 use secrecy::{ExposeSecret as _, SecretString};
-use tokio::task::spawn_blocking;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::{self, SealingError};
+use xmpp_base::system::spawn_blocking;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts;
 use xmpp_core::router::{self, Command, ConfigureError};

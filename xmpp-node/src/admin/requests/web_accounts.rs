@@ -1,5 +1,6 @@
 //! Requests about the accounts of the web pages. Any member fulfils them.
 
+use xmpp_base::system;
 use xmpp_core::modules::web_accounts::{ACCOUNTS, Command, records};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, WebAccount, WebRole};
@@ -52,8 +53,7 @@ impl Node {
         let account = match password {
             Some(password) => {
                 let name = name.clone();
-                let hashed =
-                    tokio::task::spawn_blocking(move || Account::new(&name, password.expose()));
+                let hashed = system::spawn_blocking(move || Account::new(&name, password.expose()));
                 hashed.await.map_err(internal)?.map_err(invalid)?
             }
             None => current.ok_or_else(|| {

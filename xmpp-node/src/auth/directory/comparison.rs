@@ -5,17 +5,17 @@
 //! still being filled: then only those whose entries are closed are disabled, and nothing else
 //! changes for [`MISSING_GRACE_PERIOD`].
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
 use parking_lot::Mutex;
 use tokio::task::coop::consume_budget;
 use tokio::time::Instant;
+use xmpp_base::system::{self, HashMap};
 use xmpp_core::modules::accounts::Account;
 use xmpp_core::modules::accounts::local_accounts::Mark;
 use xmpp_node_api::admin::DirectoryFault;
-use xmpp_node_api::time::Timestamp;
 
 use super::conflicts::Applicant;
 use super::identity::{former_name, has_id, id_of};
@@ -96,7 +96,7 @@ impl Comparison<'_> {
     ) {
         let conflicts = &self.directory.conflicts;
         let users = self.users;
-        let mut by_id: HashMap<&str, Vec<(&str, &Account)>> = HashMap::new();
+        let mut by_id: HashMap<&str, Vec<(&str, &Account)>> = HashMap::default();
         for (name, account) in accounts {
             if let Some(id) = id_of(account) {
                 by_id.entry(id).or_default().push((name, account));
@@ -199,7 +199,7 @@ impl Comparison<'_> {
     /// Marks a local account whose name the listing lacks. It is disabled first if its entry is
     /// closed, so that a failure repeats both.
     async fn mark(&self, name: &str) -> Result<Result<(), UpdateError>, DirectoryFault> {
-        let now = Timestamp::now().unix_ms() / 1000;
+        let now = system::now().unix_ms() / 1000;
         let entries = self.session.entries(name).await?;
         if let [only] = &entries[..]
             && only.is_closed

@@ -7,6 +7,11 @@
 //! [`TIMEOUT`], and each address [`LOGIN`]. It tries no further address after [`LOGIN`], after
 //! [`REFUSALS`] servers have refused, or after it has sent the user's password.
 
+#![allow(
+    clippy::disallowed_types,
+    reason = "ldap3 has standard maps, and no simulation has a directory"
+)]
+
 mod binds;
 mod faults;
 mod names;

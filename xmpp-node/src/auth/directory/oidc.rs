@@ -9,11 +9,12 @@ mod issuer;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use serde_json::{Map, Value};
 use tokio::time::sleep;
 use xmpp_base::runtime::workers::Requester;
+use xmpp_base::system;
 use xmpp_core::backoff;
 use xmpp_core::scram::Password;
 use xmpp_core::stream::Login;
@@ -59,7 +60,7 @@ impl Directory {
         let token = Arc::new(token);
         let verify = |keys: Arc<Tokens>| {
             let token = Arc::clone(&token);
-            requester.run(move || keys.verified(token.expose(), SystemTime::now()))
+            requester.run(move || keys.verified(token.expose(), system::system_time()))
         };
         let mut verified = verify(Arc::clone(&keys)).await;
         if matches!(verified, Err(TokenError::Signature(_)))

@@ -6,9 +6,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 use tracing::warn;
+use xmpp_base::system;
 use xmpp_node_api::admin::DirectoryFault;
 use xmpp_node_api::status::NodeRole;
-use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::Consensus;
 
 use super::comparison::{Doubt, compare};
@@ -79,7 +79,7 @@ impl Directory {
         match outcome {
             Ok(skipped) => {
                 status.fault = None;
-                status.compared = Some(Timestamp::now());
+                status.compared = Some(system::now());
                 status.skipped = skipped;
             }
             Err(fault) => {

@@ -1,7 +1,6 @@
 //! Chooses the certificate for a local name: that of the domain's settings, or else the one from
 //! ACME.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -9,6 +8,7 @@ use rustls::pki_types::CertificateDer;
 use secrecy::ExposeSecret as _;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_base::security::tls::Shown;
+use xmpp_base::system::{self, HashMap};
 use xmpp_core::modules::{acme, shared_certificate};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Certificate, Secret};
@@ -54,7 +54,7 @@ impl Domains {
     /// none of its own. One from ACME replaces that of a domain's settings only after that has
     /// expired.
     pub(crate) fn certificate(&self, router: &Router, name: &str) -> Option<Arc<Shown>> {
-        let now = Timestamp::now();
+        let now = system::now();
         match self.get(router, name).and_then(|it| it.certificate.clone()) {
             Some((shown, expires)) if now < expires => Some(shown),
             expired => self

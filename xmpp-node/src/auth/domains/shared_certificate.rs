@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
-use jiff::Timestamp;
 use xmpp_base::security::tls::Shown;
 use xmpp_base::security::tls::authorities::shared;
+use xmpp_base::system;
 use xmpp_core::modules::shared_certificate;
 use xmpp_core::router::Router;
 use xmpp_node_client::issue::Facts;
@@ -42,7 +42,7 @@ impl Domains {
         }
 
         let (shown, facts) = known.as_ref()?.usable.as_ref()?;
-        let is_valid = (facts.not_before..facts.not_after).contains(&Timestamp::now());
+        let is_valid = (facts.not_before..facts.not_after).contains(&system::jiff_now());
         is_valid.then(|| Arc::clone(shown))
     }
 }

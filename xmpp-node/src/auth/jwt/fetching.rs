@@ -1,9 +1,9 @@
 //! Checks a token whose key may have to be fetched first.
 
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use xmpp_base::runtime::workers::Requester;
+use xmpp_base::system;
 use xmpp_core::router::TokenClaims;
 
 use super::remote::Cached;
@@ -20,7 +20,7 @@ impl Tokens {
         let check = || {
             let tokens = Arc::clone(&self);
             let token = zeroize::Zeroizing::new(token.to_owned());
-            requester.run(move || tokens.check(Some(&token), SystemTime::now()))
+            requester.run(move || tokens.check(Some(&token), system::system_time()))
         };
         let (Source::Remote(remote), Ok(signed)) = (&self.keys, Signed::parse(token)) else {
             return check().await;

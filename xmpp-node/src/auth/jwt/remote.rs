@@ -12,7 +12,6 @@
 //! | files of a key server that have no key yet | [`UNKNOWN`] in the same time |
 //! | files of a key server with keys | [`FILES`] |
 
-use std::collections::HashMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,6 +22,7 @@ use reqwest::header::CACHE_CONTROL;
 use reqwest::{Response, StatusCode};
 use ring::digest::{SHA256, digest};
 use tokio::time::Instant;
+use xmpp_base::system::HashMap;
 
 use super::keys::{self, Keys};
 use crate::auth::http_client::{HttpClient, body, causes};

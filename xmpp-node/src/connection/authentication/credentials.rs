@@ -12,12 +12,12 @@ use tokio::time::Instant;
 use tracing::info;
 use xmpp_base::observability::metrics::Outcome;
 use xmpp_base::runtime::admission::Source;
+use xmpp_base::system;
 use xmpp_core::modules::accounts::{self, Account};
 use xmpp_core::modules::jitsi;
 use xmpp_core::scram::Credentials;
 use xmpp_core::stream::{FoundUser, Input};
 use xmpp_node_api::status::ClientRefusalCause;
-use xmpp_node_api::time::Timestamp;
 
 use crate::connection::StreamContext;
 
@@ -163,7 +163,7 @@ pub(super) fn count_attempt(
         info!(user, mechanism, from = %source, "authenticated");
     } else if outcome == Ok(Outcome::Failed)
         && attempt != Attempt::TokenRefused
-        && let Some(untold) = context.refusals.may_tell(Timestamp::now())
+        && let Some(untold) = context.refusals.may_tell(system::now())
     {
         // Any other name may be a password that was typed into the wrong field.
         let user = context.applied.router().user(user).map(|_| user);

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use secrecy::ExposeSecret as _;
-use tokio::task::spawn_blocking;
 use xmpp_base::runtime::admission::Source;
+use xmpp_base::system::spawn_blocking;
 use xmpp_core::handshake;
 
 use crate::connection::StreamContext;

@@ -12,7 +12,7 @@
 //! Bounds: one entry for each sender that has a stream, or that must still wait.
 
 use std::cmp::Reverse;
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -20,6 +20,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
+use xmpp_base::system::HashMap;
 use xmpp_node_api::config;
 
 use crate::connection::{RateLimit, Rates};
@@ -114,7 +115,7 @@ impl Senders {
         };
         let table = Table {
             total: scaled(rates, TOTAL, 1),
-            senders: HashMap::new(),
+            senders: HashMap::default(),
             capacity: Capacity::of(settings.streams as usize),
             open: 0,
             closing: VecDeque::new(),

@@ -10,12 +10,13 @@
 //! | links | links of the sender that has the most: idle ones, then busy ones that are older than [`SLOW`]. They close when all that they have written is confirmed |
 
 use std::cmp::Reverse;
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tokio::sync::Notify;
 use tokio::time::Instant;
+use xmpp_base::system::HashMap;
 
 const MAX_ATTEMPTS: usize = 128;
 /// An attempt looks up both address families of eight targets at once.
@@ -127,7 +128,7 @@ mod tests {
     #[test]
     fn a_sender_with_many_routes_waits_behind_the_others() {
         let routes = [(1, "a"), (1, "b"), (2, "c"), (2, "d"), (3, "e")];
-        let sorted = round_robin(routes.into_iter(), HashMap::from([(1, 5)]));
+        let sorted = round_robin(routes.into_iter(), HashMap::from_iter([(1, 5)]));
         assert_eq!(sorted, [(0, "c"), (0, "e"), (1, "d"), (5, "a"), (6, "b")]);
     }
 

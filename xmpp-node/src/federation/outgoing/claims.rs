@@ -7,7 +7,7 @@
 //! If more routes wait than its [`capacity`] allows, their senders take turns, and domains that
 //! were reached before come first.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::VecDeque;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +15,7 @@ use std::time::Duration;
 use tokio::task::{Id, JoinSet};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
+use xmpp_base::system::{HashMap, HashSet};
 use xmpp_core::router::{Session, SessionId};
 
 use super::Links;
@@ -44,10 +45,10 @@ pub(super) async fn run(links: Arc<Links>) {
     let mut changes = links.applied.route_changes();
     let mut welcome = links.welcome.clone();
     let mut gate = links.contact.watch();
-    let mut wanted = HashMap::new();
+    let mut wanted = HashMap::default();
     let mut attempts = Attempts::default();
     let mut tasks = JoinSet::new();
-    let mut served = HashMap::<Id, Served>::new();
+    let mut served = HashMap::<Id, Served>::default();
     let mut capacities = links.capacity.subscribe();
 
     loop {
@@ -125,7 +126,7 @@ pub(super) async fn run(links: Arc<Links>) {
 
 /// The number of tasks of each sender.
 fn by_sender(served: &HashMap<Id, Served>) -> HashMap<u64, usize> {
-    let mut counts = HashMap::new();
+    let mut counts = HashMap::default();
     for it in served.values() {
         *counts.entry(it.sender).or_default() += 1;
     }
@@ -162,7 +163,7 @@ fn scan(links: &Links, known: &HashMap<SessionId, Wanted>) -> HashMap<SessionId,
     let router = links.applied.router();
     let now = Instant::now();
     let node = links.applied.run().node;
-    let mut wanted = HashMap::new();
+    let mut wanted = HashMap::default();
     for (id, session, route) in router.routes() {
         let Some(since) = session.wants_link() else {
             continue;

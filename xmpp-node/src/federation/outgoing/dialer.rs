@@ -5,7 +5,7 @@
 //! second; earlier ones continue meanwhile. So a target that hangs, even after it has accepted the
 //! connection, costs one second. Only the first to open a stream authenticates.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::StreamExt as _;
@@ -13,6 +13,7 @@ use futures::stream::FuturesUnordered;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use tracing::debug;
+use xmpp_base::system::HashMap;
 use xmpp_core::router::LinkFailureKind;
 use xmpp_core::stream::server::ascii_name;
 use xmpp_core::stream::server::outgoing::Negotiated;

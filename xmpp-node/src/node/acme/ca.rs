@@ -16,8 +16,8 @@ use jiff::fmt::rfc2822::DateTimeParser;
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use secrecy::ExposeSecret as _;
 use xmpp_base::security::sealing::SealingKey;
+use xmpp_base::system;
 use xmpp_core::modules::acme::Settings;
-use xmpp_node_api::time::Timestamp;
 
 use super::plan::DAY;
 use crate::auth::http_client::{HttpClient, body, causes};
@@ -147,7 +147,7 @@ impl Http {
         let response = request.timeout(TIMEOUT).send().await.map_err(causes)?;
         let status = response.status();
         let mut headers = response.headers().clone();
-        let now = Timestamp::now().unix_ms();
+        let now = system::now().unix_ms();
         let pause = headers.remove(RETRY_AFTER);
         if let Some(pause) = pause.and_then(|it| pause_of(it.to_str().ok()?, now)) {
             // The library panics if the time overflows.

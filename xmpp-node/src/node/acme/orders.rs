@@ -7,7 +7,6 @@
 
 mod job;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,8 +14,8 @@ use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::debug;
 use xmpp_base::security::sealing::SealingKey;
+use xmpp_base::system::{self, HashMap};
 use xmpp_core::modules::acme::{self, Record, Settings, State};
-use xmpp_node_api::time::Timestamp;
 
 use super::ca::Ca;
 use super::plan::{self, Situation, Step};
@@ -31,7 +30,7 @@ pub(super) async fn run(node: Arc<Node>) {
     let Some(leader) = Leader::new(node).map(Arc::new) else {
         return;
     };
-    let mut jobs: HashMap<String, AbortOnDropHandle<()>> = HashMap::new();
+    let mut jobs: HashMap<String, AbortOnDropHandle<()>> = HashMap::default();
     loop {
         sleep(PERIOD).await;
         jobs.retain(|_, job| !job.is_finished());
@@ -112,5 +111,5 @@ impl Leader {
 }
 
 fn now() -> u64 {
-    Timestamp::now().unix_ms()
+    system::now().unix_ms()
 }

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use xmpp_base::system;
 use xmpp_core::modules::acme::{self, Failure};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Acme, AcmeFailure, AcmeName, AcmeState, AcmeStatus};
@@ -67,7 +68,7 @@ impl Node {
 
     fn acme_name(&self, router: &Router, name: String, status: &AcmeStatus) -> AcmeName {
         let state = acme::state(router);
-        let now = Timestamp::now();
+        let now = system::now();
         let record = state.names.get(&name);
         let current = record.filter(|it| it.generation == state.generation && it.is_wanted);
         // An attempt is counted before its order is stored.

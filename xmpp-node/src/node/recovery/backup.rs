@@ -8,11 +8,11 @@ use tokio::runtime::Handle;
 use tokio::time::timeout;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::tls::authorities;
+use xmpp_base::system;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::backup::{Contents, DomainCa, Label};
-use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
 
 use super::LEADER_TIMEOUT;
@@ -80,7 +80,7 @@ impl Node {
         };
         let contents = Contents {
             label: Label {
-                made: Timestamp::now(),
+                made: system::now(),
                 domain: router.domain().to_owned(),
                 level: router.level().0,
                 release: VERSION.to_owned(),
@@ -113,7 +113,7 @@ impl Node {
     /// A backup without the CA is better than none, so a fault is only logged.
     async fn domain_ca(&self) -> Option<DomainCa> {
         let dir = self.settings.tls.ca_dir()?.to_owned();
-        let read = tokio::task::spawn_blocking(move || authorities::backup::export(&dir))
+        let read = system::spawn_blocking(move || authorities::backup::export(&dir))
             .await
             .ok()?;
         read.inspect_err(|error| {

@@ -4,6 +4,7 @@ use std::io::{self, BufRead, Read};
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 use xmpp_base::security::sealing::SealingKey;
+use xmpp_base::system;
 use xmpp_core::modules::store::journal;
 use xmpp_core::router::{Level, Newer, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
@@ -15,7 +16,7 @@ use crate::store::backup::Destination;
 pub(super) async fn reading<T: Send + 'static>(
     read: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> Result<T, AdminError> {
-    let read = tokio::task::spawn_blocking(read).await;
+    let read = system::spawn_blocking(read).await;
     read.map_err(io::Error::other).flatten().map_err(|error| {
         let error = match error.downcast::<AdminError>() {
             Ok(refusal) => return refusal,

@@ -2,6 +2,7 @@
 
 use rustls::pki_types::CertificateDer;
 use xmpp_base::security::tls::fingerprint;
+use xmpp_base::system;
 use xmpp_core::modules::push::{self, Obstacle};
 use xmpp_core::router::Level;
 use xmpp_node_api::status::{PrivateCertificate, PushObstacle, PushRefusal, PushStatus};
@@ -63,7 +64,7 @@ impl Node {
         let mut restricted = self.chat_domains(&router);
         restricted.retain(|it| !push::reaches_public_apps(&router, it));
 
-        let refused = push::refused(&router, Timestamp::now().unix_ms());
+        let refused = push::refused(&router, system::now().unix_ms());
         let refusals = refused.map(|(it, obstacle)| PushRefusal {
             domain: it.local.clone(),
             app_server: it.remote.clone(),

@@ -13,9 +13,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::task::spawn_blocking;
 use xmpp_base::runtime::{cgroup, ticks};
 use xmpp_base::security::identity::{CAPACITY, STORE, write_atomically};
+use xmpp_base::system::{self, spawn_blocking};
 use xmpp_core::modules::federation;
 use xmpp_core::modules::upload::{total_bytes, uploads};
 use xmpp_core::router::{Budget, Router};
@@ -55,7 +55,7 @@ impl Capacities {
 
     /// The newest report on the backup volume, unless it has expired.
     pub(crate) fn backup_volume(&self) -> Option<BackupVolume> {
-        self.known.lock().history.backup_volume(Timestamp::now())
+        self.known.lock().history.backup_volume(system::now())
     }
 
     /// The newest results of backups.
@@ -66,7 +66,7 @@ impl Capacities {
     /// Takes a report of the backup command.
     pub(crate) fn report_backup_volume(&self, needed_bytes: u64, available_bytes: u64) {
         let history = &mut self.known.lock().history;
-        history.report(Timestamp::now(), needed_bytes, available_bytes);
+        history.report(system::now(), needed_bytes, available_bytes);
     }
 }
 
@@ -82,7 +82,7 @@ impl Node {
         let file_days = uploads(&router).settings().map(|it| it.days);
         drop(router);
         let history = &self.capacities.known.lock().history;
-        let now = Timestamp::now();
+        let now = system::now();
         let backups = history.backup_volume(now);
         all.extend(
             backups.map(|it| Capacity::new(Resource::Backups, it.needed_bytes, it.available_bytes)),
@@ -121,7 +121,7 @@ impl Node {
     pub(crate) async fn watch_capacities(self: Arc<Self>) {
         let file = self.settings.dir.join(CAPACITY);
         // A history that is absent or damaged starts again.
-        let stored = tokio::fs::read(&file).await.unwrap_or_default();
+        let stored = system::read(file).await.unwrap_or_default();
         let mut saved: History = serde_json::from_slice(&stored).unwrap_or_default();
         self.capacities.known.lock().history.resume(saved.clone());
         let mut has_failed = false;
@@ -156,7 +156,7 @@ impl Node {
     fn updated_history(&self) -> History {
         self.adopt_backup_results();
 
-        let now = Timestamp::now();
+        let now = system::now();
         let members = self.consensus.members().into_iter();
         let told = members.filter_map(|(id, _)| self.consensus.health(id)?.backup_volume);
         let told: Vec<BackupVolume> = told.collect();
@@ -204,8 +204,7 @@ fn free_on_store_disk(dir: &Path) -> Option<u64> {
     if store.metadata().ok()?.dev() == dir.metadata().ok()?.dev() {
         return None;
     }
-    let disk = rustix::fs::statvfs(&store).ok()?;
-    Some(disk.f_bavail.saturating_mul(disk.f_frsize))
+    system::free_bytes(&store).ok()
 }
 
 const PERIOD: Duration = Duration::from_secs(5);

@@ -1,10 +1,10 @@
 //! The status of federation: this node's ports and certificates, and the links of the cluster.
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
 
 use parking_lot::{Mutex, MutexGuard};
 use rustls::pki_types::CertificateDer;
+use xmpp_base::system::{self, HashMap};
 use xmpp_core::modules::federation::{self, Mode};
 use xmpp_core::modules::{contact_addresses, shares, spam_reports};
 use xmpp_core::router::{LinkFailureKind, Route, Router, Session};
@@ -84,7 +84,7 @@ impl Node {
                 .is_some_and(|it| !it.is_empty()),
             ..FederationStatus::default()
         };
-        let now = Timestamp::now().unix_ms();
+        let now = system::now().unix_ms();
         status.spent_quotas = spent_quotas(&router, now);
         for (_, session, route) in router.routes() {
             if let Some(failure) = &route.failure

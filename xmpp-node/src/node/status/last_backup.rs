@@ -1,5 +1,6 @@
 //! The time of this node's last backup.
 
+use xmpp_base::system;
 use xmpp_node_api::time::Timestamp;
 
 use crate::node::Node;
@@ -11,9 +12,8 @@ impl Node {
 
     /// Reads when this node last created a backup of its cluster.
     pub(crate) async fn read_last_backup(&self) -> Option<Timestamp> {
-        let note = tokio::fs::read_to_string(self.settings.dir.join(Self::LAST_BACKUP))
-            .await
-            .ok()?;
+        let note = system::read(self.settings.dir.join(Self::LAST_BACKUP)).await;
+        let note = String::from_utf8(note.ok()?).ok()?;
         noted(&note, self.streams.applied.router().cluster())
     }
 }

@@ -11,11 +11,11 @@ use reqwest::StatusCode;
 use tokio::sync::{OnceCell, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{info, warn};
+use xmpp_base::system;
 use xmpp_core::backoff;
 use xmpp_core::modules::events::{Batch, Command, Format, Report, Webhook, feeds};
 use xmpp_core::modules::store::{Failure, RowId};
 use xmpp_node_api::admin::MAX_EVENTS;
-use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::receiver::{Post, Receiver};
@@ -195,7 +195,7 @@ impl Task {
         let webhook = self.webhook.clone();
 
         let build = move || Receiver::new(&application, &webhook, &sealing, addresses::system);
-        let built = tokio::task::spawn_blocking(build).await;
+        let built = system::spawn_blocking(build).await;
         built.map_err(|it| it.to_string())?
     }
 
@@ -204,7 +204,7 @@ impl Task {
             it.cursor = cursor;
             it.oldest = None;
             if has_gap {
-                it.last_gap = Some(Timestamp::now().unix_ms());
+                it.last_gap = Some(system::now().unix_ms());
             }
             if it.failure.take().is_some() {
                 info!(application = self.application, "the webhook works again");

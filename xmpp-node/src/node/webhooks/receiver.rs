@@ -11,9 +11,9 @@ use reqwest::redirect::Policy;
 use reqwest::{Certificate, Client, StatusCode, Url};
 use ring::hmac;
 use xmpp_base::security::sealing::{SealingError, SealingKey};
+use xmpp_base::system;
 use xmpp_core::modules::events::Webhook;
 use xmpp_node_api::admin::Secret;
-use xmpp_node_api::time::Timestamp;
 
 use super::addresses::{self, Lookup, Resolver};
 use super::secrets;
@@ -71,7 +71,7 @@ impl Receiver {
             url.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));
         }
 
-        let seconds = Timestamp::now().unix_ms() / 1000;
+        let seconds = system::now().unix_ms() / 1000;
         let signatures = secrets::signatures(&self.keys, &id, seconds, &body);
         let mut request = self
             .client

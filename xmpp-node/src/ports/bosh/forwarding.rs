@@ -8,7 +8,6 @@
 //! more. That is a quarter of the link's queue, and half of the requests that the other node
 //! answers at a time. Further messages wait.
 
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -18,6 +17,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, broadcast, oneshot};
 use tokio::time::timeout;
+use xmpp_base::system::HashMap;
 use xmpp_core::router::{NodeRun, SessionId};
 use xmpp_core::stream::bosh::Request;
 use xmpp_replication::peer::{LinkEvent, Peers};

@@ -12,7 +12,6 @@ pub(crate) mod style;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jiff::Timestamp;
 use object_store::path::Path;
 use parking_lot::Mutex;
 use reqwest::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
@@ -20,6 +19,7 @@ use reqwest::{RequestBuilder, StatusCode, Url};
 use secrecy::ExposeSecret as _;
 use tokio::time::timeout;
 use xmpp_base::runtime::managed;
+use xmpp_base::system;
 use xmpp_core::modules::upload::{Head, SLOT_SECONDS, uploads};
 use xmpp_files::pem;
 use xmpp_node_api::admin::{Upload, UploadBucket};
@@ -181,7 +181,7 @@ impl Bucket {
     }
 
     fn sign(&self, request: &Unsigned<'_>) -> Url {
-        request.sign(self.client.settings(), &self.key, Timestamp::now())
+        request.sign(self.client.settings(), &self.key, system::jiff_now())
     }
 
     /// Does with a small page all that is done with files, and sees that no browser would run it.

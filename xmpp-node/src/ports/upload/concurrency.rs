@@ -1,7 +1,6 @@
 //! Bounds the transfers of a node, and those of one address. A request beyond that waits for
 //! [`QUEUE_TIMEOUT`], since a page with many pictures asks for all at once.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +8,7 @@ use hyper::StatusCode;
 use tokio::sync::watch;
 use tokio::time::timeout;
 use xmpp_base::runtime::admission::Source;
+use xmpp_base::system::HashMap;
 
 use super::UploadError;
 

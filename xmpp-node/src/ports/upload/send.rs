@@ -14,8 +14,8 @@ use hyper::header::{self, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, Response, StatusCode};
 use tokio::sync::mpsc;
+use xmpp_base::system;
 use xmpp_core::modules::upload::{FileId, Head, Keys, PART_BYTES, is_hidden};
-use xmpp_node_api::time::Timestamp;
 
 use super::headers::{self, Wanted};
 use super::{Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, empty};
@@ -57,7 +57,7 @@ impl Files {
         if is_hidden(
             &self.context.applied.router(),
             file,
-            Timestamp::now().unix_ms(),
+            system::now().unix_ms(),
         ) {
             return Err(NOT_FOUND);
         }

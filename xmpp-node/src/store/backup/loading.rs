@@ -162,6 +162,10 @@ fn frames(input: &mut dyn Read, write: impl Fn(&Batch) -> Result<u64, Error>) ->
     }
 }
 
+#[expect(
+    clippy::disallowed_methods,
+    reason = "it blocks, so only real time passes"
+)]
 fn retried(work: impl Fn() -> Result<u64, Error>) -> Result<u64, Error> {
     let began = Instant::now();
     loop {

@@ -4,8 +4,9 @@ use std::io;
 
 use hyper::StatusCode;
 use hyper::header::{DATE, HeaderMap};
+use jiff::SignedDuration;
 use jiff::fmt::rfc2822;
-use jiff::{SignedDuration, Timestamp};
+use xmpp_base::system;
 
 /// The most characters of a text of the service that are kept.
 const SHOWN: usize = 1000;
@@ -58,7 +59,7 @@ impl Answer {
     pub fn read(status: StatusCode, headers: &HeaderMap, text: &str) -> Self {
         let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let date = header(DATE.as_str()).and_then(|date| rfc2822::parse(date).ok());
-        let ahead = date.map(|date| Timestamp::now().duration_since(date.timestamp()));
+        let ahead = date.map(|date| system::jiff_now().duration_since(date.timestamp()));
         Self {
             status,
             code: element(text, "Code"),

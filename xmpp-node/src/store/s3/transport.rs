@@ -25,8 +25,8 @@ use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 use serde::Deserialize;
 use tokio::sync::OnceCell;
-use tokio::task::spawn_blocking;
 use tokio::time::timeout;
+use xmpp_base::system::spawn_blocking;
 use xmpp_node_client::tls::provider;
 
 use super::{Answer, Error, LastRequest, Settings};

@@ -11,6 +11,7 @@ use axum::routing::get;
 use maud::html;
 use xmpp_backup::Writer;
 use xmpp_backup::age::Lock;
+use xmpp_base::system;
 use xmpp_node_api::admin::{AdminError, call};
 use xmpp_node_api::time::Timestamp;
 use xmpp_web::page::{card, csrf, when, with_commands};
@@ -77,7 +78,7 @@ async fn sealed(admin: &Admin, form: &Form) -> Result<WriteBackup, AdminError> {
 async fn download(admin: &Admin, write: WriteBackup) -> Page {
     let status = admin.request(call::Status {}).await?;
     let name = file_name(
-        Timestamp::now(),
+        system::now(),
         status.cluster_id.as_deref().unwrap_or_default(),
     );
     let headers = [

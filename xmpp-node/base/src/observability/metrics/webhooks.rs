@@ -11,9 +11,9 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use xmpp_node_api::admin::WebhookStatus;
-use xmpp_node_api::time::Timestamp;
 
 use super::signed;
+use crate::system;
 
 /// See the module documentation.
 #[derive(Clone, Debug, Default)]
@@ -40,7 +40,7 @@ impl WebhookMetrics {
     /// Sets the gauges, and forgets removed webhooks.
     pub(super) fn observe(&self, webhooks: &[WebhookStatus]) {
         let mut all = self.0.lock();
-        let now = Timestamp::now();
+        let now = system::now();
         all.retain(|name, _| webhooks.iter().any(|it| it.application == *name));
 
         for status in webhooks {

@@ -6,11 +6,12 @@
 //! behind one address need few permits: a handshake takes milliseconds, and a bridge whose
 //! connection is closed tries again, at another node first.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use tokio_util::sync::CancellationToken;
 
 use super::{Refused, Source};
+use crate::system::HashMap;
 
 /// See the module documentation.
 #[derive(Debug, Default)]

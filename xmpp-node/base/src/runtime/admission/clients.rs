@@ -13,13 +13,14 @@
 //!   [`SLOW`], of the source that has the most.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
 use super::Source;
 use crate::runtime::workers::Stopwatch;
+use crate::system::HashMap;
 
 /// See the module documentation.
 #[derive(Debug)]
@@ -56,7 +57,7 @@ impl Clients {
         Self {
             free: permits,
             count: 0,
-            sources: HashMap::new(),
+            sources: HashMap::default(),
             next: BTreeSet::new(),
             longest: BTreeSet::new(),
         }

@@ -4,9 +4,10 @@
 //! jobs of a rank the lower ones get a turn. Within a rank the sources take turns, so a source with
 //! many jobs delays another by one job.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use crate::runtime::source::Source;
+use crate::system::HashMap;
 
 /// The kind of port, from the most urgent to the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,7 +49,7 @@ struct RoundRobin<J> {
 impl<J> Default for Queue<J> {
     fn default() -> Self {
         let empty = |_| RoundRobin {
-            sources: HashMap::new(),
+            sources: HashMap::default(),
             order: BTreeMap::new(),
             in_a_row: 0,
         };

@@ -38,6 +38,7 @@ use super::PeerIdentity;
 use crate::runtime::config_file;
 use crate::security::identity::write_atomically;
 use crate::security::sealing::random;
+use crate::system;
 
 /// Both CAs with their keys.
 #[derive(Debug, Serialize, Deserialize)]
@@ -145,7 +146,7 @@ impl Authorities {
     pub fn sign(&self, name: &str, request: &str) -> Result<String> {
         let request = CertificateSigningRequestParams::from_pem(request)
             .context("the certificate request")?;
-        let mut params = leaf(name, Timestamp::now(), LONG_DAYS)?;
+        let mut params = leaf(name, system::jiff_now(), LONG_DAYS)?;
         let role = PeerIdentity::node(name).uri();
         params.subject_alt_names = vec![SanType::URI(role.try_into()?)];
         params
@@ -167,7 +168,7 @@ impl Authorities {
         certificate: &str,
     ) -> Result<()> {
         let served_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
-        let served = self.domain.serve(domain, &served_key, Timestamp::now())?;
+        let served = self.domain.serve(domain, &served_key, system::jiff_now())?;
         let internal = &self.internal;
         let of_domain = &self.domain;
         for (files, certificate, key) in [
@@ -220,13 +221,13 @@ pub fn renew_before_start(file: &Path) -> Result<bool> {
     renew(
         &file.parent().unwrap_or(file).join(dir),
         &config.xmpp.domain,
-        Timestamp::now(),
+        system::jiff_now(),
     )
 }
 
 impl Authority {
     fn create(name: &str, name_constraints: Option<NameConstraints>) -> Result<Self> {
-        let mut params = dated(name, Timestamp::now(), LONG_DAYS)?;
+        let mut params = dated(name, system::jiff_now(), LONG_DAYS)?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         if name_constraints.is_some() {

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, Error, InconsistentKeys, RootCertStore};
@@ -21,6 +21,7 @@ use super::client_certificates::{Chains, chains, is_valid_for};
 use super::contents::{certificates, private_key};
 use super::pins::Pins;
 use super::{ComponentFiles, IdentityError, PeerFiles, PeerIdentity, TlsFiles, Trust, provider};
+use crate::system;
 
 /// Everything a node's TLS ports need.
 pub(super) struct Material {
@@ -294,7 +295,7 @@ fn status(
         .map_err(|error| fault(format!("the certificate is malformed: {error}")))?;
     let not_before = instant(parsed.validity().not_before.timestamp());
     let not_after = instant(parsed.validity().not_after.timestamp());
-    let now = Timestamp::now();
+    let now = system::now();
     if now < not_before {
         let faults = fault(format!("is not valid before {not_before}"));
         return Err(faults.into_iter().map(Fault::passing).collect());
@@ -341,7 +342,7 @@ fn authorities(
 }
 
 fn verify_chain(key: &CertifiedKey, roots: &Arc<RootCertStore>, usage: Use) -> Result<(), Error> {
-    let now = UnixTime::now();
+    let now = system::unix_time();
     let (certificate, intermediates) = key
         .cert
         .split_first()

@@ -16,7 +16,6 @@
 //! Bounds: the bundle is a file of at most 1 MiB. Errors contain at most [`MAX_SUBJECT_CHARS`] of a
 //! peer's subject.
 
-use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,6 +31,8 @@ use xmpp_node_api::config::Fault;
 use xmpp_node_api::wire_text::NOT_IN_BUNDLE;
 use xmpp_node_client::identity::{IdentityError, PeerIdentity, Role};
 use xmpp_node_client::tls::{Judge, RoleError, Shown};
+
+use crate::system::HashSet;
 
 /// The certificates of a bundle.
 #[derive(Debug)]

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use xmpp_node_api::config::Fault;
 
 use super::{Tls, authorities};
-use crate::{info, warn};
+use crate::{info, system, warn};
 
 /// Keeps `tls` up to date until `stop`. It calls `report` after each check, to set metrics.
 ///
@@ -37,7 +37,7 @@ pub async fn watch(
         let reader = Arc::clone(&tls);
         let check = move || (renew(&reader, unrenewed), reader.reload());
         let outcome;
-        (unrenewed, outcome) = tokio::task::spawn_blocking(check)
+        (unrenewed, outcome) = system::spawn_blocking(check)
             .await
             .unwrap_or((None, Ok(false)));
         known = note(outcome, known);
@@ -48,7 +48,7 @@ pub async fn watch(
 /// Renews what is due, and returns why it cannot. That is logged unless it was `known` before.
 fn renew(tls: &Tls, known: Option<String>) -> Option<String> {
     let domain = &tls.files.component.domain;
-    let now = jiff::Timestamp::now();
+    let now = system::jiff_now();
     let renewed = authorities::renew(tls.ca_dir()?, domain, now);
     if matches!(renewed, Ok(true)) {
         info!("the certificate for clients was renewed");

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa,
-    KeyPair, KeyUsagePurpose, SanType,
+    KeyPair, KeyUsagePurpose, SanType, SerialNumber, SignatureAlgorithm,
 };
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
@@ -37,8 +37,17 @@ impl TestPki {
     /// Creates a CA in a temporary directory.
     #[expect(clippy::new_without_default, reason = "it writes files")]
     pub fn new() -> Self {
+        Self::with(&rcgen::PKCS_ECDSA_P256_SHA256)
+    }
+
+    /// The same with Ed25519. Its signatures have a fixed length, so handshakes have one too.
+    pub fn with_fixed_lengths() -> Self {
+        Self::with(&rcgen::PKCS_ED25519)
+    }
+
+    fn with(algorithm: &'static SignatureAlgorithm) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let ca = authority("internal");
+        let ca = authority("internal", algorithm);
         let pki = Self { dir, ca };
         pki.write("ca.crt", &pki.ca.pem());
         pki
@@ -61,7 +70,7 @@ impl TestPki {
 
     /// The same, signed by a CA that nobody knows.
     pub fn issue_foreign(&self, name: &str, leaf: &Leaf<'_>) {
-        self.issue_by(&authority("foreign"), name, leaf);
+        self.issue_by(&authority("foreign", self.ca.key().algorithm()), name, leaf);
     }
 
     /// Writes `<name>.crt` and `<name>.key` for an identity.
@@ -77,7 +86,7 @@ impl TestPki {
 
     /// Writes `<name>.crt` and `<name>.key`, signed by itself and, as openssl does it, a CA.
     pub fn issue_self_signed(&self, name: &str) {
-        let own = authority(name);
+        let own = authority(name, self.ca.key().algorithm());
         self.write(&format!("{name}.crt"), &own.pem());
         self.write(&format!("{name}.key"), &own.key().serialize_pem());
     }
@@ -125,7 +134,7 @@ impl TestPki {
     }
 
     fn issue_by(&self, ca: &CertifiedIssuer<'static, KeyPair>, name: &str, leaf: &Leaf<'_>) {
-        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
+        let key = KeyPair::generate_for(ca.key().algorithm()).expect("a key");
         let dns = leaf
             .dns
             .iter()
@@ -148,17 +157,27 @@ impl TestPki {
         if leaf.until != 0 {
             params.not_after = rcgen::date_time_ymd(leaf.until, 1, 1);
         }
+        params.serial_number = Some(serial_number(&key));
         let certificate = params.signed_by(&key, ca).expect("the CA signs");
         self.write(&format!("{name}.crt"), &certificate.pem());
         self.write(&format!("{name}.key"), &key.serialize_pem());
     }
 }
 
-fn authority(name: &str) -> CertifiedIssuer<'static, KeyPair> {
+fn authority(
+    name: &str,
+    algorithm: &'static SignatureAlgorithm,
+) -> CertifiedIssuer<'static, KeyPair> {
     let mut params = CertificateParams::default();
     params.distinguished_name.push(DnType::CommonName, name);
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
+    let key = KeyPair::generate_for(algorithm).expect("a key");
+    params.serial_number = Some(serial_number(&key));
     CertifiedIssuer::self_signed(params, key).expect("a CA signs itself")
+}
+
+/// A number for this key. Unlike the default, it never begins with a zero, which DER would omit.
+fn serial_number(key: &KeyPair) -> SerialNumber {
+    [&[1], &key.public_key_raw()[..16]].concat().into()
 }

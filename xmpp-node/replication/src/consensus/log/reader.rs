@@ -129,6 +129,10 @@ impl LogReader {
 }
 
 impl Flush for LogReader {
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "it blocks, so only real time passes"
+    )]
     fn flush(&self, timeout: Duration) {
         let Ok(mut synced) = self.shared.sync(false) else {
             return;

@@ -2,10 +2,12 @@
 //! records mean.
 
 use std::fs::{self, File, OpenOptions};
-use std::hash::{BuildHasher as _, RandomState};
+use std::hash::BuildHasher as _;
 use std::io::{self, IoSlice, Seek as _, SeekFrom, Write as _};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
+
+use xmpp_base::system::RandomState;
 
 use super::error::LogError;
 use super::format::{Group, HEAD_BYTES, Head, SEAL};
@@ -96,7 +98,7 @@ impl Segment {
         let file = File::create(&unfinished).map_err(LogError::io("creating", &unfinished))?;
         // The hash of the number, with the random keys of this process. It is no secret, but cannot
         // be guessed.
-        let salt = RandomState::new().hash_one(number) as u32;
+        let salt = RandomState::default().hash_one(number) as u32;
         let mut segment = Self {
             file,
             path,

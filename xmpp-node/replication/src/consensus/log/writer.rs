@@ -7,9 +7,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use openraft::LogIdOptionExt as _;
+use tokio::time::Instant;
 use xmpp_base::observability::trace::{self, Step};
 
 use super::super::encoding;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::mem::take;
 
 use secrecy::ExposeSecret as _;
-use tokio::task::spawn_blocking;
+use xmpp_base::system::spawn_blocking;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::accounts::{self, DisabledBy};
 use xmpp_core::modules::origins::{self, List};

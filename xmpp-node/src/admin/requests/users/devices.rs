@@ -1,5 +1,6 @@
 //! The known devices of a user, and the request `revoke_device`.
 
+use xmpp_base::system;
 use xmpp_core::modules::devices::{self, Command};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_core::user_agent::DeviceId;
@@ -33,7 +34,7 @@ impl Node {
 
 /// The devices of the user with this bare JID, the one with the latest login first.
 pub(super) fn known(router: &Router, user: &str) -> Vec<KnownDevice> {
-    let now = Timestamp::now().unix_ms();
+    let now = system::now().unix_ms();
     let known = devices::list(router, user).iter().rev().map(|device| {
         let tokens = devices::tokens(router, user, device.agent.id);
         let expires = tokens.iter().map(|it| it.expires).max();

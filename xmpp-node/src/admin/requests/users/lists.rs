@@ -1,5 +1,6 @@
 //! Requests that list, search and show users.
 
+use xmpp_base::system;
 use xmpp_core::jid::BareJid;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::{accounts, erasure, shared_roster};
@@ -105,9 +106,7 @@ impl Node {
         let (known, _) = self.page(&Filter::all(), users_after, take).await;
         let typed = name.to_owned();
         let compare = move || instead(&typed, known.iter().map(String::as_str), "xmpp user list");
-        let fix = tokio::task::spawn_blocking(compare)
-            .await
-            .unwrap_or_default();
+        let fix = system::spawn_blocking(compare).await.unwrap_or_default();
         AdminError::new(
             ErrorCode::UnknownUser,
             format!("name: there is no user {name}"),

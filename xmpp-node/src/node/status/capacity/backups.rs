@@ -1,6 +1,7 @@
 //! Records the results that `xmpp backup` reports. Every member keeps the newest record, so the
 //! others still warn if the host that ran the backups is lost.
 
+use xmpp_base::system;
 use xmpp_node_api::status::BackupResults;
 use xmpp_node_api::time::Timestamp;
 
@@ -23,7 +24,7 @@ impl Node {
             stored,
             scheduled,
             max_age_seconds,
-            Timestamp::now(),
+            system::now(),
         ));
     }
 

@@ -11,8 +11,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use xmpp_base::security::sealing::SealingKey;
+use xmpp_base::system;
 use xmpp_core::modules::store::{Change, Content, Record, journal};
-use xmpp_node_api::time::Timestamp;
 
 use super::{COMPARED, Position, checksum};
 use crate::store::Store;
@@ -42,7 +42,7 @@ impl LastRow {
             content: collection.content,
             collection: checksum(key, collection),
             time: id.time,
-            seen: Timestamp::now().unix_ms(),
+            seen: system::now().unix_ms(),
         })
     }
 

@@ -7,7 +7,7 @@
 //! first a second and at most a minute; [`SOURCES`] addresses are remembered.
 
 use std::collections::VecDeque;
-use std::hash::{BuildHasher as _, RandomState};
+use std::hash::BuildHasher as _;
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -17,6 +17,8 @@ use xmpp_core::backoff;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::time::Timestamp;
 use xmpp_web::expiring::{Expires, Table};
+
+use crate::system::RandomState;
 
 /// See the module documentation.
 #[derive(Debug, Default)]

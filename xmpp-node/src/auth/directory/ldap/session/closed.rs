@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::Offset;
 use ldap3::SearchEntry;
+use xmpp_base::system;
 
 use super::values;
 
@@ -63,7 +64,7 @@ pub(super) fn attributes() -> impl Iterator<Item = &'static str> {
 }
 
 pub(super) fn is_closed(entry: &SearchEntry) -> bool {
-    let now = Timestamp::now().as_second();
+    let now = system::jiff_now().as_second();
     RULES.into_iter().any(|(attribute, rule)| {
         let mut all = values(entry, attribute).iter();
         all.any(|value| rule.closes(value.trim(), now))
