@@ -255,6 +255,7 @@ impl Store {
             last,
             bytes: shared.bytes,
             moving: None,
+            check: None,
         })
     }
 

@@ -94,6 +94,8 @@ pub use self::secret::{Redacted, Secret};
 #[cfg(feature = "v0_5")]
 pub use self::sending::{NewMessage, SentMessage};
 pub use self::settings::Settings;
+#[cfg(feature = "internal")]
+pub use self::storage::StartedChecks;
 #[cfg(feature = "v0_5")]
 pub use self::storage::UploadLimits;
 pub use self::storage::{FileUsage, Storage, UploadState};
@@ -141,6 +143,9 @@ declare::responses! {
     RoomPage(RoomPage),
     /// The storage in use.
     Storage(Box<Storage>),
+    /// The members that check their stores.
+    #[cfg(feature = "internal")]
+    StartedChecks(StartedChecks),
     /// All chat rooms.
     Rooms(Rooms),
     /// One chat room.

@@ -8,6 +8,8 @@ mod apps;
 #[cfg(feature = "v0_5")]
 mod backups;
 mod capacity;
+#[cfg(feature = "internal")]
+mod clocks;
 mod disk;
 mod divergence;
 mod domains;
@@ -28,6 +30,8 @@ mod service;
 mod size;
 mod snapshot;
 mod store;
+#[cfg(feature = "internal")]
+mod store_check;
 mod store_faults;
 mod timing;
 mod web_apps;
@@ -43,6 +47,8 @@ pub use self::apps::{PrivateCertificate, PushObstacle, PushRefusal, PushStatus};
 #[cfg(feature = "v0_5")]
 pub use self::backups::BackupResults;
 pub use self::capacity::{BackupVolume, Capacity, NODE_RESERVE_BYTES, Pressure, Resource};
+#[cfg(feature = "internal")]
+pub use self::clocks::{ClockStatus, ExpiryHold, HoldCause, MemberClock};
 pub use self::disk::{DiskFile, DiskStatus, PendingWrite};
 pub use self::divergence::{DIFFERS, Divergence};
 #[cfg(feature = "v0_5")]
@@ -66,6 +72,8 @@ pub use self::service::ServiceStatus;
 pub use self::size::SizeStatus;
 pub use self::snapshot::IncomingSnapshot;
 pub use self::store::{StoreBackend, StoreState, StoreStatus};
+#[cfg(feature = "internal")]
+pub use self::store_check::{StoreCheck, StorePass};
 pub use self::timing::TimingStatus;
 #[cfg(feature = "v0_5")]
 pub use self::web_apps::WebClientStatus;
@@ -135,6 +143,10 @@ pub struct NodeStatus {
     /// fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub now: Option<Timestamp>,
+    /// The members' clocks.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clocks: Option<ClockStatus>,
     /// The node's XMPP domain and listener addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serves: Option<ServiceStatus>,

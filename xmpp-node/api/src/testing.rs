@@ -86,6 +86,8 @@ pub fn sample(number: u64) -> NodeStatus {
         version: "0.1.0".to_owned(),
         uptime_seconds: 1,
         now: Some(NOW),
+        #[cfg(feature = "internal")]
+        clocks: None,
         serves: None,
         disk: None,
         timing: None,

@@ -332,6 +332,7 @@ mod tests {
             last: 7,
             bytes: 0,
             moving: None,
+            check: None,
         });
         assert!(!text(&status).contains("unreachable"));
         status.peers[1].reachable = false;

@@ -31,6 +31,7 @@ mod settings;
 mod shared_certificate;
 mod size;
 mod storage;
+mod store_check;
 mod stores;
 mod upload;
 mod upload_state;
@@ -172,6 +173,7 @@ impl Node {
                 self.report_backup(stored, scheduled, max_age_seconds)
             },
             AcceptStoreGap {} => self.accept_store_gap().await?,
+            CheckStore {} => self.check_store().await?,
             ScheduleErasure { targets, grace_seconds } => self.schedule_erasure(&targets, grace_seconds).await?,
             CancelErasure { targets } => self.cancel_erasure(&targets).await?,
             EraseNow { targets } => self.erase_now(&targets).await?,

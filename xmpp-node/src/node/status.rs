@@ -286,6 +286,7 @@ impl Node {
             version: VERSION.to_owned(),
             uptime_seconds: self.started.elapsed().as_secs(),
             now: Some(system::now()),
+            clocks: None,
             serves: Some(self.serves()),
             disk: Some(DiskStatus {
                 free_bytes: self.consensus.free_bytes(),

@@ -13,8 +13,8 @@
 //! | `object`, `change` | the texts for the audit log, if any |
 //! | `scopes`, `names` | only if applications may make the request: the scopes, of which they need one, and each field that names a user, a room or a domain (`names.rs`) |
 //!
-//! A new request, or a new field of a released one, has `#[cfg(feature = "v0_5")]` directly after
-//! its comment. Without the feature, `check`, `object` and `change` see the default of such a
+//! A new request, or a new field of a released one, has `#[cfg(feature = "internal")]` directly
+//! after its comment. Without the feature, `check`, `object` and `change` see the default of such a
 //! field.
 
 use std::collections::BTreeSet;
@@ -579,6 +579,11 @@ declare::requests! {
     /// Resumes a store that has a gap, accepting the loss of the records that no reachable member
     /// has.
     "accept_store_gap" AcceptStoreGap {} -> Done,
+        role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
+    /// Makes each reachable member start a full pass that checks and repairs its embedded store.
+    /// Returns immediately; the status shows the progress and the result.
+    #[cfg(feature = "internal")]
+    "check_store" CheckStore {} -> StartedChecks,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Disables the targets immediately and erases their data after a grace period. Also succeeds
     /// for a target that does not exist. A repeated request can extend the grace period or set it

@@ -32,6 +32,16 @@ pub struct Storage {
     pub last_backup: Option<Timestamp>,
 }
 
+/// Which members have started to check their stores.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct StartedChecks {
+    /// The names of the members that have started a pass, sorted.
+    pub started: Vec<String>,
+    /// For each other member, by name, why it has not started one.
+    pub skipped: BTreeMap<String, String>,
+}
+
 /// Storage used by uploaded files.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FileUsage {

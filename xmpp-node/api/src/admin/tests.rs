@@ -197,6 +197,8 @@ fn the_tag_of_every_request_is_its_name() {
             ca: None,
         },
         Request::AcceptStoreGap {},
+        #[cfg(feature = "internal")]
+        Request::CheckStore {},
         Request::ScheduleErasure {
             targets: vec![ErasureTarget::User { name: name() }],
             grace_seconds: 1,

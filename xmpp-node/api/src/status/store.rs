@@ -22,6 +22,10 @@ pub struct StoreStatus {
     /// The target database of a move in progress, and the sequence number of its last record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moving: Option<(StoreBackend, u64)>,
+    /// The background check. Absent for PostgreSQL, and on members of 0.5.0 or earlier.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<super::StoreCheck>,
 }
 
 /// A kind of database.

@@ -145,6 +145,10 @@ impl Service for Answers {
             let node = Arc::clone(&self.node);
             return Box::pin(async move { node.federation_for_peer().await });
         }
+        if kind == super::store_check::START {
+            let has_started = self.node.start_own_check();
+            return Box::pin(std::future::ready(has_started.to_string().into()));
+        }
         if kind == REVOKE {
             return Box::pin(std::future::ready(self.node.revoke().to_string().into()));
         }
