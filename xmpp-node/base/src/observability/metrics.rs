@@ -8,6 +8,7 @@ mod acme;
 pub mod api;
 mod backups;
 mod capacity;
+mod clocks;
 mod domains;
 mod federation;
 mod health;
@@ -35,6 +36,7 @@ use xmpp_core::stream::server::Dropped;
 use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::status::{ClientRefusalCause, Ledger, MemberRole, NodeRole, NodeStatus};
 
+use self::clocks::ClockMetrics;
 use self::domains::DomainMetrics;
 use self::federation::FederationMetrics;
 use self::health::HealthMetrics;
@@ -106,11 +108,14 @@ pub struct Metrics {
     pub offline_stanzas: Gauge,
     /// Changes of leader that this node has seen.
     pub leader_changes: Counter,
+    /// How often this node has found its snapshot or its log damaged or missing.
+    pub damaged_files: Counter,
 
     level: Gauge,
     ledger: LedgerMetrics,
     raft: RaftMetrics,
     health: HealthMetrics,
+    clocks: ClockMetrics,
     capacities: capacity::CapacityMetrics,
     backups: backups::BackupMetrics,
     jitsi: JitsiMetrics,
@@ -213,10 +218,12 @@ impl Metrics {
             occupants: Gauge::default(),
             offline_stanzas: Gauge::default(),
             leader_changes: Counter::default(),
+            damaged_files: Counter::default(),
             level: Gauge::default(),
             ledger: LedgerMetrics::default(),
             raft: RaftMetrics::default(),
             health: HealthMetrics::default(),
+            clocks: ClockMetrics::default(),
             capacities: capacity::CapacityMetrics::default(),
             backups: backups::BackupMetrics::default(),
             jitsi: JitsiMetrics::default(),
@@ -266,6 +273,7 @@ impl Metrics {
         self.observe_ledger(&status.ledger);
         self.observe_group(status);
         self.health.observe(status);
+        self.clocks.observe(status);
         self.store.observe(status);
         self.capacities.observe(&status.capacities);
         self.backups.observe(status.backups);

@@ -128,6 +128,11 @@ pub(super) struct Peer {
     pub(super) peer: String,
 }
 
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub(super) struct Member {
+    pub(super) member: String,
+}
+
 /// The values of the label `state`.
 pub(super) const BRIDGE_STATES: [(BridgeState, &str); 3] = [
     (BridgeState::Absent, "absent"),

@@ -109,6 +109,8 @@ impl Metrics {
             "raft_votes_seen": self.raft.votes_seen, "Voters that are currently reachable";
             "raft_voters": self.raft.voters, "Voters in the cluster";
             "raft_leader_changes": self.leader_changes, "Leader changes observed by this node";
+            "damaged_files": self.damaged_files, "Times that the snapshot or the log was found \
+                damaged or missing";
             "raft_log_bytes": self.log_bytes, "Bytes of log entries that have not been purged yet, in memory and on disk";
             "raft_snapshot_index": self.snapshot_index, "Log index of the last snapshot";
             "peer_reachable": self.raft.peer_reachable, "1 if the member is reachable";
@@ -116,6 +118,7 @@ impl Metrics {
         }
         self.web.register(r);
         self.health.register(r);
+        self.clocks.register(r);
         r.register_collector(Box::new(self.jitsi.clone()));
         r.register_collector(Box::new(self.federation.clone()));
         r.register_collector(Box::new(self.acme.clone()));

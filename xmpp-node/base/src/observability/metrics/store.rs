@@ -11,7 +11,7 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
-use xmpp_node_api::status::{NodeStatus, StoreState};
+use xmpp_node_api::status::{NodeStatus, StoreCheck, StoreState};
 
 use super::signed;
 
@@ -22,6 +22,7 @@ pub struct StoreMetrics(Arc<Mutex<Values>>);
 #[derive(Debug, Default)]
 struct Values {
     gauges: Option<[u64; GAUGES.len()]>,
+    check: Option<StoreCheck>,
     unmigrated: u64,
     lookups: BTreeMap<&'static str, u64>,
 }
@@ -51,6 +52,31 @@ const GAUGES: [(&str, &str); 6] = [
     ),
 ];
 
+/// Only an embedded store has these.
+const CHECK_GAUGES: [(&str, &str); 6] = [
+    ("store_check_running", "1 while a pass checks the store."),
+    (
+        "store_check_overdue",
+        "1 if no full pass has ended for much longer than usual.",
+    ),
+    (
+        "store_check_ended_timestamp_seconds",
+        "When the last full pass ended; 0 before the first one.",
+    ),
+    (
+        "store_check_repairs",
+        "Records that the last full pass repaired, plus its rebuilds of the file.",
+    ),
+    (
+        "store_check_damaged",
+        "Damaged places that the last full pass could not repair.",
+    ),
+    (
+        "store_check_uncompared_records",
+        "Records that the last full pass could not compare with another member.",
+    ),
+];
+
 const MIGRATION: (&str, &str) = (
     "store_migration_pending",
     "Users and rooms that wait for the migration of their data from memory to the store.",
@@ -60,7 +86,10 @@ impl StoreMetrics {
     /// Sets the gauges.
     pub(super) fn observe(&self, status: &NodeStatus) {
         let journal = status.budgets.iter().find(|it| it.name == "store");
-        self.0.lock().gauges = status.store.as_ref().map(|store| {
+
+        let mut values = self.0.lock();
+        values.check = status.store.as_ref().and_then(|it| it.check);
+        values.gauges = status.store.as_ref().map(|store| {
             [
                 matches!(store.state, StoreState::Complete | StoreState::Filling).into(),
                 (store.state == StoreState::Complete).into(),
@@ -90,7 +119,9 @@ impl Collector for StoreMetrics {
             return Ok(());
         };
         let migration = (MIGRATION, values.unmigrated);
-        for ((name, help), value) in GAUGES.into_iter().zip(gauges).chain([migration]) {
+        let check = values.check.into_iter().flat_map(check_values);
+        let all = GAUGES.into_iter().zip(gauges).chain([migration]);
+        for ((name, help), value) in all.chain(CHECK_GAUGES.into_iter().zip(check)) {
             ConstGauge::new(signed(value)).encode(encoder.encode_descriptor(
                 name,
                 help,
@@ -107,4 +138,16 @@ impl Collector for StoreMetrics {
         }
         Ok(())
     }
+}
+
+fn check_values(check: StoreCheck) -> [u64; CHECK_GAUGES.len()] {
+    let last = check.last.unwrap_or_default();
+    [
+        check.running.is_some().into(),
+        check.overdue.into(),
+        last.ended.unix_ms() / 1000,
+        last.repaired + last.rebuilds,
+        last.damaged,
+        last.uncompared,
+    ]
 }
