@@ -164,7 +164,7 @@ impl Bundle {
     pub fn add_rendered(&mut self, file: &str, source: &str, status: &NodeStatus) {
         let text = xmpp_node_client::text::cluster_status(status)
             + "\n"
-            + &xmpp_node_client::text::node_status(status);
+            + &crate::status::status_text(status);
         self.put(file, source, text.into_bytes(), false);
     }
 

@@ -10,10 +10,17 @@ use super::{Answer, Failure, Output};
 pub(super) async fn status(client: &AdminClient, output: Output) -> Result<Answer, Failure> {
     let status = client.status().await?;
     let found = !status.ready.ok || status.ledger.unaccounted != 0;
-    let answer = Answer::of(output, &status, || {
-        text::node_status(&status) + &floating_rows(&status)
-    })?;
+    let answer = Answer::of(output, &status, || status_text(&status))?;
     Ok(Answer { found, ..answer })
+}
+
+/// The status as the command prints it.
+pub(super) fn status_text(status: &NodeStatus) -> String {
+    let mut text = text::node_status(status) + &floating_rows(status);
+    for (label, value) in xmpp_doctor::status::rows(status) {
+        text += &format!("{label:<22}: {value}\n");
+    }
+    text
 }
 
 fn floating_rows(status: &NodeStatus) -> String {

@@ -149,6 +149,7 @@ codes! {
     TwoClusters = "two_clusters", "Nodes of different clusters serve one domain.";
     VersionSkew = "version_skew", "Nodes run different versions.";
     ClockSkew = "clock_skew", "Clocks differ by more than two seconds.";
+    ExpiryHeld = "expiry_held", "No stored data is erased by age, because the time has jumped or no majority of the clocks agrees.";
     ConfigurationDiffers = "configuration_differs", "Nodes have different lists of bridges or users.";
     StateDiffers = "state_differs", "Nodes that have applied the same log entries have different states.";
     Ledger = "ledger", "Accepted stanzas are unaccounted for.";
@@ -162,6 +163,9 @@ codes! {
     StoreFull = "store_full", "A store has stopped writing, because its disk has too little space.";
     StoreFailed = "store_failed", "A store cannot be opened, read or written.";
     StoreGap = "store_gap", "A store is missing records that no member can supply.";
+    StoreDamaged = "store_damaged", "The last check of a store found damage, and no intact copy to repair it from.";
+    StoreRepaired = "store_repaired", "The last check of a store repaired damage, so the member's disk or memory may be failing.";
+    StoreCheckOverdue = "store_check_overdue", "No full check of a store has ended for much longer than usual.";
     JournalFills = "journal_fills", "The journal of pending store writes is half full. When it is full, new writes are rejected.";
 }
 

@@ -6,6 +6,7 @@ mod backups;
 mod bridges;
 mod capacity;
 mod clients;
+mod clocks;
 pub(crate) mod directory;
 mod disk;
 mod distance;
@@ -17,12 +18,14 @@ mod overridden;
 mod readiness;
 mod size;
 mod store;
+mod store_check;
 mod webhooks;
 
 use xmpp_node_api::status::{LinkCause, NodeStatus, PeerStatus};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::wire_text;
 
+pub use self::store_check::check_text;
 use crate::code::Code;
 use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
@@ -56,10 +59,21 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(overridden::findings(status));
     found.extend(disk::findings(status));
     found.extend(store::findings(status));
+    found.extend(store_check::findings(status));
+    found.extend(clocks::findings(status));
     found.extend(distance::findings(status));
     found.extend(expiry(status, now));
     found.sort_by_key(|finding| finding.severity);
     found
+}
+
+/// The rows about the check of the store and about clocks, for `xmpp status` and the status page.
+/// [`xmpp_node_client::text`] cannot have them, because it must compile without these fields.
+#[must_use]
+pub fn rows(status: &NodeStatus) -> Vec<(&'static str, String)> {
+    let check = status.store.as_ref().and_then(|it| it.check);
+    let check = check.map(|it| ("Store check", check_text(&it)));
+    check.into_iter().chain(clocks::rows(status)).collect()
 }
 
 fn quorum(status: &NodeStatus) -> Option<Finding> {

@@ -39,3 +39,11 @@ pub(crate) fn rescue_pod(pod: &str) -> String {
 pub(crate) fn replace_volume(pod: &str) -> String {
     format!("`kubectl annotate pod {pod} xmppcluster.dev/replace=volume`")
 }
+
+/// The step that corrects the clock of a member or a machine.
+pub(crate) fn synchronize(whose: &str) -> Fix {
+    Fix::either(
+        format!("run `timedatectl set-ntp true` on {whose}"),
+        format!("enable NTP on the Kubernetes node of {whose}"),
+    )
+}

@@ -220,7 +220,9 @@ fn general(status: &NodeStatus) -> Markup {
             },
         ),
     ];
-    rows(all.into_iter().chain(store))
+    let checks = xmpp_doctor::status::rows(status).into_iter();
+    let checks = checks.map(|(label, text)| (label, html! { (text) }));
+    rows(all.into_iter().chain(store).chain(checks))
 }
 
 fn faults(found: &[Finding<String>]) -> Markup {

@@ -8,6 +8,7 @@ use crate::code::Code;
 use crate::facts::{Facts, Node};
 use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
+use crate::steps::synchronize;
 
 /// The largest accepted difference. Clocks with NTP differ by milliseconds.
 const SKEW_MS: u64 = 2_000;
@@ -183,13 +184,6 @@ fn finding(object: &str, whose: &str, skew: i64, by: &str, clocks: &[Clock<'_>])
     Finding::new(Code::ClockSkew, Severity::Warning, object, what)
         .with_evidence(evidence)
         .with_fix(synchronize(whose).then("certificate checks and timestamps depend on the clock"))
-}
-
-fn synchronize(whose: &str) -> Fix {
-    Fix::either(
-        format!("run `timedatectl set-ntp true` on {whose}"),
-        format!("enable NTP on the Kubernetes node of {whose}"),
-    )
 }
 
 fn clocks(facts: &Facts) -> Vec<Clock<'_>> {
