@@ -161,6 +161,8 @@ enum Command {
     Backup(BackupCommand),
     /// List or complete pending erasures.
     Erasure(Passed),
+    /// Show, check and repair the members' stores.
+    Store(Passed),
     /// Find top resource consumers; delete messages, files or rooms.
     Abuse(Passed),
     /// List applications; show, skip or repeat their events.
@@ -272,6 +274,7 @@ impl Cli {
             Command::Group(passed) => return remote().await?.pass("group", passed).await,
             Command::Room(passed) => return remote().await?.pass("room", passed).await,
             Command::Erasure(passed) => return remote().await?.pass("erasure", passed).await,
+            Command::Store(passed) => return remote().await?.pass("store", passed).await,
             Command::App(passed) => return remote().await?.pass("app", passed).await,
             Command::Announce(passed) => return remote().await?.pass("announce", passed).await,
             Command::Abuse(passed) => return remote().await?.pass("abuse", passed).await,

@@ -32,7 +32,7 @@ const GROUPS: [(&str, &[&str]); 4] = [
     (
         "Users and data",
         &[
-            "user", "group", "room", "announce", "import", "backup", "erasure", "abuse",
+            "user", "group", "room", "announce", "import", "backup", "store", "erasure", "abuse",
         ],
     ),
     ("Troubleshooting", &["doctor", "plan", "report"]),

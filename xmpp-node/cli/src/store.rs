@@ -1,5 +1,7 @@
-//! `xmpp store`: shows the store of messages, items of PEP and files, and moves it to another
-//! database.
+//! `xmpp store`: shows and checks the store of messages, items of PEP and files, and moves it to
+//! another database.
+
+mod check;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -7,6 +9,7 @@ use std::time::{Duration, Instant};
 use bytesize::ByteSize;
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
+use xmpp_doctor::status::check_text;
 use xmpp_node_api::admin::{Request, Storage, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 use xmpp_node_client::admin::AdminClient;
@@ -26,6 +29,11 @@ pub(super) enum StoreCommand {
     Show,
     /// Show storage usage: users, files, databases and budgets.
     Usage,
+    /// Check the stores of all members now, and repair damage from intact copies.
+    ///
+    /// Members also do this slowly in the background. Exits with 1 if damage remains or a member
+    /// has no result. Does not apply to PostgreSQL.
+    Check(check::Check),
     /// Move the store to another database while the cluster is running.
     ///
     /// If no store exists, it is created in that database. To cancel a move, specify the current
@@ -82,6 +90,7 @@ impl StoreCommand {
                     .map_err(|it| newer(it.into()))?;
                 Answer::of(output, &storage, || usage(&storage))
             }
+            Self::Check(check) => check.execute(client, output).await,
             Self::Move(wanted) => wanted.execute(client, output).await,
             Self::AcceptGap { yes } => {
                 let store = client.status().await?.store;
@@ -246,8 +255,18 @@ fn text(status: &NodeStatus) -> String {
             format!("{} of {}", ByteSize(it.used), ByteSize(it.most)),
         )
     }));
+    rows.extend(store.check.map(|it| ("Check", check_text(&it))));
+
     let others = status.stores().filter(|(name, _)| *name != status.name);
-    rows.extend(others.map(|(name, store)| ("Member", format!("{name}: {}", store_text(store)))));
+    for (name, store) in others {
+        rows.push(("Member", format!("{name}: {}", store_text(store))));
+        rows.extend(
+            store
+                .check
+                .map(|it| ("Check", format!("{name}: {}", check_text(&it)))),
+        );
+    }
+
     let unreachable = status.peers.iter().filter(|it| !it.reachable);
     rows.extend(unreachable.map(|it| {
         let text = format!(
