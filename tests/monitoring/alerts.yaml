@@ -337,6 +337,95 @@ tests:
               summary: The store of the XMPP node a has been slow, full, damaged or incomplete for five minutes.
               runbook_url: how-to/monitoring.md#xmppstoreunhealthy
 
+  # The first damage is repaired when a member returns.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_store_check_damaged{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x2 0x6 2x10}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: XmppStoreDamaged}
+      - eval_time: 18m
+        alertname: XmppStoreDamaged
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, instance: a, severity: critical}
+            exp_annotations:
+              summary: The store of the XMPP node a is damaged, and no intact copy was found.
+              runbook_url: how-to/monitoring.md#xmppstoredamaged
+
+  # The next pass finds nothing.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_store_check_repairs{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 8x5 0x5}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: XmppStoreRepaired}
+      - eval_time: 3m
+        alertname: XmppStoreRepaired
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, instance: a, severity: warning}
+            exp_annotations:
+              summary: Damage in the store of the XMPP node a was repaired, so its disk or memory may be failing.
+              runbook_url: how-to/monitoring.md#xmppstorerepaired
+
+  # A member that was down for days has time to finish a pass.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_store_check_overdue{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x90}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: XmppStoreCheckOverdue}
+      - eval_time: 70m
+        alertname: XmppStoreCheckOverdue
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, instance: a, severity: warning}
+            exp_annotations:
+              summary: The check of the store of the XMPP node a is overdue, so damage can go unnoticed.
+              runbook_url: how-to/monitoring.md#xmppstorecheckoverdue
+
+  # The node has rewritten the file, so only the counter shows the damage.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_damaged_files_total{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 0x5 1x5}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: XmppFilesDamaged}
+      - eval_time: 8m
+        alertname: XmppFilesDamaged
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, instance: a, severity: warning}
+            exp_annotations:
+              summary: The XMPP node a has found its snapshot or its Raft log damaged, so its disk may be failing.
+              runbook_url: how-to/monitoring.md#xmppfilesdamaged
+
+  # Two members report the clock of a third one, which is not scraped.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_clock_wrong{namespace="calls", xmpp_cluster="xmpp", instance="a", member="xmpp-0"}', values: 0x20}
+      - {series: 'xmpp_clock_wrong{namespace="calls", xmpp_cluster="xmpp", instance="a", member="xmpp-2"}', values: 0x5 1x15}
+      - {series: 'xmpp_clock_wrong{namespace="calls", xmpp_cluster="xmpp", instance="b", member="xmpp-2"}', values: 0x5 1x15}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: XmppClockWrong}
+      - eval_time: 15m
+        alertname: XmppClockWrong
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, member: xmpp-2, severity: warning}
+            exp_annotations:
+              summary: The clock of xmpp-2 in the XMPP cluster xmpp is wrong.
+              runbook_url: how-to/monitoring.md#xmppclockwrong
+
+  # A member that is cut off knows no other clocks. Later the time of the others jumps.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_expiry_held{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x40}
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 0x40}
+      - {series: 'xmpp_expiry_held{namespace="calls", xmpp_cluster="xmpp", instance="b"}', values: 0x20 1x20}
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="b"}', values: 1x40}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: XmppExpiryHeld}
+      - eval_time: 35m
+        alertname: XmppExpiryHeld
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, severity: warning}
+            exp_annotations:
+              summary: The XMPP cluster xmpp does not trust its time, and has suspended erasure by age.
+              runbook_url: how-to/monitoring.md#xmppexpiryheld
+
   # Files may take a quarter of the journal.
   - interval: 1m
     input_series:

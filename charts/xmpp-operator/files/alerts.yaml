@@ -124,6 +124,46 @@ groups:
         annotations:
           summary: The stores of the XMPP cluster {{ $labels.xmpp_cluster }} are falling behind, and messages will soon be rejected.
           runbook_url: how-to/monitoring.md#xmppjournalfills
+      - alert: XmppStoreDamaged
+        expr: xmpp_store_check_damaged > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The store of the XMPP node {{ $labels.instance }} is damaged, and no intact copy was found.
+          runbook_url: how-to/monitoring.md#xmppstoredamaged
+      - alert: XmppStoreRepaired
+        expr: xmpp_store_check_repairs > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Damage in the store of the XMPP node {{ $labels.instance }} was repaired, so its disk or memory may be failing.
+          runbook_url: how-to/monitoring.md#xmppstorerepaired
+      - alert: XmppStoreCheckOverdue
+        expr: xmpp_store_check_overdue == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The check of the store of the XMPP node {{ $labels.instance }} is overdue, so damage can go unnoticed.
+          runbook_url: how-to/monitoring.md#xmppstorecheckoverdue
+      - alert: XmppFilesDamaged
+        expr: increase(xmpp_damaged_files_total[1d]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The XMPP node {{ $labels.instance }} has found its snapshot or its Raft log damaged, so its disk may be failing.
+          runbook_url: how-to/monitoring.md#xmppfilesdamaged
+      - alert: XmppClockWrong
+        expr: max by (namespace, xmpp_cluster, member) (xmpp_clock_wrong) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of {{ $labels.member }} in the XMPP cluster {{ $labels.xmpp_cluster }} is wrong.
+          runbook_url: how-to/monitoring.md#xmppclockwrong
+      - alert: XmppExpiryHeld
+        expr: max by (namespace, xmpp_cluster) (xmpp_expiry_held and xmpp_ready == 1) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The XMPP cluster {{ $labels.xmpp_cluster }} does not trust its time, and has suspended erasure by age.
+          runbook_url: how-to/monitoring.md#xmppexpiryheld
       - alert: XmppCertificateExpires
         expr: xmpp_certificate_expiry_seconds - time() < 14 * 86400 unless xmpp_certificate_expiry_seconds - time() > xmpp_certificate_lifetime_seconds / 6
         for: 10m
