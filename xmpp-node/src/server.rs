@@ -101,7 +101,11 @@ async fn run_member(
     };
 
     match ended {
-        Ok(None) => node.shut_down().await,
+        Ok(None) => {
+            node.shut_down().await;
+            let limit = node.settings.timing.stop_timeout;
+            node.consensus.repair_files_before_stop(limit).await;
+        }
         // Commands that are still under way will not be decided here, so there is nothing to wait
         // for.
         Ok(Some(_)) => node.redirect_streams(),

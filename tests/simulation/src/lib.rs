@@ -15,6 +15,7 @@
 //! | `silent`, `scenarios` | long faults that close no socket: as a seed chooses them, and one case of each kind |
 //! | `elections` | several candidates at a distance |
 //! | `histories` | two histories that part in one term |
+//! | `damaged_files` | a snapshot or a log that is changed, truncated or deleted |
 //! | `slow` | a member that receives entries too slowly |
 //! | `cost` | the heartbeats that a cluster saves at rest, and the packets under load |
 //! | `store`, `chat` | a database that loses what is not synced; users whose archives must have each message once |
@@ -74,6 +75,7 @@ mod bridge;
 mod chat;
 mod client;
 mod cost;
+mod damaged_files;
 mod elections;
 mod faults;
 mod health;

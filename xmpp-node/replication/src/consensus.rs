@@ -8,6 +8,7 @@
 //! - [`log`]: the log on disk; [`snapshot`]: the snapshot file; [`compaction`]: when a snapshot is
 //!   taken.
 //! - [`scrubbing`]: how erased text leaves both; [`trash`]: how their space is freed.
+//! - [`damage`], [`files`]: how a running node verifies and repairs both.
 //! - [`state_machine`]: the router as openraft's state machine.
 //! - [`rpc`], [`network`], [`service`], [`snapshot_transfer`]: the messages between nodes, and both
 //!   of their ends.
@@ -68,12 +69,14 @@ mod check_quorum;
 mod clock;
 mod compaction;
 mod comparison;
+mod damage;
 mod disk;
 mod divergence;
 mod election;
 mod error;
 mod failover;
 mod failure_detector;
+mod files;
 mod forward;
 mod heartbeat;
 mod joint;
@@ -124,6 +127,7 @@ use crate::leader_contact::LeaderContact;
 use crate::peer::{Peers, Service};
 use crate::proposals::Proposals;
 use batching::Proposer;
+pub use damage::is_damage;
 pub use error::ConsensusError;
 use lagging::Lagging;
 use log::{LogOptions, LogReader, SegmentLog};
@@ -326,6 +330,8 @@ impl Consensus {
         applied.guard().set_log(reader.clone());
 
         let snapshots = Arc::new(SnapshotStore::open(&dir.join("snapshots"))?);
+        snapshots.load()?;
+        snapshots.require_covering(reader.purged())?;
         let samples = Arc::new(comparison::Samples::open(dir, Arc::clone(&applied)));
         let state_machine = StateMachine::open(
             Arc::clone(&samples),
@@ -430,6 +436,7 @@ impl Consensus {
         spawn(Box::pin(failover::run(this())));
         spawn(Box::pin(compaction::run(this())));
         spawn(Box::pin(scrubbing::run(this())));
+        spawn(Box::pin(damage::run(this())));
         spawn(Box::pin(joint::run(this())));
         spawn(Box::pin(levels::run(this())));
         spawn(Box::pin(address_change::run(this())));

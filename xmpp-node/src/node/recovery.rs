@@ -182,6 +182,10 @@ impl Node {
             return Err(AdminError::new(ErrorCode::NotInitialized, text)
                 .with_fix("to create a cluster from a backup, run `xmpp restore <file>`"));
         }
+
+        // The recovery reads the files, and memory may hold the last intact copy of the state.
+        self.consensus.repair_files().await;
+
         self.require_lost_majority().await?;
         let survivors = self.consensus.survivors().await;
         let led = survivors.led && survivors.lacks == 0;

@@ -1,6 +1,6 @@
 //! Log compaction: takes a snapshot when the log has grown by `limits.snapshot_log_bytes`, or by
 //! more if the state is large. So the log stays bounded, on disk and in memory. The members take
-//! [turns](turn).
+//! [turns](turn). A [damaged](super::damage) snapshot is replaced at once.
 
 mod turn;
 
@@ -66,6 +66,7 @@ fn enough(configured: u64, snapshot: u64, records: u64, queued: u64) -> u64 {
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut tick = ticks::every(PERIOD);
     let mut at_snapshot = (None, 0);
+    let mut was_damaged = false;
     loop {
         tick.tick().await;
         let mut is_next = is_next(&consensus).await;
@@ -99,7 +100,19 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let work = replies.saturating_sub(at_snapshot.1) * REPLY_BYTES;
         let grown = consensus.log.bytes_since(snapshot) + work;
 
-        let need = need(&consensus, snapshot, grown, enough);
+        let store = consensus.receiver.store();
+        let is_damaged = store.is_damaged();
+        if is_damaged && !was_damaged {
+            consensus.report_damage(&store.path());
+        }
+        was_damaged = is_damaged;
+
+        // Entries that are kept for a slow member or a rescue are useless without their snapshot.
+        let need = if is_damaged {
+            Need::Overdue
+        } else {
+            need(&consensus, snapshot, grown, enough)
+        };
         let phase = consensus
             .compaction
             .schedule

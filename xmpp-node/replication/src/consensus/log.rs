@@ -1,4 +1,4 @@
-//! The log on disk: append-only segment files, which are read only when the node starts.
+//! The log on disk: append-only segment files, whose content is used only when the node starts.
 //!
 //! Every entry that is not purged is also in memory, so reading never waits for the disk and never
 //! fails. `compaction` bounds both by the number of bytes. A thread of its own writes: it gathers
@@ -68,6 +68,10 @@
 //!
 //! Recovery does not notice if the last segment was cut off or zeroed exactly from the start of a
 //! group, or replaced by an older copy.
+//!
+//! An open log knows what it has written, so [`verification`] notices those cases too. The log is
+//! then *rewritten* from memory into one segment, whose number leaves a gap. Recovery ignores all
+//! segments before a gap, so the rename of that segment replaces them atomically.
 
 mod error;
 mod format;
@@ -82,6 +86,7 @@ mod state;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod verification;
 mod writer;
 
 use std::fmt;
@@ -101,6 +106,7 @@ pub(super) use recovery::read;
 
 use recovery::Recovered;
 use shared::Shared;
+use verification::Extent;
 use writer::Writer;
 
 /// Called on the writer's thread with the error that made the log unusable.
@@ -193,7 +199,7 @@ impl SegmentLog {
         } = recovery::recover(dir, options.must_exist)?;
 
         let state = memory.state.clone();
-        let shared = Arc::new(Shared::new(memory));
+        let shared = Arc::new(Shared::new(dir, memory));
         let writer = Writer {
             shared: Arc::clone(&shared),
             dir: dir.to_path_buf(),
@@ -204,6 +210,7 @@ impl SegmentLog {
             options,
             lock,
         };
+        *shared.extent.lock() = Extent::of(&writer.active, writer.sealed.len());
         let writer = start(writer).map_err(LogError::io("starting the writer of", dir))?;
 
         let reader = LogReader::new(Arc::clone(&shared));

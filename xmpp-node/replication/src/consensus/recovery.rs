@@ -84,6 +84,8 @@ pub async fn recover<T>(
     };
 
     let mut reader = log.reader();
+    store.require_covering(reader.purged())?;
+
     let guard = Guard::open(dir)?;
     loop {
         let next = last.map_or(0, |last| last.index + 1);
@@ -139,11 +141,15 @@ pub async fn recover<T>(
 /// The ids of the voters and all known addresses of members, from the directory of a node that
 /// cannot apply its log.
 pub fn stored_members(dir: &Path) -> anyhow::Result<(BTreeSet<u64>, BTreeSet<String>)> {
-    let snapshot = SnapshotStore::at(&dir.join("snapshots")).load()?;
+    let log = log::read(&dir.join("log"))?;
+    let store = SnapshotStore::at(&dir.join("snapshots"));
+    let snapshot = store.load()?;
+    store.require_covering(log.purged)?;
+
     let mut members = snapshot
         .map(|(meta, _)| meta.last_membership.membership().clone())
         .unwrap_or_default();
-    for entry in log::read(&dir.join("log"))? {
+    for entry in log.entries {
         if let Payload::Membership(now) = entry.payload {
             members = now;
         }

@@ -68,8 +68,8 @@ struct Line<'a> {
 }
 
 impl Rescued {
-    /// Reads the directory of a node. If its log is damaged, the result has what the snapshot has,
-    /// and is [`Self::incomplete`].
+    /// Reads the directory of a node. If its log is damaged or does not continue the snapshot, the
+    /// result has what the snapshot has, and is [`Self::incomplete`].
     ///
     /// # Errors
     /// The directory has no log, or its snapshot cannot be read.
@@ -95,13 +95,19 @@ impl Rescued {
 
         // The log comes first, since a running node drops only entries that its snapshot has. It
         // may begin or delete a segment meanwhile.
-        let entries = (1..ATTEMPTS).fold(log::read(&log), |read: Result<_, LogError>, _| {
+        let stored = (1..ATTEMPTS).fold(log::read(&log), |read: Result<_, LogError>, _| {
             read.or_else(|_| log::read(&log))
         });
-        let (mut router, last) = match SnapshotStore::at(&dir.join("snapshots")).load()? {
+        let store = SnapshotStore::at(&dir.join("snapshots"));
+        let (mut router, last) = match store.load()? {
             Some((meta, data)) => (Router::read_snapshot(&mut data.reader())?, meta.last_log_id),
             None => (Router::new(), None),
         };
+
+        let entries = stored.map_err(io::Error::other).and_then(|stored| {
+            store.require_covering(stored.purged)?;
+            Ok(stored.entries)
+        });
 
         let intact = Record::read(dir).map(|record| record.intact);
         let first = last.map_or(0, |last| last.index + 1);

@@ -112,9 +112,17 @@ fn erased_at(router: &Router) -> u64 {
 }
 
 async fn scrub(consensus: &Consensus) -> Option<()> {
-    consensus.log.begin_segment().await.ok()?;
+    let mut rewrites = None;
     let mut through = u64::MAX;
     loop {
+        // A repair of the log copies the old entries into the newest segment.
+        if rewrites != Some(consensus.log.rewrites()) {
+            rewrites = Some(consensus.log.rewrites());
+            through = u64::MAX;
+            consensus.log.begin_segment().await.ok()?;
+            continue;
+        }
+
         // Entries that were not committed may have been truncated since.
         through = through.min(consensus.log.last_log_id().map_or(0, |it| it.index));
         let snapshot = consensus

@@ -8,28 +8,33 @@
 //! snapshot is an error and never taken for a missing one, since the log entries that it replaced
 //! may be purged.
 //!
+//! The checksum of a later version must cover the version too. A file with another version and the
+//! checksum of this one has a damaged version byte.
+//!
 //! Bounds: [`BUFFER_BYTES`] of memory to write or read one, however large it is.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, BufReader, BufWriter, Read, Write};
+use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use bytes::Bytes;
 use parking_lot::Mutex;
 use xmpp_base::security::identity::sync_parent;
 
 use super::encoding::encode_value;
+use super::files::{create_missing_dir, evict, is_lost};
 use super::types::SnapshotMeta;
 use super::underway::{Underway, Watched};
 use super::wire_types::Wire as _;
 
 mod checked;
+mod data;
 mod error;
 mod file;
 
-use checked::{Checked, checksum};
+use checked::Checked;
+pub use data::{Incoming, SnapshotData};
 pub use error::StoreError;
 use file::SnapshotFile;
 
@@ -43,108 +48,13 @@ const HEADER_BYTES: usize = 17;
 /// Memory for writing or reading a snapshot.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// The data of a snapshot: a part of an open file, which stays readable when a newer one takes its
-/// name. Every call blocks on the disk.
-#[derive(Debug, Clone)]
-pub struct SnapshotData {
-    file: Arc<SnapshotFile>,
-    at: u64,
-    len: u64,
-}
-
-impl SnapshotData {
-    /// Bytes.
-    #[must_use]
-    #[expect(clippy::len_without_is_empty, reason = "it never is")]
-    pub fn len(&self) -> u64 {
-        self.len
-    }
-
-    /// At most `bytes` from `offset` on, fewer only at the end.
-    ///
-    /// # Errors
-    /// An error of the operating system.
-    pub fn piece(&self, offset: u64, bytes: usize) -> io::Result<Bytes> {
-        let left = self.len.saturating_sub(offset);
-        let mut piece = vec![0; usize::try_from(left).map_or(bytes, |left| left.min(bytes))];
-        self.file.read_exact_at(&mut piece, self.at + offset)?;
-        Ok(piece.into())
-    }
-
-    /// All of it, from the beginning.
-    #[must_use]
-    pub fn reader(&self) -> impl Read + use<> {
-        BufReader::with_capacity(
-            BUFFER_BYTES,
-            Cursor {
-                data: self.clone(),
-                position: 0,
-            },
-        )
-    }
-}
-
-/// Reads a [`SnapshotData`] by a position of its own.
-struct Cursor {
-    data: SnapshotData,
-    position: u64,
-}
-
-impl Read for Cursor {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let left = self.data.len - self.position;
-        let bytes = usize::try_from(left).map_or(buffer.len(), |left| left.min(buffer.len()));
-        let at = self.data.at + self.position;
-        let read = self.data.file.read_at(&mut buffer[..bytes], at)?;
-        self.position += read as u64;
-        Ok(read)
-    }
-}
-
-/// A snapshot that arrives in pieces. Its file has no name, so it disappears with this value.
-#[derive(Debug)]
-pub struct Incoming {
-    file: SnapshotFile,
-    len: u64,
-}
-
-impl Incoming {
-    /// Adds the next piece.
-    ///
-    /// # Errors
-    /// An error of the operating system.
-    pub fn push(&mut self, piece: &[u8]) -> io::Result<()> {
-        self.file.write_all_at(piece, self.len)?;
-        self.len += piece.len() as u64;
-        Ok(())
-    }
-
-    /// Bytes so far.
-    #[must_use]
-    #[expect(clippy::len_without_is_empty, reason = "nobody asks")]
-    pub fn len(&self) -> u64 {
-        self.len
-    }
-
-    /// The complete snapshot.
-    #[must_use]
-    pub fn finish(self) -> SnapshotData {
-        SnapshotData {
-            file: Arc::new(self.file),
-            at: 0,
-            len: self.len,
-        }
-    }
-}
-
 /// Keeps one snapshot in a directory. Every call blocks on the disk: not for an async task.
 #[derive(Debug)]
 pub struct SnapshotStore {
     dir: PathBuf,
     /// One save at a time: all use the same temporary name.
     saving: Mutex<()>,
-    /// The snapshot that was saved or loaded last. Its file stays open: it was checked once, and
-    /// is sent as often as needed.
+    /// The snapshot that was saved or loaded last. Its file stays open.
     kept: Mutex<Option<(SnapshotMeta, SnapshotData)>>,
     /// The save that is under way.
     pub(super) writing: Underway,
@@ -254,6 +164,7 @@ impl SnapshotStore {
             return Ok(newer);
         }
         let begun = self.writing.begin();
+        create_missing_dir(&self.dir)?;
         let file = create(&self.unfinished())?;
         let mut out = Checked {
             out: BufWriter::with_capacity(BUFFER_BYTES, Watched::new(file, begun)),
@@ -265,6 +176,7 @@ impl SnapshotStore {
         out.write_all(&meta_len.to_le_bytes())?;
         out.write_all(&encoded)?;
         let before = out.len;
+        let initial_crc = out.crc.clone().finalize();
         write(&mut out)?;
         let len = out.len - before;
         let crc = out.crc.finalize();
@@ -288,6 +200,8 @@ impl SnapshotStore {
             file: Arc::new(SnapshotFile::new(file)),
             at: CRC_END as u64 + before,
             len,
+            initial_crc,
+            crc,
         };
         let replaced = self.kept.lock().replace((meta.clone(), data.clone()));
         if let Some((_, replaced)) = replaced {
@@ -302,6 +216,52 @@ impl SnapshotStore {
     /// [`StoreError::Damaged`] if a single bit is not as it was written, [`StoreError::Version`]
     /// after a downgrade, [`StoreError::Io`].
     pub fn load(&self) -> Result<Option<(SnapshotMeta, SnapshotData)>, StoreError> {
+        let found = self.read()?;
+        self.kept.lock().clone_from(&found);
+        Ok(found)
+    }
+
+    /// Fails unless the loaded snapshot covers the entries up to `purged`, which the log lacks.
+    pub(super) fn require_covering(&self, purged: Option<u64>) -> Result<(), StoreError> {
+        let last = self.kept().and_then(|(meta, _)| meta.last_log_id);
+        if last.map(|it| it.index) < purged {
+            return Err(StoreError::Missing { path: self.path() });
+        }
+        Ok(())
+    }
+
+    /// Whether a reader or [`Self::verify`] has found damage since the last save. This does not
+    /// read the file.
+    pub(super) fn is_damaged(&self) -> bool {
+        let kept = self.kept.lock();
+        kept.as_ref()
+            .is_some_and(|(_, data)| data.file.is_damaged())
+    }
+
+    /// Marks the snapshot as damaged unless the next start would find it on the disk. Fails if the
+    /// node's whole directory is gone, since nothing can be repaired then.
+    pub(super) fn verify(&self) -> io::Result<()> {
+        create_missing_dir(&self.dir)?;
+        let Some((_, kept)) = self.kept() else {
+            return Ok(());
+        };
+        evict(&kept.file, None);
+
+        let is_damaged = match self.read() {
+            Ok(found) => found.is_none_or(|(_, found)| found.crc != kept.crc),
+            Err(StoreError::Io { source, .. }) => is_lost(&source),
+            Err(_) => true,
+        };
+        if is_damaged {
+            // A save may have renamed its file meanwhile. Once it has ended, the mark is on the
+            // replaced file, and has no effect.
+            let _one = self.saving.lock();
+            kept.file.set_damaged();
+        }
+        Ok(())
+    }
+
+    fn read(&self) -> Result<Option<(SnapshotMeta, SnapshotData)>, StoreError> {
         let path = self.path();
         let failed = |source| StoreError::Io {
             action: "reading",
@@ -327,38 +287,38 @@ impl SnapshotStore {
         if magic != MAGIC {
             return Err(damaged());
         }
-        if version > VERSION {
-            return Err(StoreError::Version { path, version });
-        }
-        if version != VERSION {
-            return Err(damaged());
-        }
 
-        let file = Arc::new(SnapshotFile::new(file));
-        let part = |at: u64| SnapshotData {
-            file: Arc::clone(&file),
-            at,
-            len: len - at,
+        let covered = SnapshotData {
+            file: Arc::new(SnapshotFile::new(file)),
+            at: CRC_END as u64,
+            len: len - CRC_END as u64,
+            initial_crc: 0,
+            crc: u32::from_le_bytes([c0, c1, c2, c3]),
         };
-        let crc = checksum(part(CRC_END as u64).reader()).map_err(failed)?;
-        let data_at = HEADER_BYTES as u64 + u64::from(u32::from_le_bytes([l0, l1, l2, l3]));
-        if crc != u32::from_le_bytes([c0, c1, c2, c3]) || data_at > len {
-            return Err(damaged());
+        match covered.verify() {
+            Ok(()) if version == VERSION => {}
+            Err(error) if error.kind() != io::ErrorKind::InvalidData => return Err(failed(error)),
+            Err(_) if version > VERSION => return Err(StoreError::Version { path, version }),
+            Ok(()) | Err(_) => return Err(damaged()),
         }
 
-        let meta_len = data_at as usize - HEADER_BYTES;
-        let meta = part(HEADER_BYTES as u64)
-            .piece(0, meta_len)
-            .map_err(failed)?;
-        match postcard::take_from_bytes(&meta) {
-            Ok((form, [])) => {
-                let meta = SnapshotMeta::of(form).ok_or_else(damaged)?;
-                let whole = Some((meta, part(data_at)));
-                *self.kept.lock() = whole.clone();
-                Ok(whole)
-            }
-            Ok(_) | Err(_) => Err(damaged()),
-        }
+        let at = HEADER_BYTES as u64 + u64::from(u32::from_le_bytes([l0, l1, l2, l3]));
+        let len = len.checked_sub(at).ok_or_else(damaged)?;
+        let mut prefix = vec![0; at as usize - CRC_END];
+        let read = covered.file.read_exact_at(&mut prefix, covered.at);
+        read.map_err(failed)?;
+        let Ok((form, [])) = postcard::take_from_bytes(&prefix[HEADER_BYTES - CRC_END..]) else {
+            return Err(damaged());
+        };
+
+        let meta = SnapshotMeta::of(form).ok_or_else(damaged)?;
+        let data = SnapshotData {
+            at,
+            len,
+            initial_crc: crc32fast::hash(&prefix),
+            ..covered
+        };
+        Ok(Some((meta, data)))
     }
 
     /// A file for a snapshot that arrives in pieces.
@@ -366,11 +326,16 @@ impl SnapshotStore {
     /// # Errors
     /// An error of the operating system.
     pub fn incoming(&self) -> io::Result<Incoming> {
+        create_missing_dir(&self.dir)?;
         let path = self.dir.join("incoming.tmp");
         let file = SnapshotFile::new(create(&path)?);
         fs::remove_file(&path)?;
         file.set_deleted();
-        Ok(Incoming { file, len: 0 })
+        Ok(Incoming {
+            file,
+            len: 0,
+            crc: crc32fast::Hasher::new(),
+        })
     }
 
     fn unfinished(&self) -> PathBuf {

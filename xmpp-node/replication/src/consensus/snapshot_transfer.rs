@@ -1,10 +1,13 @@
 //! Sends a snapshot to another member, from file to file. It goes in pieces, so that heartbeats can
 //! pass between them.
 //!
+//! The pieces carry no checksum: TLS protects them, and the sender's reader fails before the last
+//! piece of a damaged file. So a receiver of any release installs only intact data.
+//!
 //! Bounds: pieces of [`PIECE_BYTES`], one of them in memory at each end; one snapshot at a time at
 //! the receiver, of at most [`SNAPSHOT_BYTES`].
 
-use std::io;
+use std::io::{self, Read as _};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -80,10 +83,17 @@ pub(super) async fn send(
         offset: 0,
     };
 
+    let mut reader = data.reader();
     loop {
-        let from = data.clone();
-        let offset = head.offset;
-        let piece = run_blocking(move || from.piece(offset, PIECE_BYTES)).await?;
+        let bytes = (data.len() - head.offset).min(PIECE_BYTES as u64);
+        let reading = run_blocking(move || {
+            let mut piece = vec![0; bytes as usize];
+            reader.read_exact(&mut piece)?;
+            Ok((Bytes::from(piece), reader))
+        });
+        let (piece, rest) = reading.await?;
+        reader = rest;
+
         let next = head.offset + piece.len() as u64;
         let pieces = vec![rpc::encode(&head), piece];
         let answer = link
@@ -243,7 +253,7 @@ fn collect(
 
     let snapshot = SnapshotOf::<TypeConfig, _> {
         meta,
-        snapshot: now.data.finish(),
+        snapshot: now.data.finish()?,
     };
     Ok(Collected::Whole(vote, snapshot))
 }

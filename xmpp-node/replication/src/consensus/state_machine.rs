@@ -47,7 +47,7 @@ struct Last {
 }
 
 impl StateMachine {
-    /// Starts from the newest snapshot on disk, if there is one.
+    /// Starts from the snapshot that `store` has loaded, if there is one.
     ///
     /// # Errors
     /// The snapshot is damaged or cannot be read. The node must not start then.
@@ -58,7 +58,7 @@ impl StateMachine {
         store: Arc<SnapshotStore>,
     ) -> io::Result<Self> {
         let mut last = Last::default();
-        if let Some((meta, data)) = store.load()? {
+        if let Some((meta, data)) = store.kept() {
             let router = Router::read_snapshot(&mut data.reader())?;
             samples.install(router, meta.last_log_id.map(Into::into));
             last = Last {

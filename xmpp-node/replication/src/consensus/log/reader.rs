@@ -3,6 +3,7 @@
 use std::fmt;
 use std::io;
 use std::ops::RangeBounds;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -10,7 +11,9 @@ use std::time::{Duration, Instant};
 use openraft::{OptionalSend, RaftLogReader};
 use tokio::sync::oneshot::error::TryRecvError;
 
+use super::super::state_machine::run_blocking;
 use super::super::types::{Entry, LogId, TypeConfig, Vote};
+use super::segment::path_of;
 use super::shared::Shared;
 use crate::poison::Flush;
 
@@ -71,6 +74,30 @@ impl LogReader {
     /// afterwards are purged.
     pub(crate) async fn begin_segment(&self) -> io::Result<()> {
         self.shared.sync(true)?.await.map_err(io::Error::other)?
+    }
+
+    /// Reads all segments, and returns one that is damaged or missing.
+    pub(crate) async fn damaged_segment(&self) -> io::Result<Option<PathBuf>> {
+        let extent = *self.shared.extent.lock();
+        let dir = self.shared.dir.clone();
+        let Some(number) = run_blocking(move || extent.last_damaged(&dir)).await? else {
+            return Ok(None);
+        };
+
+        // The writer may have deleted it meanwhile. After a sync, the extent shows that.
+        self.synced().await?;
+        let is_needed = self.shared.extent.lock().first <= number;
+        Ok(is_needed.then(|| path_of(&self.shared.dir, number)))
+    }
+
+    /// Replaces all segments by the log in memory.
+    pub(crate) async fn rewrite(&self) -> io::Result<()> {
+        self.shared.rewrite()?.await.map_err(io::Error::other)?
+    }
+
+    /// How often [`Self::rewrite`] was called.
+    pub(crate) fn rewrites(&self) -> u64 {
+        self.shared.rewrites.load(Ordering::Relaxed)
     }
 
     /// The index of the last entry that is purged.

@@ -101,20 +101,30 @@ pub(super) fn recover(dir: &Path, must_exist: bool) -> Result<Recovered, LogErro
     })
 }
 
-/// The entries of the log in `dir`, without a change to that directory, which a running node may
+/// The content of a log that is not open.
+pub(in crate::consensus) struct Stored {
+    /// The index of the last entry that is purged.
+    pub(in crate::consensus) purged: Option<u64>,
+    pub(in crate::consensus) entries: Vec<Entry>,
+}
+
+/// The content of the log in `dir`, without a change to that directory, which a running node may
 /// use.
-pub(in crate::consensus) fn read(dir: &Path) -> Result<Vec<Entry>, LogError> {
+pub(in crate::consensus) fn read(dir: &Path) -> Result<Stored, LogError> {
     let numbers = list_with(dir, |_| Ok(()))?;
     let last = numbers.last().copied().unwrap_or(1);
     let (replay, ..) = replay(dir, split(&numbers).1, last)?;
-    Ok(replay.memory.range(&(..)))
+    Ok(Stored {
+        purged: replay.memory.state.purged.map(|it| it.index),
+        entries: replay.memory.range(&(..)),
+    })
 }
 
 /// The segments in front of the last gap, and those behind it.
 fn split(numbers: &[u64]) -> (&[u64], &[u64]) {
     // Purging deletes segments from the front. If a crash undoes some of the deletions, older
     // segments remain in front of a gap. Whether the rest is complete shows when it has been
-    // read.
+    // read. A rewritten log begins behind a gap too.
     let leftover = numbers.windows(2).rposition(|pair| pair[0] + 1 != pair[1]);
     numbers.split_at(leftover.map_or(0, |at| at + 1))
 }
@@ -174,7 +184,7 @@ fn number_before(numbers: &[u64]) -> u64 {
 fn create(dir: &Path, group: &mut Group) -> Result<Recovered, LogError> {
     Ok(Recovered {
         memory: Memory::default(),
-        active: Segment::create(dir, 1, 0, &State::default(), group)?,
+        active: Segment::create(dir, 1, 0, &State::default(), &[], group)?,
         live_end: 0,
         sealed: VecDeque::new(),
         recovery: Recovery {

@@ -9,8 +9,11 @@ use std::path::{Path, PathBuf};
 
 use xmpp_base::system::RandomState;
 
+use super::super::files::create_missing_dir;
+use super::super::types::Entry;
 use super::error::LogError;
 use super::format::{Group, HEAD_BYTES, Head, SEAL};
+use super::shared::GROUP_BYTES;
 use super::state::State;
 
 /// Slices handed to one `writev` at most: `IOV_MAX` of Linux.
@@ -57,9 +60,12 @@ pub(super) fn list_with(
     Ok(numbers)
 }
 
-/// Deletes a segment; [`sync_dir`] makes it durable.
+/// Deletes a segment, unless it is missing; [`sync_dir`] makes it durable.
 pub(super) fn remove(path: &Path) -> Result<(), LogError> {
-    fs::remove_file(path).map_err(LogError::io("deleting", path))
+    match fs::remove_file(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed.map_err(LogError::io("deleting", path)),
+    }
 }
 
 /// Makes creations, renames and deletions in `dir` durable.
@@ -83,16 +89,17 @@ pub(super) struct Segment {
 }
 
 impl Segment {
-    /// Creates segment `number` with the state that it begins with. When this returns, the segment
-    /// is durable under its name with head and state. So every segment that exists was complete
-    /// once.
+    /// Creates segment `number` with the state and the entries that it begins with. It gets its
+    /// name when they are durable, so every segment that exists was complete once.
     pub(super) fn create(
         dir: &Path,
         number: u64,
         previous_end: u64,
         state: &State,
+        entries: &[Entry],
         group: &mut Group,
     ) -> Result<Self, LogError> {
+        create_missing_dir(dir).map_err(LogError::io("creating", dir))?;
         let path = path_of(dir, number);
         let unfinished = path.with_extension("tmp");
         let file = File::create(&unfinished).map_err(LogError::io("creating", &unfinished))?;
@@ -123,6 +130,13 @@ impl Segment {
         segment.len = HEAD_BYTES as u64;
         segment.begin(group);
         group.state(state);
+        for entry in entries {
+            if group.len() >= GROUP_BYTES {
+                segment.append(group, 0)?;
+                segment.begin(group);
+            }
+            group.entry(entry);
+        }
         segment.append(group, 0)?;
         segment.sync()?;
 

@@ -4,8 +4,9 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use openraft::storage::IOFlushed;
@@ -15,9 +16,11 @@ use tokio::sync::oneshot;
 use super::super::types::{Entry, LogId, TypeConfig, Vote};
 use super::super::underway::Underway;
 use super::memory::{Memory, weight};
+use super::state::State;
+use super::verification::Extent;
 
 /// An operation is added to a group while the group weighs less than this, bytes.
-const GROUP_BYTES: u64 = 4 << 20;
+pub(super) const GROUP_BYTES: u64 = 4 << 20;
 /// Bytes of one append, at most: lengths in the file are 32 bits wide.
 const APPEND_BYTES: u64 = 1 << 30;
 /// So many deferred entries, or bytes of them, are worth a sync.
@@ -36,6 +39,12 @@ pub(super) enum Operation {
     },
     TruncateAfter(Option<LogId>),
     Purge(LogId),
+    /// Replaces all segments by this content, which is the result of all earlier operations.
+    Rewrite {
+        state: Box<State>,
+        entries: Vec<Entry>,
+        synced: oneshot::Sender<io::Result<()>>,
+    },
     /// Somebody waits until everything before it is on disk.
     Sync {
         /// Whether a new segment must begin too.
@@ -60,6 +69,7 @@ pub(super) enum Work {
 /// The log in memory, and the queue to its writer.
 #[derive(Default)]
 pub(super) struct Shared {
+    pub(super) dir: PathBuf,
     inner: Mutex<Inner>,
     work: Condvar,
     /// The work that the writer has taken.
@@ -68,6 +78,9 @@ pub(super) struct Shared {
     pub(super) awaited: Arc<()>,
     /// The index behind the last entry that the writer has synced.
     pub(super) durable_end: AtomicU64,
+    /// The files after the writer's last work.
+    pub(super) extent: Mutex<Extent>,
+    pub(super) rewrites: AtomicU64,
 }
 
 #[derive(Default)]
@@ -99,8 +112,9 @@ enum Waiting {
 }
 
 impl Shared {
-    pub(super) fn new(memory: Memory) -> Self {
+    pub(super) fn new(dir: &Path, memory: Memory) -> Self {
         Self {
+            dir: dir.to_owned(),
             inner: Mutex::new(Inner {
                 memory,
                 ..Inner::default()
@@ -214,6 +228,20 @@ impl Shared {
         let (synced, receiver) = oneshot::channel();
         let inner = self.open()?;
         self.enqueue(inner, Operation::Sync { rolls, synced });
+        Ok(receiver)
+    }
+
+    /// The receiver gets an answer when a new copy of the whole log is on disk.
+    pub(super) fn rewrite(&self) -> io::Result<oneshot::Receiver<io::Result<()>>> {
+        let (synced, receiver) = oneshot::channel();
+        let inner = self.open()?;
+        let operation = Operation::Rewrite {
+            state: Box::new(inner.memory.state.clone()),
+            entries: inner.memory.range(&(..)),
+            synced,
+        };
+        self.rewrites.fetch_add(1, Ordering::Relaxed);
+        self.enqueue(inner, operation);
         Ok(receiver)
     }
 
@@ -374,7 +402,11 @@ impl Operation {
     pub(super) fn entries(&self) -> &[Entry] {
         match self {
             Self::Append { entries, .. } => entries,
-            Self::Vote { .. } | Self::TruncateAfter(_) | Self::Purge(_) | Self::Sync { .. } => &[],
+            Self::Vote { .. }
+            | Self::TruncateAfter(_)
+            | Self::Purge(_)
+            | Self::Rewrite { .. }
+            | Self::Sync { .. } => &[],
         }
     }
 
@@ -390,7 +422,7 @@ impl Operation {
             // The receiver is gone when the caller gave up waiting; the vote is saved all the same.
             Self::Vote { saved, .. } => drop(saved.send(result)),
             // As above.
-            Self::Sync { synced, .. } => drop(synced.send(result)),
+            Self::Rewrite { synced, .. } | Self::Sync { synced, .. } => drop(synced.send(result)),
             Self::TruncateAfter(_) | Self::Purge(_) => {}
         }
     }

@@ -2,6 +2,7 @@
 
 mod damage;
 mod random;
+mod repair;
 mod restart;
 mod segments;
 mod suite;

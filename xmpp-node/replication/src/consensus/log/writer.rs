@@ -14,14 +14,16 @@ use tokio::time::Instant;
 use xmpp_base::observability::trace::{self, Step};
 
 use super::super::encoding;
+use super::super::files::create_missing_dir;
 use super::super::trash::Trash;
-use super::super::types::LogId;
+use super::super::types::{Entry, LogId};
 use super::error::LogError;
 use super::format::{CLEAN_END, Group};
 use super::recovery::Sealed;
 use super::segment::{Segment, remove, sync_dir};
 use super::shared::{Operation, Shared, Work};
 use super::state::State;
+use super::verification::Extent;
 use super::{FatalHook, LogOptions, SyncedHook};
 
 /// Everything the thread owns.
@@ -167,6 +169,8 @@ impl Serving {
             Ok(()) => {
                 let end = self.files.state.last.next_index();
                 self.shared.durable_end.store(end, Ordering::Relaxed);
+                *self.shared.extent.lock() =
+                    Extent::of(&self.files.active, self.files.sealed.len());
                 self.shared.synced(operations);
                 self.files.trash.shrink(self.files.group.len());
                 true
@@ -210,13 +214,21 @@ impl Files {
         operations: &[Operation],
         committed: Option<Option<LogId>>,
     ) -> Result<bool, LogError> {
+        let mut unwritten = operations;
+        for (position, operation) in operations.iter().enumerate() {
+            if let Operation::Rewrite { state, entries, .. } = operation {
+                self.rewrite(state, entries)?;
+                unwritten = &operations[position + 1..];
+            }
+        }
+
         let rolls = |it: &Operation| matches!(it, Operation::Sync { rolls: true, .. });
         if self.active.len() >= self.segment_bytes || operations.iter().any(rolls) {
             self.roll()?;
         }
 
         self.active.begin(&mut self.group);
-        for operation in operations {
+        for operation in unwritten {
             self.add(operation);
         }
         self.add_committed(committed);
@@ -269,7 +281,7 @@ impl Files {
                 self.state.purge(*upto);
             }
             // The group is synced, whatever it contains.
-            Operation::Sync { .. } => {}
+            Operation::Rewrite { .. } | Operation::Sync { .. } => {}
         }
     }
 
@@ -314,7 +326,7 @@ impl Files {
 
         let number = self.active.number() + 1;
         let end = self.active.len();
-        let mut next = Segment::create(&self.dir, number, end, &self.state, &mut self.group)?;
+        let mut next = Segment::create(&self.dir, number, end, &self.state, &[], &mut self.group)?;
         next.write_ahead(self.ahead_bytes);
 
         let full = std::mem::replace(&mut self.active, next);
@@ -325,6 +337,34 @@ impl Files {
             live_end: self.live_end,
         });
         self.live_end = 0;
+        Ok(())
+    }
+
+    /// Replaces all segments by one with this content. [`Self::delete_purged`] then deletes them.
+    fn rewrite(&mut self, state: &State, entries: &[Entry]) -> Result<(), LogError> {
+        let mut before_entries = state.clone();
+        if !entries.is_empty() {
+            before_entries.last = state.purged;
+        }
+
+        // The gap in the numbers makes recovery ignore the old segments.
+        let number = self.active.number() + 2;
+        let mut next = Segment::create(
+            &self.dir,
+            number,
+            0,
+            &before_entries,
+            entries,
+            &mut self.group,
+        )?;
+        next.write_ahead(self.ahead_bytes);
+
+        let path = self.active.path().to_path_buf();
+        self.sealed.iter_mut().for_each(|it| it.live_end = 0);
+        self.sealed.push_back(Sealed { path, live_end: 0 });
+        self.active = next;
+        self.state = state.clone();
+        self.live_end = state.last.next_index();
         Ok(())
     }
 
@@ -342,6 +382,11 @@ impl Files {
             }
             deleted = true;
         }
-        if deleted { sync_dir(&self.dir) } else { Ok(()) }
+        if !deleted {
+            return Ok(());
+        }
+
+        create_missing_dir(&self.dir).map_err(LogError::io("creating", &self.dir))?;
+        sync_dir(&self.dir)
     }
 }

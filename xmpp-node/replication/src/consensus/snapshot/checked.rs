@@ -1,8 +1,8 @@
-//! The checksum of a snapshot, as it is written and as it is read.
+//! The checksum of a snapshot, as it is written.
 
-use std::io::{self, BufWriter, Read, Write};
+use std::io::{self, BufWriter, Write};
 
-use super::{BUFFER_BYTES, Watched};
+use super::Watched;
 
 /// Counts the bytes that are written, and computes their checksum.
 pub(super) struct Checked<'a> {
@@ -21,16 +21,5 @@ impl Write for Checked<'_> {
 
     fn flush(&mut self) -> io::Result<()> {
         self.out.flush()
-    }
-}
-
-pub(super) fn checksum(mut reader: impl Read) -> io::Result<u32> {
-    let mut hasher = crc32fast::Hasher::new();
-    let mut buffer = vec![0; BUFFER_BYTES];
-    loop {
-        match reader.read(&mut buffer)? {
-            0 => return Ok(hasher.finalize()),
-            read => hasher.update(&buffer[..read]),
-        }
     }
 }

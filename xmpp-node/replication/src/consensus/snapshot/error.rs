@@ -24,6 +24,12 @@ pub enum StoreError {
         /// The file.
         path: PathBuf,
     },
+    /// The log has purged entries that no snapshot covers.
+    #[error("snapshot {} is missing or older than the log; {}", path.display(), advice::damaged())]
+    Missing {
+        /// Where it should be.
+        path: PathBuf,
+    },
     /// Only a newer build can read the file.
     #[error("snapshot {} of version {version} {}", path.display(), advice::NEWER)]
     Version {

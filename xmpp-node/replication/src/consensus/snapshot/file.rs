@@ -11,6 +11,7 @@ use crate::consensus::trash::{Trash, in_background};
 pub(super) struct SnapshotFile {
     file: Option<File>,
     is_deleted: AtomicBool,
+    is_damaged: AtomicBool,
 }
 
 impl SnapshotFile {
@@ -18,7 +19,16 @@ impl SnapshotFile {
         Self {
             file: Some(file),
             is_deleted: AtomicBool::new(false),
+            is_damaged: AtomicBool::new(false),
         }
+    }
+
+    pub(super) fn is_damaged(&self) -> bool {
+        self.is_damaged.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_damaged(&self) {
+        self.is_damaged.store(true, Ordering::Relaxed);
     }
 
     /// No start of the node will read this file, even after a crash. So it may be truncated.

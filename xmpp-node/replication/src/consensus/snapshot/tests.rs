@@ -1,7 +1,9 @@
 //! Snapshots on real files: whole, or refused by name.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read as _;
 
+use bytes::Bytes;
 use openraft::testing::log_id;
 use openraft::type_config::alias::StoredMembershipOf;
 use tempfile::TempDir;
@@ -89,8 +91,6 @@ fn what_was_opened_stays_readable_beside_its_successors() {
     for data in [&first, &again] {
         assert_eq!(data.len(), long.len() as u64);
         assert_eq!(all(data), long);
-        assert_eq!(data.piece(299_000, 5000).expect("reads"), long[299_000..]);
-        assert_eq!(data.piece(7, 5).expect("reads"), long[7..12]);
     }
 }
 
@@ -122,7 +122,10 @@ fn a_snapshot_that_comes_in_pieces_is_whole_and_leaves_no_file() {
         incoming.push(piece).expect("writes");
     }
     assert_eq!(incoming.len(), 11);
-    assert_eq!(all(&incoming.finish()), &b"one and two"[..]);
+    assert_eq!(
+        all(&incoming.finish().expect("is intact")),
+        &b"one and two"[..]
+    );
     assert_eq!(fs::read_dir(dir.path()).expect("lists").count(), 0);
 }
 
@@ -138,9 +141,61 @@ fn damage_to_any_byte_and_any_cut_is_an_error_that_names_the_file() {
         for bad in [&bad[..], &good[..at]] {
             fs::write(store.path(), bad).expect("writes");
             let error = store.load().expect_err("is refused").to_string();
-            assert!(error.contains("state.snapshot"), "{error}");
+            assert!(error.contains("state.snapshot is damaged"), "{error}");
         }
     }
+}
+
+#[test]
+fn no_reader_gets_the_last_byte_of_changed_or_truncated_data() -> anyhow::Result<()> {
+    let dir = TempDir::new()?;
+    let store = SnapshotStore::open(dir.path())?;
+    let mut bytes = vec![7; 2 * BUFFER_BYTES];
+    let last = bytes.len() as u64 - 1;
+
+    for (at, truncates) in [(0, false), (last, false), (0, true), (last, true)] {
+        let data = save(&store, 5, &bytes);
+        assert!(!store.is_damaged());
+        if truncates {
+            data.file.set_len(data.at + at)?;
+        } else {
+            data.file.write_all_at(&[8], data.at + at)?;
+        }
+
+        assert!(data.reader().read_exact(&mut bytes).is_err());
+        assert!(store.is_damaged());
+    }
+    Ok(())
+}
+
+#[test]
+fn a_snapshot_that_changes_on_the_disk_of_its_receiver_is_refused() -> anyhow::Result<()> {
+    let dir = TempDir::new()?;
+    let mut incoming = SnapshotStore::open(dir.path())?.incoming()?;
+    incoming.push(b"100")?;
+    incoming.file.write_all_at(b"9", 0)?;
+    assert!(incoming.finish().is_err());
+    Ok(())
+}
+
+#[test]
+fn an_older_copy_is_not_taken_for_the_snapshot() -> anyhow::Result<()> {
+    let dir = TempDir::new()?;
+    let store = SnapshotStore::open(dir.path())?;
+    save(&store, 5, b"five");
+    let older = fs::read(store.path())?;
+    save(&store, 9, b"nine");
+    store.verify()?;
+    assert!(!store.is_damaged());
+
+    fs::write(store.path(), older)?;
+    store.verify()?;
+    assert!(store.is_damaged());
+
+    store.load()?;
+    let covers = |purged| store.require_covering(purged).is_ok();
+    assert_eq!([None, Some(5), Some(6)].map(covers), [true, true, false]);
+    Ok(())
 }
 
 #[test]
@@ -179,6 +234,8 @@ fn a_snapshot_of_a_newer_release_is_called_that() {
     save(&store, 1, b"state");
     let mut bytes = fs::read(store.path()).expect("reads");
     bytes[MAGIC.len()] = VERSION + 1;
+    let crc = crc32fast::hash(&[&[VERSION + 1][..], &bytes[CRC_END..]].concat());
+    bytes[MAGIC.len() + 1..CRC_END].copy_from_slice(&crc.to_le_bytes());
     fs::write(store.path(), bytes).expect("writes");
     let error = store.load().expect_err("refused").to_string();
     assert!(

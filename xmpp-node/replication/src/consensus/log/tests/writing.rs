@@ -16,7 +16,7 @@ fn noop() -> IOFlushed<TypeConfig> {
 
 #[test]
 fn all_that_waits_becomes_one_group_with_the_committed_id_last() {
-    let shared = Shared::new(Memory::default());
+    let shared = Shared::new(Path::new("log"), Memory::default());
     shared
         .append(vec![batch(1, 0, 10)], noop())
         .expect("queues");
@@ -42,7 +42,7 @@ fn all_that_waits_becomes_one_group_with_the_committed_id_last() {
 
 #[test]
 fn a_committed_id_waits_for_the_entries_it_covers() {
-    let shared = Shared::new(Memory::default());
+    let shared = Shared::new(Path::new("log"), Memory::default());
     for index in 0..3 {
         shared
             .append(vec![batch(1, index, 3 << 20)], noop())
@@ -81,7 +81,7 @@ fn only_a_few_committed_entries_wait_and_only_while_nobody_waits_for_them() {
         },
     ];
     let deferred = || {
-        let shared = Shared::new(Memory::default());
+        let shared = Shared::new(Path::new("log"), Memory::default());
         shared.defer_upto(100);
         let first = vec![batch(1, 0, 10)];
         shared.append(first, noop()).expect("queues");
@@ -128,7 +128,7 @@ fn a_leader_hears_of_its_sync_as_soon_as_that_could_commit_something() {
         },
     ];
     for (number, reason) in reasons.into_iter().enumerate() {
-        let shared = Shared::new(Memory::default());
+        let shared = Shared::new(Path::new("log"), Memory::default());
         assert!(synced(&shared, 0).now_or_never().is_some(), "it is alone");
         shared.copied_upto(0);
         let mut answer = synced(&shared, 1);
@@ -150,7 +150,7 @@ async fn an_entry_that_no_other_member_confirms_is_answered_when_the_writer_is_i
 
 #[test]
 fn a_committed_id_alone_is_settled_when_idle() {
-    let shared = Shared::new(Memory::default());
+    let shared = Shared::new(Path::new("log"), Memory::default());
     shared.save_committed(Some(id(1, 2))).expect("remembers");
     let work = shared.next_work(false, Duration::ZERO);
     assert!(matches!(
