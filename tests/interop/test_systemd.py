@@ -81,6 +81,10 @@ def do(host, line):
     return done.stdout
 
 
+def write(host, path, text):
+    assert host.run("tee", path, given=text).returncode == 0
+
+
 def shown(host, name):
     return do(host, f"systemctl show --value --property={name} {UNIT}").strip()
 
@@ -137,6 +141,46 @@ def test_what_keeps_the_service_from_starting_is_told(host):
     failed = host.run("xmpp", "enable")
     do(host, "chown xmpp: /var/lib/xmpp/own.key")
     assert failed.returncode == 1 and "own.key: cannot be read: Permission denied" in failed.stderr, failed
+    assert shown(host, "ActiveState") in ("inactive", "failed")
+    do(host, "xmpp enable")
+
+
+def test_the_node_is_restarted_until_its_directory_is_mounted(host):
+    do(host, f"systemctl stop {UNIT}")
+    do(host, "mount -t tmpfs empty /var/lib/xmpp")
+    do(host, f"systemctl start {UNIT}")
+    wait_until(lambda: int(shown(host, "NRestarts")) > 5, "it is past the usual start limit")
+    do(host, "umount /var/lib/xmpp")
+    wait_until(lambda: leads(host), "it is there again")
+
+
+@pytest.mark.parametrize(("file", "status"), [("node.toml", "78"), ("data/identity.json", "65")])
+def test_the_unit_fails_if_no_restart_can_help(host, file, status):
+    path = f"/var/lib/xmpp/{file}"
+    do(host, f"systemctl stop {UNIT}")
+    intact = do(host, f"cat {path}")
+    write(host, path, "?")
+    host.run("systemctl", "start", UNIT)
+    wait_until(lambda: shown(host, "ActiveState") == "failed", "systemd gives up")
+    assert shown(host, "ExecMainStatus") == status
+    refused = host.run("xmpp", "enable")
+    assert refused.returncode == 1 and file in refused.stderr, refused
+    write(host, path, intact)
+    do(host, "xmpp enable")
+
+
+def test_keepalived_stops_after_the_node(host):
+    # In place of keepalived, a unit of its name records the node's state when it is stopped.
+    record = f"ExecStop=systemctl show --value --property=ActiveState {UNIT}\nStandardOutput=file:/run/seen\n"
+    write(host, "/run/systemd/system/keepalived.service", f"[Service]\nRemainAfterExit=yes\n{record}")
+    write(host, "/run/systemd/system/off.target", f"[Unit]\nConflicts=keepalived.service {UNIT}\n")
+    do(host, "systemctl daemon-reload")
+    do(host, "systemctl start keepalived")
+    assert "keepalived.service" in shown(host, "After").split()
+
+    do(host, "systemctl start off.target")
+    wait_until(lambda: host.run("cat", "/run/seen").stdout, "both have stopped")
+    assert do(host, "cat /run/seen") == "inactive\n"
     do(host, "xmpp enable")
 
 
@@ -165,8 +209,35 @@ def test_one_command_makes_a_cluster_that_systemd_runs(host):
     # The node renews its certificate with no other system calls than the service allows.
     pid, own, ca = shown(host, "MainPID"), "/var/lib/xmpp/domain-node.crt", "/var/lib/xmpp/domain-ca"
     expired = expiring(do(host, f"cat {own}").encode(), do(host, f"cat {ca}.key").encode(), -86400)
-    assert host.run("tee", own, given=expired.decode()).returncode == 0
+    write(host, own, expired.decode())
     do(host, f"systemctl reload {UNIT}")
     wait_until(lambda: do(host, f"openssl x509 -in {own} -checkend 86400"), "it is renewed")
     assert shown(host, "MainPID") == pid
     assert set(do(host, "find /var/lib/xmpp -printf %u\\n").split()) == {"xmpp"}
+
+
+def test_the_store_moves_to_another_disk_which_may_be_mounted_late(host):
+    def store():
+        return json.loads(host.run("xmpp", "status", "-o", "json").stdout or "{}").get("store", {}).get("state")
+
+    config, mount = "/var/lib/xmpp/node.toml", "mount --bind /srv/disk /mnt/store"
+    do(host, "mkdir -p /srv/disk /mnt/store")
+    do(host, mount)
+    do(host, "install -d -o xmpp -g xmpp -m 700 /mnt/store/xmpp")
+    write(host, config, do(host, f"cat {config}") + '\n[store]\ndir = "/mnt/store/xmpp"\n')
+    do(host, f"systemctl restart {UNIT}")
+    wait_until(lambda: store() == "complete", "the store has moved")
+    assert do(host, "readlink /var/lib/xmpp/data/store").startswith("/mnt/store/xmpp/store-")
+
+    host.cut()
+    boot(host)
+    # Outside a container, systemd does this itself before it starts any service.
+    do(host, "mount --make-rshared /")
+    do(host, f"systemctl restart {UNIT}")
+    wait_until(lambda: store() == "failed" and leads(host), "it runs without its store")
+    assert do(host, "ls /mnt/store") == ""
+
+    pid = shown(host, "MainPID")
+    do(host, mount)
+    wait_until(lambda: store() == "complete", "it finds the store")
+    assert shown(host, "MainPID") == pid

@@ -99,6 +99,27 @@ fn check_tells_every_fault_with_file_key_and_reason() {
     assert_eq!(output.status.code(), Some(1));
 }
 
+#[test]
+fn permanent_failures_have_their_own_exit_codes_only_on_request() {
+    let out_of_range = format!("{CONFIG}[limits]\nmax_depth = 1\n");
+    for (file, content, detailed) in [
+        ("node.toml", "?", 78),
+        ("node.toml", out_of_range.as_str(), 78),
+        ("peer.key", "?", 1),
+        ("data/identity.json", "?", 65),
+        ("data/snapshots/state.snapshot", "?", 65),
+    ] {
+        let dir = good();
+        std::fs::create_dir_all(dir.path().join("data/snapshots")).expect("the directory is ours");
+        write(dir.path(), file, content);
+
+        let usual = node(&["--config", &path(&dir)]);
+        assert_eq!(usual.status.code(), Some(1), "{usual:?}");
+        let asked = node(&["--config", &path(&dir), "--detailed-exit-codes"]);
+        assert_eq!(asked.status.code(), Some(detailed), "{asked:?}");
+    }
+}
+
 /// A node that goes on running, and what reads the next line of its log.
 fn start(arguments: &[&str]) -> (Child, impl FnMut() -> String + use<>) {
     let mut node = Command::new(env!("CARGO_BIN_EXE_xmpp-node"))

@@ -53,6 +53,11 @@ pub(super) fn client(home: &Home) -> AdminClient {
     AdminClient::new(Endpoint::Socket(home.socket())).with_watchdog()
 }
 
+/// Whether the node runs, or systemd is about to restart it.
+pub(super) fn is_active(home: &Home) -> Result<bool, Failure> {
+    Ok(process::holder(home)?.is_some() || Unit::of(home).is_some_and(|it| it.is_active()))
+}
+
 /// Stops the node and disables its unit. Returns whether it ran.
 pub(super) async fn stop(home: &Home) -> Result<bool, Failure> {
     let unit = Unit::of(home);
@@ -81,8 +86,16 @@ async fn launch(home: &Home, client: &AdminClient) -> Result<(), Failure> {
     let answers = async || client.status().await.is_ok();
     let wait = "the node is starting: waiting for its socket";
     if let Some(unit) = Unit::of(home) {
-        unit.enable()?;
-        return told(wait, process::wait_for(answers, || unit.failed())).await;
+        let was_active = unit.is_active();
+        let started = match unit.enable() {
+            Ok(()) => told(wait, process::wait_for(answers, || unit.failed())).await,
+            failed => failed,
+        };
+        // After a reported failure, the node must not start by itself while its files are changed.
+        if started.is_err() && !was_active {
+            unit.cancel_restarts();
+        }
+        return started;
     }
 
     if process::holder(home)?.is_some() {

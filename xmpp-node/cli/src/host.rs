@@ -138,7 +138,7 @@ impl<'a> Host<'a> {
         address: IpAddr,
         credentials: Option<Credentials>,
     ) -> Result<(), Failure> {
-        if process::holder(self.home)?.is_some() {
+        if enable::is_active(self.home)? {
             enable::stop(self.home).await?;
         }
         let file = &mut self.file;

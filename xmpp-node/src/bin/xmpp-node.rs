@@ -6,10 +6,12 @@
 //! | 0 | stopped as asked, or the configuration is valid |
 //! | 1 | the configuration is not valid, or the node failed |
 //! | 2 | the command line cannot be used |
+//! | 65 | with `--detailed-exit-codes`, instead of 1: the node's files are damaged |
+//! | 78 | with `--detailed-exit-codes`, instead of 1: the configuration file itself is not valid |
 //! | 130 | asked a second time to stop, and stopped at once |
 
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
@@ -17,9 +19,11 @@ use clap::{CommandFactory, Parser, ValueEnum};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
+use xmpp_node::consensus::is_damage;
 use xmpp_node::log_filter::with_present_paths;
 use xmpp_node::node::copies::{self, Origin};
 use xmpp_node::poison::supervision;
+use xmpp_node::runtime::config_file;
 use xmpp_node::settings::Settings;
 use xmpp_node::tls::authorities::renew_before_start;
 use xmpp_node_api::time::Timestamp;
@@ -42,6 +46,10 @@ struct Arguments {
     /// when its parent process exits.
     #[arg(long)]
     exit_with_parent: bool,
+    /// Use other exit codes than 1 for failures that a restart cannot fix: 65 for damaged data
+    /// files, and 78 for an invalid configuration file.
+    #[arg(long, env = "XMPP_NODE_DETAILED_EXIT_CODES")]
+    detailed_exit_codes: bool,
     /// Number of connection threads to run in addition to the consensus thread, or 0 for none. By
     /// default, the threads are used only under load [default: the number of cores minus one,
     /// or 0 on a host with two cores].
@@ -108,6 +116,9 @@ fn main() -> ExitCode {
     let settings = loop {
         match Settings::load(&arguments.config) {
             Ok(settings) => break settings,
+            Err(error) if arguments.detailed_exit_codes && is_invalid(&arguments.config) => {
+                return fail_with(EX_CONFIG, &error);
+            }
             // Some hosts start with a wrong clock, and get the time from the network a little
             // later.
             Err(error)
@@ -175,12 +186,19 @@ fn main() -> ExitCode {
         tracing::warn!("clients.token.jwks: {skipped}");
     }
 
+    let failed = |error: anyhow::Error| {
+        if arguments.detailed_exit_codes && is_damage(&error) {
+            return fail_with(EX_DATAERR, &format_args!("{error:#}"));
+        }
+        fail(&format_args!("{error:#}"))
+    };
+
     let origin = Origin {
         copy_of: arguments.copy_of.as_deref(),
         is_isolated: arguments.isolated,
     };
     if let Err(error) = copies::admit(&settings, origin) {
-        return fail(&format_args!("{error:#}"));
+        return failed(error);
     }
 
     supervision::enable(Duration::from_secs(arguments.apply_timeout));
@@ -204,8 +222,16 @@ fn main() -> ExitCode {
     };
     match runtime.block_on(served) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) => fail(&format_args!("{error:#}")),
+        Err(error) => failed(error),
     }
+}
+
+/// Whether the text of the configuration is wrong. Any other fault may pass: a file can be on a
+/// disk that is mounted later, and another program can renew a certificate.
+fn is_invalid(config: &Path) -> bool {
+    let is_valid =
+        |text: &str| config_file::parse_file(text).is_ok_and(|it| it.faults().is_empty());
+    config_file::read_text(config).is_ok_and(|text| !is_valid(&text))
 }
 
 /// Starts a thread that returns memory to the system once it has been free for a second. By itself,
@@ -263,9 +289,17 @@ const CLOCK_TIMEOUT: Duration = Duration::from_secs(600);
 /// How often it looks at the clock.
 const CLOCK_PERIOD: Duration = Duration::from_secs(5);
 
+// From `sysexits.h`. The systemd unit lists these codes.
+const EX_DATAERR: u8 = 65;
+const EX_CONFIG: u8 = 78;
+
 fn fail(error: &dyn std::fmt::Display) -> ExitCode {
+    fail_with(1, error)
+}
+
+fn fail_with(code: u8, error: &dyn std::fmt::Display) -> ExitCode {
     let _ = writeln!(std::io::stderr(), "{error}");
-    ExitCode::FAILURE
+    ExitCode::from(code)
 }
 
 fn filter(text: &str) -> Result<String, String> {

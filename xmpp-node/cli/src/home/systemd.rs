@@ -13,6 +13,8 @@ use crate::Failure;
 
 /// The most lines of the journal that an error quotes.
 const TOLD_LINES: u32 = 12;
+/// A start has failed if the node still exits after so many restarts.
+const RESTARTS: u32 = 4;
 
 /// The unit of one node's directory.
 pub(crate) struct Unit {
@@ -81,7 +83,17 @@ impl Unit {
 
     /// Starts the unit now and at every boot.
     pub(crate) fn enable(&self) -> Result<(), Failure> {
-        // After earlier failures systemd would otherwise refuse the start for a while.
+        if self
+            .shown("StartLimitIntervalUSec")
+            .is_some_and(|it| it != "0")
+        {
+            say(format_args!(
+                "Note: {} has a start limit, so systemd may stop restarting the node. To fix this, install xmpp-node@.service of this release, and run `systemctl daemon-reload`\n",
+                self.name
+            ));
+        }
+
+        // This also resets the number of restarts.
         let _ = self.systemctl(&["reset-failed"]);
         self.systemctl(&["enable", "--now"])
     }
@@ -91,14 +103,28 @@ impl Unit {
         self.systemctl(&["disable", "--now"])
     }
 
-    /// The failure if the unit failed, with the end of its journal.
+    /// Stops the unit if it keeps failing. It still starts at the next boot.
+    pub(crate) fn cancel_restarts(&self) {
+        if self.restarts() >= RESTARTS || self.shown("SubState").as_deref() == Some("auto-restart")
+        {
+            let _ = self.systemctl(&["stop"]);
+        }
+    }
+
+    fn restarts(&self) -> u32 {
+        let restarts = self.shown("NRestarts").and_then(|it| it.parse().ok());
+        restarts.unwrap_or(0)
+    }
+
+    /// The failure if the unit has failed or keeps failing, with the end of its journal.
     pub(crate) fn failed(&self) -> Option<Failure> {
-        let mut failed = Command::new("systemctl");
-        failed.args(["is-failed", "--quiet", &self.name]);
-        failed
-            .status()
-            .ok()
-            .filter(std::process::ExitStatus::success)?;
+        match &*self.shown("SubState")? {
+            "failed" => {}
+            // Between two attempts, the journal ends with the node's error.
+            "auto-restart" if self.restarts() >= RESTARTS => {}
+            _ => return None,
+        }
+
         let lines = self.journal(TOLD_LINES).unwrap_or_default();
         Some(Failure::refused(
             format!("{} failed: {lines}", self.name),
