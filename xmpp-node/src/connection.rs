@@ -727,7 +727,7 @@ impl Connection {
 
     fn heard(&mut self) {
         self.heard_at = Instant::now();
-        self.session.heard(&self.context.proposals, self.start);
+        self.session.heard(&self.context.proposals);
     }
 
     /// A node that may have been declared down writes nothing to a bound peer.

@@ -537,9 +537,8 @@ impl ServedSession {
     }
 
     /// The peer sent something.
-    pub(super) fn heard(&mut self, proposals: &Proposals, start: Instant) {
+    pub(super) fn heard(&mut self, proposals: &Proposals) {
         if let Self::Bound(bound) = self {
-            bound.confirmation.heard(start.elapsed());
             bound.idle_probed = false;
             if std::mem::take(&mut bound.probed) && !bound.is_stopping {
                 proposals.propose(&Command::Keep {

@@ -27,7 +27,7 @@ pub(crate) struct Rules {
     /// Longest wait of a written stanza for its ping.
     pub(crate) after: Duration,
     /// Without a reply for this long, written stanzas count as read. An exception is a component
-    /// that replied before and now sends nothing at all: it hangs.
+    /// that replied before: it is slow or hangs, and gets the ping again.
     pub(crate) patience: Duration,
     /// The most stanzas that may be kept.
     pub(crate) window: Window,
@@ -51,8 +51,6 @@ pub(crate) struct Barrier {
     pings: u64,
     /// Whether a ping on this connection was answered.
     replies: bool,
-    /// Time of the component's last element.
-    heard: Option<Instant>,
     trusting: bool,
 }
 
@@ -62,6 +60,8 @@ struct Ping {
     /// Number of stanzas in `kept` that were written before it.
     covered: usize,
     sent: Instant,
+    /// It has yet to be written, or written again.
+    is_due: bool,
 }
 
 impl Barrier {
@@ -78,7 +78,6 @@ impl Barrier {
             ping: None,
             pings: 0,
             replies: false,
-            heard: None,
             trusting: false,
         }
     }
@@ -145,7 +144,6 @@ impl Barrier {
         self.unpinged_since = None;
         self.ping = None;
         self.replies = false;
-        self.heard = None;
         self.trusting = false;
     }
 
@@ -172,8 +170,13 @@ impl Barrier {
                 number: self.pings,
                 covered: self.written,
                 sent: now,
+                is_due: true,
             });
-            let ([from, to], id) = (&self.addresses, format!("{}{}", self.prefix, self.pings));
+        }
+
+        if let Some(ping) = self.ping.as_mut().filter(|it| it.is_due) {
+            ping.is_due = false;
+            let ([from, to], id) = (&self.addresses, format!("{}{}", self.prefix, ping.number));
             let iq = element("iq")
                 .attr("type", "get")
                 .attr("id", id)
@@ -185,8 +188,7 @@ impl Barrier {
 
     /// Checks whether the element answers a ping, and what that proves. After a late reply, written
     /// stanzas no longer count as read.
-    pub(crate) fn pong(&mut self, element: &Element, now: Instant) -> Pong {
-        self.heard = Some(now);
+    pub(crate) fn pong(&mut self, element: &Element) -> Pong {
         let id = element.attribute("id");
         let Some(number) = id.as_deref().and_then(|id| id.strip_prefix(&self.prefix)) else {
             return Pong::NotOurs;
@@ -224,12 +226,10 @@ impl Barrier {
     /// Whether the ping has been unanswered for too long. From then on written stanzas count as
     /// read.
     pub(crate) fn check_patience(&mut self, now: Instant) -> bool {
-        // An element right after the ping proves little, since it may have been sent before.
-        let recent = |heard| now < heard + self.rules.patience / 2;
-        let hangs = self.replies && !self.heard.is_some_and(recent);
         let late = |ping: &&mut Ping| now >= ping.sent + self.rules.patience;
         let overdue = match self.ping.as_mut().filter(late) {
-            Some(ping) if hangs => {
+            Some(ping) if self.replies => {
+                ping.is_due = true;
                 ping.sent = now;
                 false
             }
@@ -360,18 +360,18 @@ mod tests {
         let mut out = BytesMut::new();
         barrier.fill(&mut out, 4 * "<message id='m0'/>".len(), now);
         filled(&mut barrier, now);
-        assert_eq!(barrier.pong(&pong(1), now), Pong::Proves(Some(receipts[3])));
+        assert_eq!(barrier.pong(&pong(1)), Pong::Proves(Some(receipts[3])));
         assert_eq!(
-            barrier.pong(&pong(1), now),
+            barrier.pong(&pong(1)),
             Pong::Proves(None),
             "a second reply proves nothing"
         );
         assert_eq!(
-            barrier.pong(&element("<iq type='result' id='other'/>"), now),
+            barrier.pong(&element("<iq type='result' id='other'/>")),
             Pong::NotOurs
         );
         assert!(filled(&mut barrier, now + RULES.after).contains("xc-sidecar-t-2"));
-        assert_eq!(barrier.pong(&pong(2), now), Pong::Proves(Some(receipts[4])));
+        assert_eq!(barrier.pong(&pong(2)), Pong::Proves(Some(receipts[4])));
     }
 
     #[test]
@@ -384,7 +384,7 @@ mod tests {
         filled(&mut barrier, now + RULES.after);
         barrier.connected();
         assert_eq!(
-            barrier.pong(&pong(1), now),
+            barrier.pong(&pong(1)),
             Pong::Proves(None),
             "a reply of the former connection"
         );
@@ -404,7 +404,7 @@ mod tests {
         );
         assert_eq!(barrier.drained(), Some(receipts[3]));
         assert_eq!(barrier.deadline(), None);
-        barrier.pong(&pong(1), now);
+        barrier.pong(&pong(1));
         assert!(!barrier.is_trusting());
     }
 
@@ -414,7 +414,7 @@ mod tests {
         let (mut barrier, receipts) = barrier(5);
         let mut out = BytesMut::new();
         barrier.fill(&mut out, 4 * "<message id='m0'/>".len(), now);
-        assert_eq!(barrier.pong(&pong(1), now), Pong::Proves(Some(receipts[3])));
+        assert_eq!(barrier.pong(&pong(1)), Pong::Proves(Some(receipts[3])));
         filled(&mut barrier, now);
         assert!(filled(&mut barrier, now + RULES.after).contains("xc-sidecar-t-2"));
         let mut later = now + RULES.after;
@@ -424,17 +424,12 @@ mod tests {
             assert!(!barrier.check_patience(later));
             assert_eq!(barrier.drained(), None);
         }
-        // The component is alive but no longer replies.
-        let asked = later;
-        barrier.pong(&element("<message/>"), asked + RULES.patience / 4);
-        later += RULES.patience;
-        assert!(
-            !barrier.check_patience(later),
-            "its last word was on its way"
-        );
-        barrier.pong(&element("<message/>"), later + RULES.patience * 3 / 4);
-        assert!(barrier.check_patience(later + RULES.patience));
-        assert_eq!(barrier.drained(), Some(receipts[4]));
+
+        // It keeps sending, and may have dropped the ping.
+        barrier.pong(&element("<message/>"));
+        assert!(!barrier.check_patience(later + RULES.patience));
+        assert!(filled(&mut barrier, later).contains("xc-sidecar-t-2"));
+        assert_eq!(barrier.pong(&pong(2)), Pong::Proves(Some(receipts[4])));
     }
 
     #[test]

@@ -189,7 +189,7 @@ impl Serving {
             Frame::Close => return Err(LocalError::Closed),
             Frame::Open(_) => return Err(StreamCondition::NotWellFormed.into()),
         };
-        if let Pong::Proves(receipt) = self.barrier.pong(&element, now()) {
+        if let Pong::Proves(receipt) = self.barrier.pong(&element) {
             self.confirm(|_| receipt);
             self.bridge.set_unconfirmed(false);
             return Ok(None);

@@ -18,9 +18,9 @@
 //! # Peers that do not answer
 //! | The peer | Its queue |
 //! |---|---|
-//! | reads, but does not answer a ping for 10 s ([`Confirmation::with_silence`]) | counts as delivered when written, until the peer answers after all (*unconfirmed*) |
+//! | has never answered a ping on this stream, and does not for 10 s ([`Confirmation::with_silence`]) | counts as delivered when written, until the peer answers after all (*unconfirmed*) |
 //! | does not read: its socket accepts no more bytes | is kept, and may fill |
-//! | answered pings before, and now sends nothing at all | is kept: the peer hangs or its machine is gone, even if the buffers of the socket still accept bytes |
+//! | has answered a ping | is kept, whatever else the peer sends: it reads slowly, hangs or is gone. The ping is repeated every 10 s, in case the peer has dropped it |
 //!
 //! The 10 s are the setting `timing.barrier_timeout`. They count from the moment at which the
 //! socket accepted the question. The caller ends the stream of a peer that sends nothing at all, as
@@ -59,6 +59,8 @@ struct Question {
     position: u64,
     /// When the socket accepted the oldest question that is not answered; `None` before that.
     sent: Option<Duration>,
+    /// It must be written again.
+    is_overdue: bool,
 }
 
 /// The result of a check.
@@ -86,7 +88,6 @@ pub struct Confirmation {
     unconfirmed: bool,
     /// Whether the peer has answered a ping.
     answers: bool,
-    heard: Duration,
     silence: Duration,
     interval: Duration,
     debounces: bool,
@@ -117,7 +118,6 @@ impl Confirmation {
             reminded: 0,
             unconfirmed: false,
             answers: false,
-            heard: Duration::ZERO,
             silence: SILENCE,
             interval: QUESTION_INTERVAL,
             debounces: false,
@@ -238,6 +238,7 @@ impl Confirmation {
             number: self.questions,
             position: self.written,
             sent,
+            is_overdue: false,
         });
         self.write(self.questions, server, peer, out);
     }
@@ -294,33 +295,22 @@ impl Confirmation {
         }
     }
 
-    /// The peer sent something.
-    pub fn heard(&mut self, now: Duration) {
-        self.heard = now;
-    }
-
     /// Checks whether the peer has been silent for too long. `stalled` says that the socket accepts
     /// no more bytes: the peer does not read, and the question may still be in a buffer on the way.
     pub fn tick(&mut self, now: Duration, stalled: bool) -> Verdict {
-        let silence = self.silence;
-        let sent = self
-            .outstanding
-            .as_mut()
-            .and_then(|question| question.sent.as_mut());
-        let Some(sent) = sent.filter(|sent| now >= **sent + silence) else {
+        let is_late = |it: &&mut Question| it.sent.is_some_and(|sent| now >= sent + self.silence);
+        let Some(question) = self.outstanding.as_mut().filter(is_late) else {
             return Verdict::Fine;
         };
         if self.mode != Mode::Plain || self.unconfirmed {
             return Verdict::Fine;
         }
 
-        // Something that arrived shortly after the question proves little, as it may have been sent
-        // before.
-        let hangs = self.answers && now >= self.heard + silence / 2;
         // Such a peer may not have read the ping, so its silence does not show that it ignores
         // pings. The wait begins again.
-        if stalled || hangs {
-            *sent = now;
+        if stalled || self.answers {
+            question.sent = Some(now);
+            question.is_overdue = !stalled;
             return Verdict::Fine;
         }
 
@@ -336,12 +326,13 @@ impl Confirmation {
 
     /// The peer replied to ping `number`. Returns the position that this confirms.
     pub fn answered(&mut self, number: u64) -> Option<u64> {
-        let question = self
-            .outstanding
-            .filter(|question| question.number == number)?;
-        self.outstanding = None;
-        self.unconfirmed = false;
-        self.answers = true;
+        // A slow reader may answer a ping that a probe has replaced meanwhile.
+        if (1..=self.questions).contains(&number) {
+            self.unconfirmed = false;
+            self.answers = true;
+        }
+
+        let question = self.outstanding.take_if(|it| it.number == number)?;
         self.confirm(question.position)
     }
 

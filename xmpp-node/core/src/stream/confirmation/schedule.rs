@@ -8,6 +8,12 @@ impl Confirmation {
     /// Appends a question to `out` if one is due. It must be written after the stanzas that
     /// [`Self::wrote`] reported, and [`Self::sent`] must follow.
     pub fn ask(&mut self, now: Duration, server: &str, peer: &str, out: &mut impl Extend<u8>) {
+        if let Some(question) = self.outstanding.as_mut().filter(|it| it.is_overdue) {
+            question.is_overdue = false;
+            let number = question.number;
+            self.write(number, server, peer, out);
+        }
+
         let waiting = self.written - self.confirmed;
         let has_stanzas = std::mem::take(&mut self.has_stanzas);
         if has_stanzas && waiting > 0 {

@@ -54,12 +54,11 @@ fn a_component_that_answers_no_ping_counts_when_written() {
 }
 
 #[test]
-fn a_component_that_answered_and_says_nothing_any_more_has_not_read_what_was_written() {
+fn a_component_that_has_answered_keeps_its_queue_and_is_asked_again() {
     let mut plain = Confirmation::new(Mode::Plain, 0);
     assert!(!plain.answers());
     plain.wrote(1);
     asked(&mut plain, MS);
-    plain.heard(MS * 2);
     assert_eq!(plain.answered(1), Some(1));
     assert!(plain.answers());
     plain.wrote(3);
@@ -68,12 +67,22 @@ fn a_component_that_answered_and_says_nothing_any_more_has_not_read_what_was_wri
         let now = MS * 100 + SILENCE * silences;
         assert_eq!(plain.next_tick(), Some(now));
         assert_eq!(plain.tick(now, false), Verdict::Fine);
+        assert!(asked(&mut plain, now).contains("id='xc-barrier-2'"));
+        assert_eq!(asked(&mut plain, now), "");
     }
     assert_eq!(plain.wrote(4), None, "delivery does not count when written");
-    // The peer is alive and sends stanzas, but does not answer.
-    plain.heard(SILENCE * 5);
-    let verdict = plain.tick(MS * 100 + SILENCE * 5, false);
-    assert_eq!(verdict, Verdict::Unconfirmed);
+    assert_eq!(plain.answered(2), Some(3));
+}
+
+#[test]
+fn a_late_answer_to_a_replaced_ping_shows_that_the_peer_answers() {
+    let mut plain = Confirmation::new(Mode::Plain, 0);
+    plain.wrote(1);
+    asked(&mut plain, MS);
+    plain.probe(MS, "s", "p", &mut Vec::new());
+
+    assert_eq!(plain.answered(1), None);
+    assert_eq!(plain.tick(SILENCE * 2, false), Verdict::Fine);
 }
 
 #[test]
