@@ -23,9 +23,9 @@ from waiting import CEILING, wait_until
 HERE = Path(__file__).parent
 #: On loopback, where each port is in the cluster's block. Tests may use the others, and those that are off.
 PLACES = {"component": 0, "client": 1, "client_direct": 2, "peer": 3, "metrics": 4, "web": 5, "admin": 7, "websocket": 8}
-#: By default, a node that gets no CPU for 300 ms counts as down, and its streams end. Beside other tests, that is too short.
+#: By default, a node that gets no CPU for 300 ms counts as silent, and loses its routes and shared bridges. Beside other tests, that is too short.
 TOLERANT = '[timing]\nsilence = "1200ms"\nelection_min = "600ms"\nelection_max = "1200ms"'
-#: A busy machine can stall a node for longer still. This suits tests that do not depend on how soon a silent node counts as down.
+#: A busy machine can stall a node for longer still. This suits tests that do not depend on how soon a node counts as silent.
 STALL_TOLERANT = '[timing]\nsilence = "4s"\nelection_min = "600ms"\nelection_max = "1200ms"'
 
 

@@ -27,7 +27,7 @@ COUNT = 300
 INTERVAL = 0.01
 #: The node is hurt after so many.
 HURT_AT = 100
-#: The default timing, so that a frozen node is declared down while the numbers are sent.
+#: The default timing, so that a frozen node is silent while the numbers are sent, and is declared down soon after.
 CLUSTER_SETTINGS = []
 
 
@@ -120,7 +120,9 @@ async def test_a_node_is_lost_under_components_and_nothing_accepted_is(cluster, 
     if harm == "kill":
         await drive(flows, lambda: victim.kill())
     else:
+        downs = cluster.downs()
         await drive(flows, frozen.__enter__)
+        await eventually(lambda: cluster.downs() > downs, "its grace period ends")
         frozen.__exit__(None, None, None)
     await asyncio.gather(*(asyncio.wait_for(component.bound.wait(), 10) for component in components))
 

@@ -63,13 +63,12 @@ async def test_a_component_that_hangs_finds_what_it_had_not_read(harness):
         await first.deafen()
         for bridge in (hung, mute):
             sender.send(f"<message from='{other.jid}' to='{bridge.jid}'><body>waits</body></message>")
-
-        def is_mute_unconfirmed():
-            # Only the reader of the other component hangs.
+        judged = asyncio.create_task(eventually(lambda: seen(mute)["unconfirmed"], "one that never answered is not waited for"))
+        while not judged.done():
+            # Only its reader hangs.
             first.send(f"<message from='{hung.jid}' to='{other.jid}'><body>busy</body></message>")
-            return seen(mute)["unconfirmed"]
-
-        await eventually(is_mute_unconfirmed, "one that never answered is not waited for")
+            await asyncio.wait([judged], timeout=0.1)
+        await judged
         assert not seen(hung)["unconfirmed"] and seen(hung)["queue"]["stanzas"] == 1
         first.abort()
         second = await Stream.component(node, hung)

@@ -365,6 +365,8 @@ struct Connection {
     /// The present step of the negotiation must be complete by then.
     negotiate_by: Instant,
     heard_at: Instant,
+    /// The total of the node's pauses by which these two times were postponed.
+    paused: Duration,
     /// Set when writing has failed. A peer may send its stanzas and close its socket at once, so
     /// its remaining input is still read until then.
     drain_by: Option<Instant>,
@@ -393,6 +395,7 @@ impl Connection {
         authenticate_by: Instant,
     ) -> Self {
         let now = Instant::now();
+        let paused = context.pauses.read().total(now);
         let mut framer = Framer::new(context.limits.before_authentication()).portable();
         if matches!(machine, Machine::Client(_)) {
             framer.limit_elements();
@@ -408,6 +411,7 @@ impl Connection {
             start: now,
             negotiate_by: authenticate_by,
             heard_at: now,
+            paused,
             drain_by: None,
             stop: None,
             finished: false,
@@ -673,12 +677,29 @@ impl Connection {
         }
     }
 
+    /// Gives the peer the time back for which this node was paused. Its answer may be waiting in
+    /// the socket.
+    fn discount_pauses(&mut self, now: Instant) {
+        let total = self.context.pauses.read().total(now);
+        let pause = total.saturating_sub(std::mem::replace(&mut self.paused, total));
+        if pause.is_zero() {
+            return;
+        }
+
+        self.negotiate_by += pause;
+        self.heard_at = now.min(self.heard_at + pause);
+        if let ServedSession::Bound(bound) = &mut self.session {
+            bound.confirmation.postpone(pause);
+        }
+    }
+
     fn tick(&mut self) {
         let now = Instant::now();
         if self.stop.is_some() {
             return self.tick_stop(now);
         }
 
+        self.discount_pauses(now);
         if !self.machine.is_established() && now >= self.negotiate_by {
             self.close(StreamError::new(StreamCondition::ConnectionTimeout));
             return;

@@ -53,6 +53,7 @@ use xmpp_replication::applied_state::AppliedState;
 use xmpp_replication::consensus::{Consensus, Lasting, Parts};
 use xmpp_replication::detach_times::DetachTimes;
 use xmpp_replication::leader_contact::LeaderContact;
+use xmpp_replication::pauses::Pauses;
 use xmpp_replication::peer::Peers;
 use xmpp_replication::poison::Guard;
 use xmpp_replication::poison::exchange::Report;
@@ -174,6 +175,8 @@ impl Node {
 
         let streams = Arc::new(StreamContext {
             started: Instant::now(),
+            pauses: Pauses::since(Instant::now()).into(),
+            longest_pause: settings.timing.quorum_grace.max(settings.timing.silence),
             store,
             domains: Domains::new(
                 &settings.domain,
@@ -264,6 +267,7 @@ impl Node {
         let mut draining = self.draining.subscribe();
         let mut unserved = Lasting::default();
         loop {
+            self.streams.pauses.write().tick(Instant::now());
             self.note_changes();
             self.consensus.observe_progress();
             let hindered = self.consensus.obstacle_to_commands().is_some();

@@ -4,5 +4,6 @@ mod binding;
 mod expiry;
 mod polling;
 mod resumption;
+mod silence;
 
 use super::*;

@@ -5,10 +5,15 @@
 //! while. A node is *healthy* if it belongs to a majority that can talk. There is one exception: a
 //! leader may keep its majority without a good way to that node, and Raft then has no reason to
 //! elect another.
+//!
+//! A node that pauses is not healthy. But it must keep its streams if nothing else is wrong with
+//! it, and the pause is shorter than `timing.quorum_grace`. Pauses in quick succession count as
+//! one.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
+use xmpp_core::router::Level;
 use xmpp_node::node::Node;
 
 use super::host::Host;
@@ -19,7 +24,10 @@ use super::ways::Way;
 #[derive(Default)]
 pub(super) struct Health {
     /// When something was last wrong between two machines, or with a machine if both are the same.
+    /// Short pauses do not count.
     wrong: BTreeMap<(usize, usize), u64>,
+    /// When the last pause of a machine began, and when it was last seen.
+    paused: BTreeMap<usize, (u64, u64)>,
     /// When the first machine last reached a majority, and had no good way to the second.
     passed_over: BTreeMap<(usize, usize), u64>,
     /// When a leader last passed a machine over.
@@ -37,6 +45,8 @@ pub(super) struct Verdict {
     pub(super) all: bool,
     /// Whether each machine is healthy.
     pub(super) healthy: Vec<bool>,
+    /// Whether each machine is healthy, apart from a short pause of its own.
+    pub(super) keeps_streams: Vec<bool>,
 }
 
 impl Health {
@@ -50,7 +60,8 @@ impl Health {
     ) -> Verdict {
         let recent = |at: Option<&u64>| at.is_some_and(|at| now < at + recovery);
         for one in 0..hosts.len() {
-            self.note(now, hosts, network, one);
+            self.note_machine(now, &hosts[one], one, recovery);
+            self.note_ways(now, hosts, network, one);
             for other in (0..hosts.len()).filter(|_| hosts[one].leads()) {
                 if recent(self.passed_over.get(&(one, other))) {
                     self.left_out.insert(other, now);
@@ -69,23 +80,60 @@ impl Health {
                 .any(|((one, other), at)| has(*set, *one) && has(*set, *other) && recent(Some(at)))
         };
         let majorities = (0..=all).filter(|set: &usize| set.count_ones() as usize >= needed);
-        let talking = majorities.filter(can_talk).fold(0, |sum, set| sum | set);
-        let healthy = |host| has(talking, host) && !recent(self.left_out.get(&host));
-        Verdict {
-            majority: talking != 0,
-            all: talking == all && can_talk(&all),
-            healthy: (0..hosts.len()).map(healthy).collect(),
+        let majorities: Vec<usize> = majorities.filter(can_talk).collect();
+        let paused = self.paused.iter().filter(|(_, (_, at))| recent(Some(at)));
+        let paused: usize = paused.map(|(host, _)| 1_usize << *host).sum();
+        let talking = |without: usize| {
+            let sets = majorities.iter().filter(|set| **set & without == 0);
+            sets.fold(0_usize, |sum, set| sum | set)
+        };
+
+        let healthy = |host: usize, without: usize| {
+            has(talking(without), host) && !recent(self.left_out.get(&host))
+        };
+        let verdict = Verdict {
+            majority: talking(paused) != 0,
+            all: talking(paused) == all && can_talk(&all),
+            healthy: (0..hosts.len()).map(|host| healthy(host, paused)).collect(),
+            keeps_streams: (0..hosts.len())
+                .map(|host| healthy(host, paused & !(1 << host)))
+                .collect(),
+        };
+
+        // A paused node shows the effect of another fault only when it wakes.
+        for (one, host) in hosts.iter().enumerate() {
+            if host.frozen.is_some() && !verdict.keeps_streams[one] {
+                self.wrong.insert((one, one), now);
+            }
+        }
+        verdict
+    }
+
+    /// Notes what is wrong with a machine.
+    fn note_machine(&mut self, now: u64, host: &Host, one: usize, recovery: u64) {
+        let is_sound = if host.frozen.is_some() {
+            let earlier = self.paused.get(&one).filter(|(_, at)| now < at + recovery);
+            let start = earlier.map_or(now, |(start, _)| *start);
+            self.paused.insert(one, (start, now));
+
+            let node = self.nodes.get(&one).and_then(Weak::upgrade);
+            node.is_some_and(|node| tolerates_pause(&node, now - start))
+                && host.stays_up()
+                && host.disk_stalls.max(host.excused) <= now
+        } else {
+            let node = host.node().map(Arc::downgrade).unwrap_or_default();
+            let before = self.nodes.insert(one, node.clone());
+            host.is_sound(now) && before.is_none_or(|before| before.ptr_eq(&node))
+        };
+
+        if !is_sound {
+            self.wrong.insert((one, one), now);
         }
     }
 
-    /// Notes what is wrong with a machine and its ways.
-    fn note(&mut self, now: u64, hosts: &[Host], network: &Network, one: usize) {
+    /// Notes what is wrong with the ways of a machine.
+    fn note_ways(&mut self, now: u64, hosts: &[Host], network: &Network, one: usize) {
         let host = &hosts[one];
-        let node = host.node().map(Arc::downgrade).unwrap_or_default();
-        let before = self.nodes.insert(one, node.clone());
-        if !host.is_sound(now) || before.is_some_and(|before| !before.ptr_eq(&node)) {
-            self.wrong.insert((one, one), now);
-        }
         let ways = |other: &Host| network.ways(host.address, other.address);
         let reached = |other: &&Host| other.is_up() && !ways(other).iter().any(Way::is_dead);
         let voters = host.node().map(|node| node.consensus.voters().len());
@@ -102,4 +150,11 @@ impl Health {
             }
         }
     }
+}
+
+/// Whether a pause of so many milliseconds must end no session of this node.
+fn tolerates_pause(node: &Node, time: u64) -> bool {
+    let timing = &node.settings.timing;
+    u128::from(time) < timing.quorum_grace.max(timing.silence).as_millis()
+        && node.streams.applied.router().level() >= Level::SILENT_MEMBERS
 }

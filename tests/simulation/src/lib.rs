@@ -13,6 +13,7 @@
 //! | `world` | the cluster, and how it comes to rest at the end |
 //! | `faults` | short faults in quick succession |
 //! | `silent`, `scenarios` | long faults that close no socket: as a seed chooses them, and one case of each kind |
+//! | `pauses` | members that pause, and when silent ones lose their sessions |
 //! | `elections` | several candidates at a distance |
 //! | `histories` | two histories that part in one term |
 //! | `damaged_files` | a snapshot or a log that is changed, truncated or deleted |
@@ -85,6 +86,7 @@ mod host;
 mod liveness;
 mod network;
 mod oracle;
+mod pauses;
 mod phone;
 mod remote;
 mod replay;

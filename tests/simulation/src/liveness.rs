@@ -8,6 +8,7 @@
 //! | Two nodes that say "ready" have the same state at the same index. | all nodes, always |
 //! | Some node serves. | a majority that can talk |
 //! | The node serves, and none of its streams ends. | healthy nodes |
+//! | None of its streams ends. | nodes that are healthy but for a pause below `timing.quorum_grace` |
 //! | All nodes stay ready, and the leader stays. | a cluster without a fault |
 //!
 //! [`super::health`] says who can talk and who is healthy. Distance and floods of log-ins are no
@@ -183,6 +184,10 @@ impl Liveness {
                 ensure!(
                     !verdict.healthy[at],
                     "{name} is healthy, and has ended a stream: {end}"
+                );
+                ensure!(
+                    !verdict.keeps_streams[at],
+                    "{name} has only paused, and has ended a stream: {end}"
                 );
                 continue;
             }

@@ -65,6 +65,11 @@ impl Trial {
             distances,
             ..Setup::default()
         };
+        Self::of(seed, nodes, setup)
+    }
+
+    /// The same with any settings.
+    pub(super) fn of(seed: u64, nodes: usize, setup: Setup) -> Self {
         let mut world = World::of(seed, Some(nodes), setup);
         world.watch();
         Self {

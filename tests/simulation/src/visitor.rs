@@ -66,6 +66,12 @@ impl Visitor {
         }
     }
 
+    /// It does not enable XEP-0198.
+    pub(super) fn unmanaged(mut self) -> Self {
+        self.steps.splice(..2, [("<jid>", String::new())]);
+        self
+    }
+
     /// Whether it has logged in.
     pub(super) fn is_in(&self) -> bool {
         self.steps.is_empty()

@@ -48,7 +48,7 @@ async fn a_leader_that_returns_from_a_cut_closes_no_stream_of_another_node() -> 
     let tune = links.tune();
     let lab = Lab::tuned(move |config| {
         tune(config);
-        // A node that a busy machine lets wait for longer than this does lose its streams.
+        // A node that a busy machine lets wait for longer than this counts as silent.
         config.timing.silence = Duration::from_secs(2);
     })
     .await?;

@@ -166,6 +166,8 @@ pub struct NodeRecord {
     pub run: u64,
     /// The number of the last request that was accepted from that run.
     pub last_request: u64,
+    /// Whether [`Command::NodeSilent`] was applied after that request.
+    pub is_silent: Added<{ Level::SILENT_MEMBERS.0 }, bool>,
 }
 
 /// The replicated state. See the module documentation.

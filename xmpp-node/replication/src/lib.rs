@@ -10,6 +10,7 @@
 //! | [`applied_state`] | applies committed entries to the router, and wakes its readers |
 //! | [`leader_contact`] | whether that state is recent enough to act on |
 //! | [`detach_times`] | how long a session waits for its stream to return |
+//! | [`pauses`] | for how long this process did not run |
 //! | [`meter`] | what each sender's commands cost, and when it must wait |
 //! | [`poison`] | halts the node if applying an entry panics or hangs |
 //!
@@ -26,6 +27,7 @@ pub mod consensus;
 pub mod detach_times;
 pub mod leader_contact;
 pub mod meter;
+pub mod pauses;
 pub mod peer;
 pub mod poison;
 pub mod proposals;

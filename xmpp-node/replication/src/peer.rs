@@ -238,11 +238,11 @@ impl Peers {
         self.inner.registry.connected(id)
     }
 
-    /// Whether our link to a member is down because this node gave it up after
-    /// [`Settings::silent_after`], and the member's process may still be there.
+    /// Whether our link to a member is down, and nothing listened at its address. Only that shows
+    /// that its process has ended: a living member also closes connections, if they are silent.
     #[must_use]
-    pub fn fell_silent(&self, id: u64) -> bool {
-        self.inner.registry.fell_silent(id)
+    pub fn is_port_closed(&self, id: u64) -> bool {
+        self.inner.registry.is_port_closed(id)
     }
 
     /// Whether a peer has a connection to this node's peer port.

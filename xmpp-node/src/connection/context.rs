@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 use xmpp_base::observability::metrics::Metrics;
 use xmpp_base::observability::refusals::Refusals;
@@ -19,6 +19,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_replication::applied_state::AppliedState;
 use xmpp_replication::detach_times::DetachTimes;
 use xmpp_replication::leader_contact::LeaderContact;
+use xmpp_replication::pauses::Pauses;
 use xmpp_replication::proposals::Proposals;
 
 use super::phones::{self, ClientKind};
@@ -109,6 +110,10 @@ pub(super) fn rates(context: &StreamContext, router: &Router, session: &Session)
 pub struct StreamContext {
     /// When this node started.
     pub started: tokio::time::Instant,
+    /// The pauses of this process.
+    pub pauses: RwLock<Pauses>,
+    /// The longest pause of a member that ends no stream.
+    pub longest_pause: Duration,
     /// The applied state.
     pub applied: Arc<AppliedState>,
     /// The queue of this node's commands.

@@ -259,6 +259,7 @@ impl PolledStream {
 
     /// Does everything that needs no waiting, and returns when to look again at the latest.
     fn advance(&mut self) -> Instant {
+        self.connection.discount_pauses(Instant::now());
         self.connection.observe();
         let now = self.now();
 

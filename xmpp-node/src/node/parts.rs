@@ -178,6 +178,7 @@ fn peer_settings(settings: &Settings) -> peer::Settings {
     peer::Settings {
         pod_suffix: pod.map(|it| it.suffix.to_owned()),
         ping_after: usual.ping_after.min(settings.timing.silence / 3),
+        silent_after: usual.silent_after.max(timing(settings).tolerated_silence()),
         connect_timeout: usual.connect_timeout.max(longest),
         handshake_timeout: usual.handshake_timeout.max(4 * longest),
         ..usual

@@ -292,6 +292,15 @@ impl Bosh {
             }
 
             if open_request.location() == SessionLocation::Unknown {
+                // A login cannot move to another node, so it waits for an owner that is paused.
+                if self
+                    .forwarding
+                    .reconnects(owner, context.longest_pause)
+                    .await
+                {
+                    continue;
+                }
+
                 // This node may not have applied the binding yet.
                 context.contact.caught_up().await;
                 if open_request.location() == SessionLocation::Unknown {
@@ -337,7 +346,10 @@ impl OpenRequest<'_> {
         let Some(session) = router.session(self.sid.session) else {
             return SessionLocation::Unknown;
         };
-        session.attached.map_or(SessionLocation::Detached, |at| {
+
+        // A request at another node claims the session of a silent owner.
+        let owner = session.attached.filter(|at| !router.is_silent(*at));
+        owner.map_or(SessionLocation::Detached, |at| {
             SessionLocation::Attached(at.node, session.epoch)
         })
     }

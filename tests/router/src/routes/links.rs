@@ -65,6 +65,18 @@ fn the_first_claim_wins_and_the_route_of_a_dead_node_is_free_again() {
 }
 
 #[test]
+fn the_route_of_a_silent_node_is_free_at_once() {
+    let mut fixture = known(&["1"]);
+    let epoch = route(&fixture).0.epoch;
+    let harness = &mut fixture.harness;
+    harness.step_route(3, route_id(), RouteStep::Claim { epoch });
+
+    harness.propose(1, &Command::NodeSilent { node: 3, run: 1 });
+
+    assert_eq!(route(&fixture).0.wants_link(), Some(0));
+}
+
+#[test]
 fn the_timers_of_the_leader_do_not_end_a_route() {
     let mut fixture = known(&["1"]);
     assert_eq!(fixture.harness.router.detached().count(), 0);

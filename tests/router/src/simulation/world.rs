@@ -314,6 +314,8 @@ impl World {
                 .chance(if up { 2 * u64::from(self.rough) } else { 100 })
             {
                 node.propose(&Command::NodeDown { node: id, run });
+            } else if level >= Level::SILENT_MEMBERS && self.rng.chance(2 * u64::from(self.rough)) {
+                node.propose(&Command::NodeSilent { node: id, run });
             }
         }
     }

@@ -19,9 +19,9 @@ pub struct Timing {
     /// failure, except that it is always 60s in Jitsi's domains.
     #[serde(with = "duration_text")]
     pub detach_timeout: Duration,
-    /// How long a node without a quorum keeps its streams before it closes them. Default 5s;
-    /// 500ms to 10m, and at least four times `election_max`, so that no ordinary election closes a
-    /// stream.
+    /// How long a node without a quorum keeps its streams before it closes them, and how long a
+    /// silent node keeps its sessions. Default 5s; 500ms to 10m, and at least four times
+    /// `election_max`, so that no ordinary election closes a stream.
     #[serde(with = "duration_text")]
     pub quorum_grace: Duration,
     /// Interval of the leader's heartbeats. Default 50ms; 10ms to 5s. Disk write latency must be
@@ -37,12 +37,14 @@ pub struct Timing {
     /// above `election_min`. Failover from an unresponsive leader takes up to twice as long.
     #[serde(with = "duration_text")]
     pub election_max: Duration,
-    /// Time without messages after which a node is considered down, and after which an isolated
-    /// node stops writing. Default 300ms; 100ms to 1m, and at least three times `heartbeat`.
+    /// Time without messages after which a node is considered silent, and after which an isolated
+    /// node stops writing. Default 300ms; 100ms to 1m, and at least three times `heartbeat`. A
+    /// silent node loses its outgoing routes and shared bridges. It keeps its other sessions for
+    /// the longer of this time and `quorum_grace`.
     #[serde(with = "duration_text")]
     pub silence: Duration,
-    /// Time within which a component must respond to a ping. Otherwise it is marked `unconfirmed`.
-    /// Default 10s; 1s to 10m.
+    /// Time within which a component must respond to its first ping. Otherwise it is marked
+    /// `unconfirmed`. Default 10s; 1s to 10m.
     #[serde(with = "duration_text")]
     pub barrier_timeout: Duration,
     /// Idle time after which the node pings a component or client. The response must arrive within

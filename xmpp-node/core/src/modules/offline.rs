@@ -314,10 +314,12 @@ pub(super) fn has_messages(router: &Router, user: BareJid<'_>) -> bool {
 
 /// The resource that receives a message to the bare JID. The header of `delivery` has the rule.
 pub(super) fn best_resource(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
-    // A detached client that gets carbons misses nothing if another one is chosen.
+    // An unreachable client that gets carbons misses nothing if another one is chosen.
     let sleeps = |id: SessionId| {
         carbons::is_enabled(router, id)
-            && router.session(id).is_some_and(|it| it.attached.is_none())
+            && router
+                .session(id)
+                .is_some_and(|it| !router.is_reachable(it))
     };
     presence::resources(router, user)
         .filter(|(_, it)| it.priority >= 0)

@@ -8,8 +8,8 @@ use super::entry::packing::next_stanza;
 use super::sessions::clients::ResourceRequest;
 use super::shares::Cause;
 use super::{
-    BindRequest, ChunkHeader, Command, ConfigureError, CounterBase, Item, Malformed, NodeRecord,
-    NodeRun, Observer, Router, Session, SessionId, Step, Traffic, Unreadable, legacy,
+    Added, BindRequest, ChunkHeader, Command, ConfigureError, CounterBase, Item, Malformed,
+    NodeRecord, NodeRun, Observer, Router, Session, SessionId, Step, Traffic, Unreadable, legacy,
 };
 use crate::error::StanzaCondition;
 use crate::module::{Event, Outcome};
@@ -191,6 +191,7 @@ impl Router {
                 continue;
             }
 
+            self.set_silent(at, false);
             for request in header.first..=last {
                 let before = commands.len();
                 let (command, raw) = next_command(&mut commands)?;
@@ -256,6 +257,7 @@ impl Router {
                     NodeRecord {
                         run: at.run,
                         last_request: 0,
+                        is_silent: Added::default(),
                     },
                 );
                 Some(0)
@@ -451,6 +453,7 @@ impl Router {
             // `apply_chunks` has already recorded the run.
             Command::NodeUp => {}
             Command::NodeDown { node, run } => self.detach_node(NodeRun { node, run }, context),
+            Command::NodeSilent { node, run } => self.mark_silent(NodeRun { node, run }, context),
             Command::ForgetNode { node } => {
                 if let Some(record) = self.nodes.remove(&node) {
                     let gone = NodeRun {

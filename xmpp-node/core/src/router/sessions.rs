@@ -13,6 +13,7 @@
 //! |---|---|
 //! | `queue`, `item` | the queue of a session, and the stanzas in it |
 //! | `binding` | how sessions begin, are resumed, lose their streams, and end |
+//! | `silence` | what becomes of sessions while their node does not respond |
 //! | `clients` | what differs for sessions of clients |
 //! | `polling` | what differs for clients that poll by HTTP |
 //! | `copies` | stanzas that wait in several queues at once |
@@ -24,6 +25,7 @@ pub(super) mod copies;
 pub(super) mod item;
 pub(super) mod polling;
 pub(super) mod queue;
+mod silence;
 mod trimming;
 
 use std::fmt;

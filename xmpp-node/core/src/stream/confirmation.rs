@@ -280,6 +280,13 @@ impl Confirmation {
         }
     }
 
+    /// Gives the peer more time for the open question.
+    pub fn postpone(&mut self, by: Duration) {
+        if let Some(sent) = self.outstanding.as_mut().and_then(|it| it.sent.as_mut()) {
+            *sent += by;
+        }
+    }
+
     /// When to call [`Self::ask`] or [`Self::tick`] again.
     #[must_use]
     pub fn next_tick(&self) -> Option<Duration> {

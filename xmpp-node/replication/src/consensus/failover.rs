@@ -5,7 +5,8 @@
 //! with the leader asks the other voters whether they have lost theirs too. If a majority has, they
 //! drop the leader's lease, and the follower with the longest log starts an election at once; the
 //! others wait their turn. A single broken link to a live leader changes nothing. A node that
-//! closes a link on purpose sends `bye` first, which starts no election.
+//! closes a link on purpose sends `bye` first, which starts no election. A silent leader is left to
+//! the election timer.
 //!
 //! This is as safe as Raft: the new leader still needs the votes of a majority and a log as long as
 //! theirs. Only the lease no longer says that there is no other leader. Reads therefore use a read
@@ -58,7 +59,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let closed = matches!(
             event.state,
             LinkState::Down {
-                reason: DownReason::Closed | DownReason::Silent
+                reason: DownReason::Closed
             }
         );
         if closed && consensus.leader() == Some(event.peer) && is_lost(&consensus, event.peer) {

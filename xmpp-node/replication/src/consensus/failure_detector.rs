@@ -1,9 +1,18 @@
-//! Which members the leader takes for gone, so that their sessions wait for other streams.
+//! Which members the leader takes for silent, and which for down.
 //!
-//! That ends all streams of the member, so the leader's own view is not enough: the fault may be
-//! the leader's, or that of one link. It asks the other members, and waits until a majority has
-//! answered and none of them still hears the member. After the grace it waits no longer, since a
-//! member that was without its leader for so long closes its streams by itself.
+//! | The member | Is | Its sessions |
+//! |---|---|---|
+//! | is not heard for `silence`, or its link has closed | silent | stay, unless other streams claim them; routes and shared bridges move |
+//! | has a closed port, so its process has ended | down | are detached |
+//! | stays silent for the [grace](super::Times::session_grace) | down | are detached |
+//!
+//! Below [`Level::SILENT_MEMBERS`], a silent member is down at once, because no stream could claim
+//! its sessions.
+//!
+//! The leader's own view is not enough: the fault may be the leader's, or that of one link. It asks
+//! the other members, and waits until a majority has answered and none of them still hears the
+//! member. After the grace it waits no longer, since a member that was without its leader for so
+//! long closes its streams by itself.
 //!
 //! Bounds: one entry for each member.
 
@@ -13,7 +22,7 @@ use bytes::Bytes;
 use futures::future::join_all;
 use tokio::time::Instant;
 use xmpp_base::system::HashMap;
-use xmpp_core::router::{NodeRun, Router, Session};
+use xmpp_core::router::{Command, Level, NodeRun, Router, Session};
 
 use super::{Consensus, rpc};
 
@@ -26,10 +35,45 @@ const TIMEOUT: Duration = Duration::from_millis(100);
 /// See the module documentation.
 #[derive(Debug, Default)]
 pub(super) struct FailureDetector {
-    /// Since when each member is lost to this leader.
-    lost: HashMap<u64, Instant>,
+    /// The first look. Before it, this node did not lead, or was paused or cut off itself.
+    started: Option<Instant>,
+    lost: HashMap<u64, Lost>,
     undecided: bool,
     vacated: Vacated,
+}
+
+/// What the leader takes a member for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Verdict {
+    Silent,
+    Down,
+}
+
+impl Verdict {
+    pub(super) fn command(self, NodeRun { node, run }: NodeRun) -> Command<'static> {
+        match self {
+            Self::Silent => Command::NodeSilent { node, run },
+            Self::Down => Command::NodeDown { node, run },
+        }
+    }
+}
+
+/// A member that this leader does not hear.
+#[derive(Debug, Clone, Copy)]
+struct Lost {
+    noticed: Instant,
+    grace_end: Instant,
+}
+
+impl Lost {
+    fn new(consensus: &Consensus, id: u64, started: Instant, now: Instant) -> Self {
+        let silence = consensus.peers.last_heard(id).unwrap_or(Duration::MAX);
+        let grace = consensus.times().session_grace();
+        Self {
+            noticed: now,
+            grace_end: now + grace.saturating_sub(silence.min(now - started)),
+        }
+    }
 }
 
 /// The lost runs that were found without sessions, each with its last request at that time. Only a
@@ -82,33 +126,46 @@ impl FailureDetector {
 
     /// The runs that are lost to this leader, and still have sessions, or answer the lookups of
     /// routes.
-    pub(super) fn suspects(&mut self, consensus: &Consensus, now: Instant) -> Vec<NodeRun> {
+    pub(super) fn suspects(
+        &mut self,
+        consensus: &Consensus,
+        now: Instant,
+    ) -> Vec<(NodeRun, Verdict)> {
+        let started = *self.started.get_or_insert(now);
         let members = consensus.members().into_iter().map(|(id, _)| id);
         let lost = members.filter(|id| *id != consensus.local.id && !consensus.hears(*id));
-        let since = |id| (id, self.lost.get(&id).copied().unwrap_or(now));
-        self.lost = lost.map(since).collect();
-        self.undecided = self.lost.values().any(|since| now - *since < CLOSED);
+        let entry = |id| {
+            let known = self.lost.get(&id).copied();
+            (
+                id,
+                known.unwrap_or_else(|| Lost::new(consensus, id, started, now)),
+            )
+        };
+        self.lost = lost.map(entry).collect();
+        self.undecided = self.lost.values().any(|it| now - it.noticed < CLOSED);
         self.vacated.0.retain(|id, _| self.lost.contains_key(id));
 
-        let suspect = |(node, since): (&u64, &Instant)| {
-            // This node closes a silent link itself, to dial again. The member may only have
-            // paused.
-            let patience = if consensus.peers.fell_silent(*node) {
-                consensus.contact.silence()
-            } else {
-                CLOSED
-            };
-            let over = consensus.is_silent(*node) || now - *since >= patience;
+        let suspect = |(&node, lost): (&u64, &Lost)| {
+            let over = consensus.is_silent(node) || now - lost.noticed >= CLOSED;
             let router = over.then(|| consensus.applied.router())?;
-            self.vacated.occupied(&router, *node, has_sessions)
+
+            let may_be_paused = now < lost.grace_end && !consensus.peers.is_port_closed(node);
+            let verdict = if !may_be_paused || router.level() < Level::SILENT_MEMBERS {
+                Verdict::Down
+            } else if *router.node(node)?.is_silent {
+                return None;
+            } else {
+                Verdict::Silent
+            };
+            Some((self.vacated.occupied(&router, node, has_sessions)?, verdict))
         };
         self.lost.iter().filter_map(suspect).collect()
     }
 
-    /// Whether a suspect is gone.
+    /// Whether the verdict on a suspect holds.
     pub(super) async fn confirms(&self, consensus: &Consensus, node: u64) -> bool {
-        let grace = consensus.times().grace;
-        if self.lost.get(&node).is_some_and(|it| it.elapsed() >= grace) {
+        let now = Instant::now();
+        if self.lost.get(&node).is_some_and(|it| now >= it.grace_end) {
             return true;
         }
 
@@ -137,6 +194,15 @@ pub(super) fn answer(consensus: &Consensus, body: &[u8]) -> Option<Bytes> {
 }
 
 impl Consensus {
+    /// Ends this node's silence in the state, so that it can defend its sessions again. Any request
+    /// does that, but an idle node has none.
+    pub(super) fn announce_return(&self) {
+        let is_silent = self.applied.router().is_silent(self.applied.run());
+        if is_silent && self.proposals.waiting().0 == 0 {
+            self.proposals.propose(&Command::NodeUp);
+        }
+    }
+
     /// Whether this node has a link to a member, and has heard it lately.
     pub(super) fn hears(&self, id: u64) -> bool {
         self.peers.connected(id) && !self.is_silent(id)
@@ -150,7 +216,7 @@ impl Consensus {
 
 #[cfg(test)]
 mod tests {
-    use xmpp_core::router::{BatchBuilder, ChunkHeader, Command};
+    use xmpp_core::router::{BatchBuilder, ChunkHeader};
 
     use super::*;
 

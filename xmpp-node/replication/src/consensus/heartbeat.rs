@@ -37,6 +37,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
     loop {
         consensus.follow_round_trips();
+        consensus.announce_return();
+
         let leads = consensus.leads_in(consensus.term());
         let answered = leads && consensus.quorum_is_fresh();
         if answered {

@@ -12,10 +12,7 @@ use tokio::time::Instant;
 use xmpp_node_api::status::reason;
 
 use super::{Consensus, Times};
-
-/// One look counts for so long at most. A process that was paused has not seen what happened
-/// meanwhile.
-const MAX_SAMPLE_GAP: Duration = Duration::from_millis(250);
+use crate::pauses::MAX_SAMPLE_GAP;
 
 /// For how long a condition has held, at each look without a break.
 #[derive(Debug, Default)]
@@ -25,7 +22,8 @@ pub struct Lasting {
 }
 
 impl Lasting {
-    /// Records a sample. Samples must come more often than [`MAX_SAMPLE_GAP`].
+    /// Records a sample. Samples must come several times a second: a process that was paused has
+    /// not seen what happened meanwhile.
     pub fn observe(&mut self, holds: bool, now: Instant) -> Duration {
         let since = |(at, held): (Instant, Duration)| held + (now - at).min(MAX_SAMPLE_GAP);
         self.seen = holds.then(|| (now, self.seen.map_or(Duration::ZERO, since)));

@@ -19,11 +19,11 @@ use xmpp_base::info;
 use xmpp_base::runtime::ticks;
 use xmpp_base::system::HashMap;
 use xmpp_core::modules::sleep::is_asleep;
-use xmpp_core::router::{Command, NodeRun, SessionId};
+use xmpp_core::router::{Command, SessionId};
 use xmpp_node_api::status::{NodeId, NodeRole};
 
 use super::Consensus;
-use super::failure_detector::{CLOSED, FailureDetector};
+use super::failure_detector::{CLOSED, FailureDetector, Verdict};
 use super::read_index::read_index;
 use crate::detach_times;
 use crate::proposals::FAN_OUT;
@@ -65,8 +65,8 @@ struct Timers {
     /// When a node that is no member is forgotten.
     strays: HashMap<u64, Instant>,
     detector: FailureDetector,
-    /// When a node was last found gone.
-    gone: HashMap<u64, Instant>,
+    /// When a node was last found silent or down.
+    gone: HashMap<(u64, Verdict), Instant>,
     /// Decisions that a quorum has yet to confirm.
     decided: Vec<Command<'static>>,
 }
@@ -239,14 +239,15 @@ impl Timers {
         }
     }
 
-    /// Gives up the sessions of nodes that are gone.
+    /// Reports the nodes that are silent or down.
     async fn check_nodes(&mut self, consensus: &Consensus) {
         let now = Instant::now();
         self.gone.retain(|_, proposed| now - *proposed < RETRY);
-        for NodeRun { node, run } in self.detector.suspects(consensus, now) {
-            if !self.gone.contains_key(&node) && self.detector.confirms(consensus, node).await {
-                self.gone.insert(node, now);
-                self.decided.push(Command::NodeDown { node, run });
+        for (at, verdict) in self.detector.suspects(consensus, now) {
+            let key = (at.node, verdict);
+            if !self.gone.contains_key(&key) && self.detector.confirms(consensus, at.node).await {
+                self.gone.insert(key, now);
+                self.decided.push(verdict.command(at));
             }
         }
     }
@@ -265,7 +266,15 @@ impl Timers {
         for command in self.decided.drain(..) {
             match command {
                 // It has come back meanwhile.
-                Command::NodeDown { node, .. } if consensus.hears(node) => continue,
+                Command::NodeDown { node, .. } | Command::NodeSilent { node, .. }
+                    if consensus.hears(node) =>
+                {
+                    continue;
+                }
+                Command::NodeSilent { node, .. } => info!(
+                    node = %NodeId(node),
+                    "the node is silent; it keeps its sessions unless other streams claim them"
+                ),
                 Command::NodeDown { node, .. } => info!(
                     node = %NodeId(node),
                     "the node is unreachable; its sessions are detached until they reconnect"

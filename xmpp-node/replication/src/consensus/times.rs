@@ -16,6 +16,9 @@ use super::{Consensus, Timing};
 const MIN_CEILING: Duration = Duration::from_secs(5);
 /// No shorter wait is a stall, whatever the configuration: one slow sync can take most of it.
 const MIN_STALL: Duration = Duration::from_secs(1);
+/// The time for which a member is silent besides its pause: since its last ping, and until its
+/// links are up again.
+const RECONNECTION: Duration = Duration::from_millis(500);
 /// While an entry or chunk is on a long way, a further one may follow so soon.
 pub(super) const PIPELINE_PERIOD: Duration = Duration::from_millis(10);
 
@@ -30,7 +33,7 @@ pub struct Times {
     pub election_min: Duration,
     /// The longest; also the leader's lease.
     pub election_max: Duration,
-    /// A node that was silent for so long counts as gone.
+    /// A node that was silent for so long loses the work that others can do.
     pub silence: Duration,
     /// A node whose commands wait for so long without progress is not ready, and a leader without
     /// a quorum steps down.
@@ -49,6 +52,14 @@ impl Timing {
     #[must_use]
     pub fn longest_round_trip(&self) -> Duration {
         self.ceiling() / 10
+    }
+
+    /// For how long a member may be silent before the last timeout for it ends, apart from the
+    /// grace. Its links must stay open for so long, because their end starts a failover.
+    #[must_use]
+    pub fn tolerated_silence(&self) -> Duration {
+        // The lease, and then an election timeout.
+        self.silence.max(2 * self.election_max)
     }
 
     /// The times at this round trip. They follow it up to twice the longest one, which leaves room
@@ -75,6 +86,11 @@ impl Times {
     #[must_use]
     pub fn patience(&self, nearby: Duration) -> Duration {
         nearby + 4 * self.round_trip
+    }
+
+    /// For how long a silent member keeps its sessions.
+    pub(super) fn session_grace(&self) -> Duration {
+        self.grace.max(self.silence) + RECONNECTION
     }
 
     /// How many further entries fill the way to a quorum and back.

@@ -18,6 +18,7 @@ use super::heard::Heard;
 use super::outbox::{Outbox, Outgoing};
 use super::pipe::{Command, LinkError, Queued};
 use super::round_trip::{PROBE, PROBE_PERIOD};
+use crate::pauses::Pauses;
 
 /// The state of one dialled connection.
 pub(super) struct ClientSide {
@@ -34,7 +35,11 @@ pub(super) struct ClientSide {
 #[derive(Clone, Copy)]
 enum Probe {
     Due(Instant),
-    Sent { id: u64, at: Instant },
+    Sent {
+        id: u64,
+        at: Instant,
+        pauses: Pauses,
+    },
 }
 
 /// The task's end of an ordered stream; dropping it ends both ends of the caller.
@@ -118,10 +123,16 @@ impl ClientSide {
     }
 
     fn answer(&mut self, id: u64, result: Result<Bytes, LinkError>) {
-        if let Probe::Sent { id: sent, at } = self.probe
+        if let Probe::Sent {
+            id: sent,
+            at,
+            pauses,
+        } = self.probe
             && sent == id
         {
-            let hurries = self.heard.probes().add(at.elapsed());
+            let now = Instant::now();
+            let was_paused = !pauses.total(now).is_zero();
+            let hurries = was_paused || self.heard.probes().add(now - at);
             self.probe = Probe::Due(if hurries { at } else { at + PROBE_PERIOD });
         }
         // If the id is unknown, the caller has given up. The caller of this one may have, too.
@@ -199,10 +210,15 @@ impl Side for ClientSide {
         // A request may have timed out because the round trip has grown.
         let timed_out = self.pending.len() < waited;
         let at = Instant::now();
+        if let Probe::Sent { pauses, .. } = &mut self.probe {
+            pauses.tick(at);
+        }
+
         if matches!(self.probe, Probe::Due(due) if due <= at || timed_out) {
             let id = self.next_id;
             self.next_id += 1;
-            self.probe = Probe::Sent { id, at };
+            let pauses = Pauses::since(at);
+            self.probe = Probe::Sent { id, at, pauses };
             outbox.push(Outgoing::empty(Header::new(Tag::Request, PROBE, id)));
         }
     }
@@ -228,3 +244,27 @@ fn failure(body: &[u8]) -> LinkError {
 /// the next tick. It is twice the number that callers can have in flight, so at least half of them
 /// are removed.
 const SWEEP_AT: usize = 2 * super::link::MAX_IN_FLIGHT;
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_probe_counts_unless_this_node_was_paused() {
+        let took = Duration::from_millis(600);
+        for (ticks, expected) in [(6, Some(took)), (1, None)] {
+            let heard = Arc::new(Heard::new());
+            let mut side = ClientSide::new(mpsc::unbounded_channel().1, Arc::clone(&heard));
+
+            for _ in 0..ticks {
+                side.tick(&mut Outbox::default());
+                tokio::time::advance(took / ticks).await;
+            }
+            side.answer(1, Ok(Bytes::new()));
+
+            assert_eq!(heard.round_trip().map(|it| it.long), expected);
+        }
+    }
+}

@@ -37,6 +37,10 @@ pub const PAUSE_READING_BYTES: usize = 1024 * 1024;
 /// round trips.
 pub const CLOSE_TIMEOUT: Duration = Duration::from_millis(250);
 
+/// A connection is broken if the peer has used only its other ones for so long. That is three
+/// missed pings.
+const BROKEN_AFTER: Duration = Duration::from_secs(1);
+
 /// One side of a connection. It knows what frames mean.
 pub(super) trait Side {
     /// Takes one frame. It is called only while the side is not stalled. Frames that it answers
@@ -151,6 +155,13 @@ fn ping_due(last_write: Instant, told: Instant, settings: &Settings) -> Instant 
         (told.max(last_write) + 2 * half).min(last_write + 6 * half),
         half,
     )
+}
+
+/// Whether to give up a connection that has been `quiet` for so long. `alive` is the time for which
+/// the peer has been heard without a break. Only a peer that may be paused needs the configured
+/// time.
+fn is_silent(quiet: Duration, alive: Duration, settings: &Settings) -> bool {
+    quiet >= settings.silent_after || quiet.min(alive) >= BROKEN_AFTER
 }
 
 enum End {
@@ -286,7 +297,9 @@ impl Connection {
             self.read = now;
             self.seemed_silent = false;
         }
-        let silent = now - self.read >= shared.settings.silent_after + shared.heard.slack();
+
+        let quiet = (now - self.read).saturating_sub(shared.heard.slack());
+        let silent = is_silent(quiet, shared.heard.unbroken(now), shared.settings);
         let over = self.write_failed || (silent && self.seemed_silent);
         self.seemed_silent = silent;
         over
@@ -326,6 +339,22 @@ impl Connection {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_timeout_protects_a_paused_peer_but_no_broken_connection() {
+        let seconds = Duration::from_secs;
+        let settings = Settings {
+            silent_after: seconds(20),
+            ..Settings::default()
+        };
+        for (quiet, alive, expected) in [(19, 0, false), (20, 0, true), (1, 9, true), (0, 9, false)]
+        {
+            assert_eq!(
+                is_silent(seconds(quiet), seconds(alive), &settings),
+                expected
+            );
+        }
+    }
 
     #[test]
     fn another_connection_to_the_peer_puts_a_ping_off_but_not_for_long() {

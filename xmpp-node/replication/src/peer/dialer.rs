@@ -23,6 +23,7 @@ use super::identity::PeerTls;
 use super::link::LinkCore;
 use super::pipe::Pipe;
 use super::registry::Registry;
+use super::round_trip::timed;
 use super::socket::{self, TcpStream};
 
 /// Everything that dialling needs besides the address.
@@ -68,15 +69,16 @@ impl Dialer {
                 Err(_) => Err(DialError::Timeout),
             };
 
-            let connected = Instant::now();
-            let opened = match tcp {
-                Ok(tcp) => self.open(tcp, address, wanted, slack).await,
-                Err(error) => Err(error),
+            let (opened, took) = match tcp {
+                Ok(tcp) => timed(self.open(tcp, address, wanted, slack)).await,
+                Err(error) => (Err(error), None),
             };
             match opened {
                 Ok(opened) => {
                     // TLS 1.3 takes one round trip, and the hellos another.
-                    heard.probes().add(connected.elapsed() / 2);
+                    if let Some(took) = took {
+                        heard.probes().add(took / 2);
+                    }
                     return Ok(opened);
                 }
                 Err(error) if failed.refusal().is_none() => failed = error,

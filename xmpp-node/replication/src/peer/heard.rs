@@ -18,6 +18,8 @@ pub(super) struct Heard {
     micros: AtomicU64,
     /// The same for the last byte that was written to the peer.
     told: AtomicU64,
+    /// The same for the first byte after the last break.
+    resumed: AtomicU64,
     probes: Mutex<Samples>,
 }
 
@@ -28,6 +30,7 @@ impl Heard {
             start,
             micros: AtomicU64::new(0),
             told: AtomicU64::new(0),
+            resumed: AtomicU64::new(0),
             probes: Mutex::default(),
         }
     }
@@ -50,7 +53,23 @@ impl Heard {
 
     /// Bytes came at `now`.
     pub(super) fn touch(&self, now: Instant) {
+        if self.has_break(now) {
+            self.resumed.store(self.count(now), Ordering::Relaxed);
+        }
         self.micros.fetch_max(self.count(now), Ordering::Relaxed);
+    }
+
+    /// For how long bytes have kept coming, until `now`.
+    pub(super) fn unbroken(&self, now: Instant) -> Duration {
+        if self.has_break(now) {
+            return Duration::ZERO;
+        }
+        let resumed = self.resumed.load(Ordering::Relaxed);
+        Duration::from_micros(self.count(now).saturating_sub(resumed))
+    }
+
+    fn has_break(&self, now: Instant) -> bool {
+        self.age(now).is_none_or(|age| age > BREAK)
     }
 
     /// Bytes were written at `now`.
@@ -75,9 +94,23 @@ impl Heard {
     }
 }
 
+/// A peer that runs writes to each of its connections more often than this.
+const BREAK: Duration = Duration::from_millis(500);
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_unbroken_time_begins_anew_after_a_pause() {
+        let ms = Duration::from_millis;
+        let heard = Heard::new();
+        for (time, unbroken) in [(100, 0), (400, 300), (700, 600), (4000, 0), (4100, 100)] {
+            heard.touch(heard.start + ms(time));
+            assert_eq!(heard.unbroken(heard.start + ms(time)), ms(unbroken));
+        }
+        assert_eq!(heard.unbroken(heard.start + ms(5000)), Duration::ZERO);
+    }
 
     #[test]
     fn the_age_of_the_last_byte_is_known_and_older_news_do_not_count() {

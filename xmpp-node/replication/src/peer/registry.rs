@@ -51,8 +51,8 @@ struct Peer {
     /// connection is dropped.
     links: usize,
     outgoing: Option<Outgoing>,
-    /// Why our link went down, until it is up again.
-    down: Option<DownReason>,
+    /// Its host has refused a connection since our link was last up.
+    is_port_closed: bool,
     incoming: Vec<Incoming>,
     failure: Option<LinkFailure>,
 }
@@ -119,7 +119,7 @@ impl Registry {
         let run = hello.run;
         if let Some(peer) = self.peers.lock().get_mut(&id) {
             peer.failure = None;
-            peer.down = None;
+            peer.is_port_closed = false;
             if peer.outgoing.replace(Outgoing { serial, run }).is_some() {
                 // A link removed and added again: the old one is still closing.
                 self.emit(
@@ -141,7 +141,6 @@ impl Registry {
         if let Some(peer) = self.peers.lock().get_mut(&id)
             && peer.outgoing.take_if(|one| one.serial == serial).is_some()
         {
-            peer.down = Some(reason.clone());
             self.emit(
                 id,
                 &peer.name,
@@ -161,7 +160,7 @@ impl Registry {
     /// Nothing listens at the address of `id`. So if it was silent, it has not merely paused.
     pub(super) fn port_closed(&self, id: u64) {
         if let Some(peer) = self.peers.lock().get_mut(&id) {
-            peer.down = Some(DownReason::Closed);
+            peer.is_port_closed = true;
         }
     }
 
@@ -274,11 +273,11 @@ impl Registry {
             .is_some_and(|peer| peer.outgoing.is_some())
     }
 
-    pub(super) fn fell_silent(&self, id: u64) -> bool {
+    pub(super) fn is_port_closed(&self, id: u64) -> bool {
         self.peers
             .lock()
             .get(&id)
-            .is_some_and(|peer| peer.down == Some(DownReason::Silent))
+            .is_some_and(|peer| peer.is_port_closed)
     }
 
     pub(super) fn dials(&self, id: u64) -> bool {
@@ -321,7 +320,7 @@ impl Peer {
             wake: Arc::default(),
             links: 0,
             outgoing: None,
-            down: None,
+            is_port_closed: false,
             incoming: Vec::new(),
             failure: None,
         }

@@ -3,10 +3,15 @@
 //! The side that dials sends a probe twice a second, which the other side answers at once. A probe
 //! takes the same way as all other frames, so it also measures proxies, queues and the load of both
 //! nodes, of which TCP's own estimate knows nothing. One slow probe changes nothing, since a peer
-//! may have paused once; two among the last [`SAMPLES`] do.
+//! may have paused once; two among the last [`SAMPLES`] do. A probe during which this node was
+//! paused does not count.
 
 use std::collections::VecDeque;
 use std::time::Duration;
+
+use tokio::time::{Instant, timeout};
+
+use crate::pauses::{MAX_SAMPLE_GAP, Pauses};
 
 /// The kind of request that is a probe. Releases up to 0.2.0 do not know it, and answer it at once
 /// for that reason.
@@ -58,9 +63,32 @@ impl Samples {
     }
 }
 
+/// The result of an exchange with a peer, and its duration unless this node was paused meanwhile.
+pub(super) async fn timed<T>(exchange: impl Future<Output = T>) -> (T, Option<Duration>) {
+    let start = Instant::now();
+    let mut pauses = Pauses::since(start);
+    let mut exchange = std::pin::pin!(exchange);
+
+    loop {
+        let outcome = timeout(MAX_SAMPLE_GAP / 3, &mut exchange).await;
+        let now = Instant::now();
+        pauses.tick(now);
+        if let Ok(result) = outcome {
+            return (result, pauses.total(now).is_zero().then_some(now - start));
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_exchange_counts_unless_this_node_was_paused() {
+        let second = Duration::from_secs(1);
+        assert_eq!(timed(tokio::time::sleep(second)).await.1, Some(second));
+        assert_eq!(timed(tokio::time::advance(second)).await.1, None);
+    }
 
     #[test]
     fn the_estimate_follows_two_slow_probes_but_not_one() {

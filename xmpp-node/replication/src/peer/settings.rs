@@ -14,7 +14,7 @@ pub struct Settings {
     pub ping_after: Duration,
     /// A connection on which nothing was heard for this long is given up and dialled anew, because
     /// TCP's own retries become slower with each loss. Default 1 s, noticed up to one `ping_after`
-    /// later.
+    /// later. While the peer is heard on another connection, the time is 1 s at most.
     pub silent_after: Duration,
     /// For one TCP connection attempt. Default 500 ms: less than TCP needs for its first repeat.
     /// Every fourth attempt gets four times as long.

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, broadcast, oneshot};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 use xmpp_base::system::HashMap;
 use xmpp_core::router::{NodeRun, SessionId};
 use xmpp_core::stream::bosh::Request;
@@ -71,6 +71,20 @@ impl Forwarding {
     /// Whether requests can go to a node, and outcomes come back.
     pub(super) fn reaches(&self, node: u64) -> bool {
         self.peers.connected(node) && self.peers.dials(node)
+    }
+
+    /// Waits for a member that is not reached, until it has been silent for `longest_pause`.
+    /// Returns whether it was away and has come back.
+    pub(super) async fn reconnects(&self, node: u64, longest_pause: Duration) -> bool {
+        let Some(silence) = self.peers.last_heard(node).filter(|_| !self.reaches(node)) else {
+            return false;
+        };
+
+        let end = Instant::now() + longest_pause.saturating_sub(silence);
+        while !self.reaches(node) && !self.peers.is_port_closed(node) && Instant::now() < end {
+            sleep(RECONNECT_POLL).await;
+        }
+        self.reaches(node)
     }
 
     /// The outcome of a request at the node `owner`. It is [`Outcome::Moved`] also if either may
@@ -220,3 +234,5 @@ const PART_BYTES: usize = 1400 << 10;
 const LEAST: usize = 16 << 10;
 /// How long a node may take to confirm a message.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(5);
+/// How often a request checks whether a paused owner is back.
+const RECONNECT_POLL: Duration = Duration::from_millis(50);

@@ -85,7 +85,7 @@ pub(super) fn join(
         return Ok(());
     }
     let replaced = own_occupant(cx, request, wanted);
-    let replaced = replaced.filter(|old| has_guards(cx) && is_detached(cx, old));
+    let replaced = replaced.filter(|old| has_guards(cx) && is_unreachable(cx, old));
     let inherited = replaced.map(|old| (old.role, old.shown));
     let affiliation = cx.state(THIS).affiliation(request.room, bare);
     let found = find_room(cx, request.room);
@@ -166,9 +166,9 @@ pub(super) fn own_occupant<'a>(
     holder.filter(|one| one.address.bare_str() == request.bare())
 }
 
-fn is_detached(router: &Router, occupant: &Occupant) -> bool {
+fn is_unreachable(router: &Router, occupant: &Occupant) -> bool {
     let session = occupant.session.and_then(|id| router.session(id));
-    session.is_some_and(|session| session.attached.is_none())
+    session.is_some_and(|session| !router.is_reachable(session))
 }
 
 /// For an owner of all rooms, takes a nick away from everybody who is none.
@@ -288,7 +288,7 @@ fn free_nick(
     if holder.address.bare_str() != request.bare() {
         return Err(StanzaCondition::Conflict);
     }
-    if is_detached(cx, holder) {
+    if is_unreachable(cx, holder) {
         replace_occupant(cx, request.room, wanted);
         return Ok(wanted.to_owned());
     }

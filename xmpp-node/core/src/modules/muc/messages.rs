@@ -322,7 +322,7 @@ fn queue_passed(
     if sessions.is_empty() {
         return Err(StanzaCondition::RecipientUnavailable);
     }
-    sessions.sort_by_key(|id| cx.session(*id).is_none_or(|it| it.attached.is_none()));
+    sessions.sort_by_key(|id| cx.session(*id).is_none_or(|it| !cx.is_reachable(it)));
     let takes = |id: &SessionId| cx.forward(*id, passed);
     let first = sessions.iter().copied().find(takes);
     let first = first.ok_or_else(|| cx.exceeds("The queue of the recipient is full"))?;

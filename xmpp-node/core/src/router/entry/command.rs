@@ -104,7 +104,7 @@ pub enum Command<'a> {
         /// The epoch of the session.
         epoch: u32,
     },
-    /// A node started. Any chunk of a new run has the same effect.
+    /// A node started, or is no longer silent. Any other request has the same effect.
     NodeUp,
     /// A run of a node ended. Its sessions wait for their next streams.
     NodeDown {
@@ -326,6 +326,14 @@ pub enum Command<'a> {
         /// What has happened.
         step: RouteStep,
     },
+    /// A run of a node does not respond, and may only be paused. It loses what other nodes can
+    /// serve, and counts as silent until its next request. Needs level 8.
+    NodeSilent {
+        /// The id of the node.
+        node: u64,
+        /// The run that is silent.
+        run: u64,
+    },
 }
 
 /// What the node knows of a client that wants to be an anonymous user.
@@ -342,7 +350,7 @@ pub struct AnonymousClaims<'a> {
 
 /// The positions in the enum of [`Command::Module`], and of the last command.
 const MODULE: u32 = 30;
-const LAST: u32 = 37;
+const LAST: u32 = 38;
 
 /// The choices for a resource that is bound already (RFC 6120, 7.7.2.2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

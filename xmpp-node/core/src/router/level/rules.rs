@@ -359,4 +359,7 @@ impl Level {
     pub const FOREIGN_ROSTER_ERROR: Self = V0_5;
     /// A domain lists the feature of entity capabilities, and an account that of `disco#items`.
     pub const DISCOVERY_FEATURES: Self = V0_5;
+
+    /// A silent member keeps its sessions until other streams claim them.
+    pub const SILENT_MEMBERS: Self = V0_6;
 }

@@ -58,6 +58,11 @@ impl Router {
             }
             Some((id, session)) => {
                 session.newcomer = Some(newcomer);
+                let at = session.attached;
+                if at.is_some_and(|at| self.is_silent(at)) {
+                    return self.lose_stream(id, context);
+                }
+
                 self.contested.insert(id);
                 context.events.push(ApplyEvent::Probe(id));
             }
@@ -294,10 +299,20 @@ impl Router {
             }
         }
 
+        self.lose_streams(at, |_| true, context);
+    }
+
+    /// Takes the streams from the chosen sessions of a node.
+    pub(super) fn lose_streams(
+        &mut self,
+        at: NodeRun,
+        is_chosen: fn(&Session) -> bool,
+        context: &mut Context,
+    ) {
         let mut gone: Vec<(bool, SessionId)> = self
             .sessions
             .iter()
-            .filter(|(_, session)| session.attached == Some(at))
+            .filter(|(_, session)| session.attached == Some(at) && is_chosen(session))
             .map(|(id, session)| (session.shared.is_some() && !session.managed, *id))
             .collect();
         // Sessions that hand over their queues come last, so that the queues go to sessions that

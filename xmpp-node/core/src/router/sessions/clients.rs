@@ -77,7 +77,7 @@ impl Router {
         let holder = user.sessions.get(wanted.resource).copied();
         let served = holder
             .and_then(|holder| self.sessions.get(&holder))
-            .is_some_and(|holder| holder.attached.is_some());
+            .is_some_and(|holder| self.is_reachable(holder));
         let (resource, replaced) = match (holder, wanted.on_conflict) {
             (None, _) if wanted.resource.is_empty() => (unpredictable(session), None),
             (None, _) => (wanted.resource.to_owned(), None),
@@ -91,12 +91,17 @@ impl Router {
 
         let full = replaced.is_none() && user.sessions.len() >= wanted.most as usize;
         // If the user has too many resources, the one that has waited longest for a stream gives
-        // way. Otherwise a client that often loses its connection would lock its user out.
+        // way. Otherwise a client that often loses its connection would lock its user out. Sessions
+        // on silent nodes come last.
         let longest_detached = || {
             let detached = user.sessions.values().filter_map(|id| {
                 let session = self.sessions.get(id)?;
-                let order = (sleep::is_asleep(self, *id), session.since);
-                session.attached.is_none().then_some((order, *id))
+                let order = (
+                    session.attached.is_some(),
+                    sleep::is_asleep(self, *id),
+                    session.since,
+                );
+                (!self.is_reachable(session)).then_some((order, *id))
             });
             detached.min().map(|(_, id)| id)
         };
