@@ -4,6 +4,7 @@ The section "Other servers" of docs/concepts/delivery.md rests on these tests.
 """
 
 import asyncio
+import os
 import signal
 from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, ExitStack, asynccontextmanager
@@ -120,6 +121,15 @@ async def killed(ours: Ours, victim: Host) -> AsyncIterator[None]:
 
 
 @asynccontextmanager
+async def paused(ours: Ours, victim: Host) -> AsyncIterator[None]:
+    os.kill(ours.pid(victim), signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(ours.pid(victim), signal.SIGCONT)
+
+
+@asynccontextmanager
 async def in_thread(fault: AbstractContextManager) -> AsyncIterator[None]:
     """Enters and leaves a context that blocks, while the clients keep running."""
     with ExitStack() as stack:
@@ -178,6 +188,22 @@ async def test_prosody_bounces_and_ejabberd_loses_what_it_writes_to_a_broken_lin
         await gets_through(sender, ann)
     assert not await ann.has("{*}body[.='under way']")
     assert [await sender.has(f"{path}[@type='error']") for sender, path in zip(senders, sent, strict=True)] == [True, False]
+
+
+async def test_a_node_that_pauses_keeps_its_stream_from_a_server_without_xep_0198(world: World) -> None:
+    ours, ejabberd = await world.sites("ours", "ejabberd")
+    sender, recipient = await Person.new(ejabberd), await Person.new(ours)
+    await sender.tell(recipient, FIRST)
+
+    def incoming(host: Host) -> set[str]:
+        ports = " or ".join(f"sport = :{port}" for port in S2S)
+        found = host.run("ss", "--tcp", "--no-header", "state", "established", f"( {ports} )", "dst", ejabberd.host.address)
+        return {line.split()[-1] for line in found.stdout.splitlines()}
+
+    victim = next(filter(incoming, ours.hosts))
+    before = incoming(victim)
+    await carry([Flow(sender, recipient, 90)], paused(ours, victim), lasts=4)
+    assert before <= incoming(victim)
 
 
 @pytest.mark.parametrize("count", [MESSAGES // 3 + 1, pytest.param(MESSAGES, marks=pytest.mark.slow)])
