@@ -44,7 +44,10 @@ class Internet:
         run("openssl", "rehash", directory / "certs")
         (directory / "resolv.conf").write_text(f"nameserver {self.prefix}1\n")
         self.hub = self._isolated("hub", f"{self.prefix}1")
-        self.ip(self.hub, "link add bridge type bridge", f"address add {self.hub.address}/{self.mask} dev bridge", "link set bridge up")
+        # By default, a bridge takes the lowest MAC address of its ports, so a new host could change it. The other hosts would then
+        # send to the old address, and their packets would be lost until their neighbor caches expire.
+        self.ip(self.hub, "link add bridge address 02:00:00:00:00:01 type bridge")
+        self.ip(self.hub, f"address add {self.hub.address}/{self.mask} dev bridge", "link set bridge up")
         self.publish("", [])
 
     @classmethod
