@@ -1,6 +1,7 @@
 //! The harness for the tests of archives.
 
 mod bounds;
+mod clocks;
 mod erasure;
 mod gateways;
 mod history;

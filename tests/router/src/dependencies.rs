@@ -12,6 +12,7 @@ use xmpp_core::modules::descriptions;
 /// cycle. To reach a module in a later row, use a hook.
 const ALLOWED: &[(&str, &str)] = &[
     ("federation", ""),
+    ("clock", ""),
     ("ping", ""),
     ("time", ""),
     ("extdisco", ""),
@@ -22,12 +23,12 @@ const ALLOWED: &[(&str, &str)] = &[
     ("shared_certificate", ""),
     ("sizing", ""),
     ("private_xml", ""),
-    ("spam_reports", ""),
+    ("spam_reports", "clock"),
     ("blocking", ""),
     ("carbons", ""),
     ("shares", "federation"),
-    ("store", "shares"),
-    ("erasure", "store"),
+    ("store", "clock shares"),
+    ("erasure", "clock store"),
     ("accounts", "erasure"),
     ("disco", "erasure federation"),
     ("version", "disco"),
@@ -37,7 +38,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("last_activity", "erasure presence roster"),
     ("caps", "presence roster"),
     ("remote_requests", "federation roster"),
-    ("strangers", "blocking federation presence roster"),
+    ("strangers", "blocking clock federation presence roster"),
     ("incarnation", "roster store"),
     ("offload", "store"),
     (
@@ -47,7 +48,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("delivery", "carbons offline presence remote_requests"),
     (
         "muc",
-        "blocking carbons disco erasure federation incarnation offload presence store",
+        "blocking carbons clock disco erasure federation incarnation offload presence store",
     ),
     ("jitsi", "disco federation muc"),
     ("push", "accounts blocking federation muc presence"),
@@ -56,18 +57,18 @@ const ALLOWED: &[(&str, &str)] = &[
         "remote_presence",
         "caps federation presence push remote_requests roster",
     ),
-    ("archive", "erasure muc offload roster store"),
+    ("archive", "clock erasure muc offload roster store"),
     (
         "pep",
-        "blocking caps disco erasure federation muc offload presence private_xml roster store",
+        "blocking caps clock disco erasure federation muc offload presence private_xml roster store",
     ),
     (
         "events",
-        "accounts archive blocking erasure jitsi muc push store",
+        "accounts archive blocking clock erasure jitsi muc push store",
     ),
     ("applications", "accounts events muc"),
     ("groups", "accounts blocking muc pep shared_roster"),
-    ("upload", "disco erasure shares store"),
+    ("upload", "clock disco erasure shares store"),
     ("retraction", "archive incarnation muc offline store upload"),
     (
         "abuse",
@@ -97,7 +98,7 @@ const KERNEL: &[(&str, &str)] = &[
     ("module", "store"),
     ("module/events", "blocking erasure muc store"),
     ("router/apply", "muc"),
-    ("router/dispatch", "store"),
+    ("router/dispatch", "clock store"),
     (
         "router/legacy",
         "blocking carbons muc presence private_xml roster",

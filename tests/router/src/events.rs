@@ -172,3 +172,23 @@ fn only_eight_applications_have_events() {
     subscribe(&mut harness, "shop", "*", &[]);
     assert!(feed(&harness).settings.is_some());
 }
+
+#[test]
+fn events_outlive_a_jump_of_the_clock_and_then_have_the_right_time() {
+    let (mut fixture, mut shop) = chat("message.missed");
+    disconnect(&mut fixture, "bob", false);
+    for hours in [1, 9000, 2] {
+        fixture.harness.set_clocks(hours, true);
+        write(&mut fixture, "bob", "hi");
+    }
+
+    let batch = shop.batch(&mut fixture.harness, 9);
+    let hours = batch
+        .events
+        .iter()
+        .map(|(id, _)| store::time_of_day(id.time) / 3_600_000);
+    assert_eq!(
+        (batch.gap, Vec::from_iter(hours)),
+        (false, vec![1, 9000, 2])
+    );
+}

@@ -55,6 +55,11 @@ fn used() -> Fixture {
     sleep::use_sleep(&mut fixture.harness);
     use_destroyed_room(&mut fixture);
     use_abuse(&mut fixture);
+    let reading = xmpp_core::modules::clock::Reading {
+        time: 1,
+        is_agreed: true,
+    };
+    fixture.harness.propose(1, &reading.into());
     let gateway = xmpp_core::modules::gateways::Command::Set(format!("b.{DOMAIN}"), true);
     fixture.harness.propose(1, &gateway.into());
     fixture.harness.propose(

@@ -2,7 +2,7 @@
 
 use super::*;
 use xmpp_core::modules::store::{self, Answer, Completion, Deferred, Model, Query};
-use xmpp_core::modules::{offline, retraction, transfer};
+use xmpp_core::modules::{clock, offline, retraction, transfer};
 use xmpp_core::stanza::RoutedStanza;
 
 impl Harness {
@@ -27,6 +27,37 @@ impl Harness {
         while self.router.deadline().is_some_and(|it| it <= now) {
             self.propose(1, &Command::Tick);
         }
+    }
+
+    /// Sets the clocks to so many hours after 1970, and does what the leader then does.
+    pub(super) fn set_clocks(&mut self, hours: u64, is_agreed: bool) {
+        self.read_clocks(hours * 3_600_000, is_agreed);
+    }
+
+    /// Lets an idle cluster run for so many hours, with clocks that agree.
+    pub(super) fn run_hours(&mut self, hours: u64) {
+        for _ in 0..hours * 3_600_000 / clock::PERIOD {
+            self.read_clocks(
+                self.stopped.expect("the clocks are set") + clock::PERIOD,
+                true,
+            );
+        }
+    }
+
+    fn read_clocks(&mut self, time: u64, is_agreed: bool) {
+        self.stopped = Some(time);
+        self.twins = None;
+
+        let reading = clock::Reading { time, is_agreed };
+        for _ in 0..10 {
+            let is_due = self.router.deadline().is_some_and(|it| it <= time);
+            if !is_due && !clock::state(&self.router).needs(reading) {
+                return;
+            }
+            self.propose(1, &reading.into());
+            self.propose(1, &Command::Tick);
+        }
+        panic!("the leader would tick for ever");
     }
 
     /// Answers the oldest lookup as a node does that finds no store.

@@ -238,6 +238,12 @@ pub(crate) trait Module: Copy {
         None
     }
 
+    /// As [`Self::deadline`], for data that it erases by age. It then takes the time from
+    /// [`clock`](crate::modules::clock), which can suspend that.
+    fn expiry(state: &Self::State) -> Option<u64> {
+        None
+    }
+
     /// Fields for a room's answer in service discovery, and for the form of its owners.
     fn room_fields(router: &Router, room: BareJid<'_>) -> Vec<Field> {
         Vec::new()

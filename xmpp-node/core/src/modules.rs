@@ -67,6 +67,7 @@ modules! {
     shared_certificate::SharedCertificate(Command),
     federation::Federation(Command),
     events::Events(Command),
+    clock::Clock(Reading),
     sizing::Sizing,
     shares::Shares,
     offload::Offload,

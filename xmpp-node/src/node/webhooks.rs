@@ -14,6 +14,7 @@ use std::time::Duration;
 use tokio_util::task::AbortOnDropHandle;
 use xmpp_base::runtime::ticks;
 use xmpp_core::modules::events::{Feed, feeds};
+use xmpp_core::modules::store::time_of_day;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{WebhookFailure, WebhookStatus};
 use xmpp_node_api::time::Timestamp;
@@ -84,7 +85,10 @@ pub(crate) fn status(application: &str, feed: &Feed) -> Option<WebhookStatus> {
     Some(WebhookStatus {
         application: application.to_owned(),
         pending: feed.count_after(delivery.cursor),
-        oldest: delivery.oldest.map(Timestamp::from_unix_ms),
+        oldest: delivery
+            .oldest
+            .map(time_of_day)
+            .map(Timestamp::from_unix_ms),
         delivered: Some(delivery.cursor.to_string()),
         failure,
         last_gap: delivery.last_gap.map(Timestamp::from_unix_ms),

@@ -162,6 +162,8 @@ struct Selection<'a> {
     rows: Vec<Row>,
     bytes: usize,
     count: u64,
+    /// Whether it needs no further row.
+    is_full: bool,
 }
 
 impl<'a> Selection<'a> {
@@ -171,6 +173,7 @@ impl<'a> Selection<'a> {
             rows: Vec::new(),
             bytes: 0,
             count: 0,
+            is_full: false,
         }
     }
 
@@ -186,6 +189,7 @@ impl<'a> Selection<'a> {
         let fits = self.count <= self.query.limit.min(PAGE_ROWS).into() && self.bytes < PAGE_BYTES;
         self.bytes += row.data.0.len();
         self.rows.push(row);
+        self.is_full = !fits;
         fits
     }
 

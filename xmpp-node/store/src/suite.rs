@@ -2,6 +2,7 @@
 //! empty one.
 
 pub(crate) mod archives;
+mod eras;
 mod updates;
 
 use fastrand::Rng;
@@ -33,6 +34,7 @@ pub(crate) fn run(new: &mut dyn FnMut() -> Box<dyn Database>) {
     updates::events_are_stored_and_expire_apart_from_messages(&*new());
     updates::an_erasure_replaces_the_previous_one_of_its_row(&*new(), &*new());
     updates::a_replaced_row_keeps_its_place_also_in_a_copy(&*new(), &*new());
+    eras::times_of_day_select_rows_in_each_era(&*new());
     archives::both_forms_of_sigma_match_in_the_index(&*new());
     let seeds = std::env::var("XMPP_STORE_SEEDS").map_or(4, |it| it.parse().expect("a number"));
     for seed in 0..seeds {

@@ -1,7 +1,7 @@
 //! Turns the parts of a user or a room into records.
 
 use xmpp_core::jid::BareJid;
-use xmpp_core::modules::store::Row;
+use xmpp_core::modules::store::{Row, time_of_day};
 use xmpp_core::modules::transfer::{self, Part, PepNode, RoomData, Text};
 use xmpp_core::modules::{archive, muc};
 use xmpp_node_api::admin::transfer::{self as api, RecordData};
@@ -91,7 +91,7 @@ pub fn record_data(part: Part<Text>, texts: Vec<Option<String>>) -> Option<Recor
 pub fn archived(owner: BareJid<'_>, row: &Row) -> api::Message {
     api::Message {
         id: archive::id_of(row),
-        time: Timestamp::from_unix_ms(row.id.time),
+        time: Timestamp::from_unix_ms(time_of_day(row.id.time)),
         stanza: String::from_utf8_lossy(&archive::message_of(owner, row).0).into_owned(),
     }
 }

@@ -5,6 +5,7 @@ use serde::Deserialize;
 use xmpp_core::framer::Limits;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::archive::FoundMessage;
+use xmpp_core::modules::clock::Reading;
 use xmpp_core::modules::store::{Data, Query};
 use xmpp_core::modules::{self, abuse, incarnation, sending, transfer, upload};
 use xmpp_core::router::{Author, Command, Level};
@@ -25,6 +26,15 @@ impl World {
             "send_message" => return self.send_message(argument),
             "wait" => {
                 self.now += 1000 * parse::<u64>(argument);
+                Command::Tick
+            }
+            "read_clocks" => Reading {
+                time: self.now,
+                is_agreed: parse(argument),
+            }
+            .into(),
+            "set_clock_back" => {
+                self.now = self.now.saturating_sub(1000 * parse::<u64>(argument));
                 Command::Tick
             }
             "raise" => Command::Raise {

@@ -242,3 +242,19 @@ fn a_newcomer_who_leaves_and_joins_again_starts_anew() {
         ["bob: (late) two", "ann: (late) three", "room: "]
     );
 }
+
+#[test]
+fn the_history_leaves_memory_and_keeps_its_times_after_the_clock_was_set_back() {
+    let mut chat = Chat::new();
+    chat.harness.set_clocks(5, true);
+    chat.harness.set_clocks(1, true);
+    chat.chat("ann", "one");
+    chat.idle();
+    assert_eq!(chat.in_memory(), 0);
+
+    chat.join("cat", "");
+    chat.serve();
+    let has_time =
+        |it: &RoutedStanza| String::from_utf8_lossy(&it.bytes).contains("1970-01-01T01:00:00");
+    assert!(chat.take("cat").iter().any(has_time));
+}

@@ -255,3 +255,34 @@ fn xep_0425_a_moderator_retracts_an_imported_message() {
         "{history}"
     );
 }
+
+#[test]
+fn imported_messages_keep_their_ids_and_their_retention_across_eras() {
+    let mut chat = Chat::new();
+    chat.harness.set_clocks(110, true);
+    chat.set(true, Some(1));
+    chat.harness.set_clocks(100, true);
+    chat.write("ann", &full("ann"), "old");
+    chat.harness.run_hours(26);
+
+    let time = 125 * 3_600_000;
+    let own = store::RowId {
+        time: store::id_time(3, time),
+        tag: 1,
+    }
+    .to_string();
+    let messages = ["foreign", &own].map(|id| stored(id, time, EVE, "<body>imported</body>"));
+    chat.import(Import::Archive(
+        jid(ANN),
+        Progress::default(),
+        messages.into(),
+    ));
+    chat.write("ann", &full("ann"), "new");
+
+    chat.harness.run_hours(22);
+    assert_eq!(chat.all("ann").bodies, ["imported", "imported", "new"]);
+    assert_eq!(
+        chat.query("ann", ANN, &[("after-id", &own)], "").bodies,
+        ["new"]
+    );
+}

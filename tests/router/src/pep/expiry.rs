@@ -70,3 +70,16 @@ fn below_level_6_the_setting_is_ignored() {
             .contains("item_expire")
     );
 }
+
+#[test]
+fn items_stay_for_a_day_after_a_jump_of_the_clock() {
+    let mut world = World::new();
+    world.harness.set_clocks(1, true);
+    world.publish("n", "a", "<p/>", STORY);
+
+    world.harness.set_clocks(9000, true);
+    for (hours, expected) in [(23, "a"), (1, "")] {
+        world.harness.run_hours(hours);
+        assert_eq!(world.ids("ann", "n"), expected);
+    }
+}

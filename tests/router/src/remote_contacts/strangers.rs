@@ -268,3 +268,15 @@ fn the_oldest_report_gives_way_at_the_maximum_and_one_request_makes_at_most_fift
         ]
     );
 }
+
+#[test]
+fn reports_stay_for_a_day_after_a_jump_of_the_clock() {
+    let mut fixture = Fixture::new();
+    fixture.harness.set_clocks(1, true);
+    report(&mut fixture, "bob", EVE, "");
+
+    for (hours, left) in [(9000, 1), (9024, 0)] {
+        fixture.harness.set_clocks(hours, true);
+        assert_eq!(reports(&fixture.harness.router).len(), left);
+    }
+}

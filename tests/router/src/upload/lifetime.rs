@@ -252,3 +252,34 @@ fn files_beyond_a_pending_retention_are_hidden_and_kept_until_the_deadline() {
         );
     }
 }
+
+#[test]
+fn files_outlive_a_wrong_clock_and_new_ones_get_the_present_day() {
+    const NOW: u64 = 400 * 24;
+    let mut files = Files::new(settings());
+    files.fixture.harness.set_clocks(NOW, true);
+    files.fixture.harness.set_clocks(24, true);
+    let file = files.upload("ann", 3);
+
+    for (time, hours) in [(NOW, 25), (2 * NOW, 23)] {
+        files.fixture.harness.set_clocks(time, true);
+        files.fixture.harness.run_hours(hours);
+        assert!(files.head(file).is_some());
+    }
+    files.fixture.harness.run_hours(1);
+    assert!(files.head(file).is_none());
+
+    // The quota of that day has no space for both files.
+    files.fixture.harness.set_clocks(NOW - 24, true);
+    files.fixture.harness.run_hours(24);
+    assert_eq!(files.upload("ann", 3).time, NOW * 3_600_000);
+}
+
+#[test]
+fn a_slot_expires_while_erasure_is_suspended() {
+    let mut files = Files::new(settings());
+    files.slot("ann", 1);
+
+    files.fixture.harness.set_clocks(1, false);
+    assert!(files.state().slots().is_empty());
+}

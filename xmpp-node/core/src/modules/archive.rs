@@ -39,10 +39,10 @@ pub use self::rename::message_of;
 pub use self::transfer::id_of;
 use super::erasure::{self, Step};
 use super::muc::{self, RoomEvent};
-use super::offload;
 use super::store::{
     self, Change, Collection, Completion, Content, Deferred, Lookup, Owners, Page, Rows,
 };
+use super::{clock, offload};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{
@@ -313,7 +313,7 @@ impl Module for Archive {
         }
     }
 
-    fn deadline(archives: &Archives) -> Option<u64> {
+    fn expiry(archives: &Archives) -> Option<u64> {
         archives.settings.days.map(|_| archives.expiry)
     }
 
@@ -395,10 +395,11 @@ fn kept_days(router: &Router) -> u32 {
 }
 
 fn expire(cx: &mut Effects<'_>) {
-    let now = cx.now();
-    if let Some(days) = settings(cx).days.filter(|_| cx.state(THIS).expiry <= now) {
+    if let Some(days) = settings(cx).days
+        && let Some(now) = clock::due(cx, cx.state(THIS).expiry, HOUR)
+    {
         cx.change_state(THIS, |it| it.expiry = now + HOUR);
-        let time = now.saturating_sub(u64::from(days) * 24 * HOUR);
+        let time = store::first_kept(cx, now, u64::from(days) * 24 * HOUR);
         store::append(cx, Change::Expire(Content::Messages, time));
         muc::expire_histories(cx, time);
     }

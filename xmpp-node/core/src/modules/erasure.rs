@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use self::holds::Holds;
 pub use self::schedule::Schedule;
+use super::clock;
 use super::store::Content;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -228,8 +229,11 @@ impl Module for Erasure {
     }
 
     fn deadline(schedule: &Schedule) -> Option<u64> {
-        let first = schedule.iter().next().map(|(_, period)| period.due);
-        schedule.restarts.then_some(0).or(first)
+        schedule.restarts.then_some(0)
+    }
+
+    fn expiry(schedule: &Schedule) -> Option<u64> {
+        schedule.iter().next().map(|(_, period)| period.due)
     }
 
     fn digest_configuration(schedule: &Schedule, digest: &mut Digest) {
@@ -241,7 +245,7 @@ impl Module for Erasure {
 
 fn begin(cx: &mut Effects<'_>, target: &Target, grace: u64) -> Result<(), ConfigureError> {
     let pending = schedule(cx).get(target);
-    let since = pending.map_or_else(|| cx.now(), |it| it.since);
+    let since = pending.map_or_else(|| clock::creation_time(cx), |it| it.since);
     let due = since.saturating_add(grace).max(earliest(cx, target)?);
     cx.change_state(THIS, |it| {
         it.extend(target.clone(), Period { since, due });
@@ -316,10 +320,14 @@ fn erase(cx: &mut Effects<'_>, target: &Target) -> Result<(), ConfigureError> {
 }
 
 fn tick(cx: &mut Effects<'_>) {
-    let now = cx.now();
     if schedule(cx).restarts {
-        cx.change_state(THIS, |it| it.restart(now));
+        let since = clock::creation_time(cx);
+        cx.change_state(THIS, |it| it.restart(since));
     }
+
+    let Some(now) = clock::expiry_time(cx) else {
+        return;
+    };
     let due = schedule(cx).iter().take_while(|(_, it)| it.due <= now);
     let due: Vec<Target> = due.take(BATCH_SIZE).map(|(it, _)| it.clone()).collect();
     for target in due {

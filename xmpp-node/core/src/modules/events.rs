@@ -125,8 +125,14 @@ impl Module for Events {
     }
 
     fn deadline(state: &State) -> Option<u64> {
-        let review = || state.unconfirmed.deadline().unwrap_or(u64::MAX);
-        (!state.feeds.is_empty()).then(|| state.expiry.min(review()))
+        state
+            .unconfirmed
+            .deadline()
+            .filter(|_| !state.feeds.is_empty())
+    }
+
+    fn expiry(state: &State) -> Option<u64> {
+        (!state.feeds.is_empty()).then_some(state.expiry)
     }
 
     fn digest_configuration(state: &State, digest: &mut Digest) {

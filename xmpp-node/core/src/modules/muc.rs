@@ -338,7 +338,7 @@ impl Module for Muc {
         rooms.services().map(|it| it.domain.as_str()).collect()
     }
 
-    fn deadline(rooms: &Rooms) -> Option<u64> {
+    fn expiry(rooms: &Rooms) -> Option<u64> {
         rooms.tombstones.deadline()
     }
 

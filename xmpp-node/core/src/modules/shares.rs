@@ -105,8 +105,15 @@ impl Module for Shares {
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        if matches!(event, Event::FederationChanged) {
-            remote::follow_blocks(cx);
+        let today = cx.now() / DAY;
+        match event {
+            Event::FederationChanged => remote::follow_blocks(cx),
+            Event::Tick
+                if cx.level() >= Level::FUTURE_QUOTA_PERIODS && cx.usage().rows.day > today + 1 =>
+            {
+                cx.change_usage(|it| it.rows.day = today);
+            }
+            _ => {}
         }
     }
 

@@ -7,6 +7,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::clock;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Iq, Module, Outcome, Stored, Target};
 use crate::ns;
@@ -153,7 +154,7 @@ impl Module for SpamReports {
         };
         let block = iq.stanza.children().next();
         let block = block.filter(|_| !cx.is_anonymous(user))?;
-        let now = cx.now();
+        let now = clock::creation_time(cx);
         let items = block.children().filter(|it| it.name == "item");
         for report in items
             .filter_map(|it| read(user, &it, now))
@@ -165,9 +166,9 @@ impl Module for SpamReports {
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
-        let now = cx.now();
         if matches!(event, Event::Tick)
-            && Self::deadline(cx.state(THIS)).is_some_and(|it| it <= now)
+            && let Some(due) = Self::expiry(cx.state(THIS))
+            && let Some(now) = clock::due(cx, due, RETENTION)
         {
             cx.change_state(THIS, |all| all.remove_if(|it| it.time + RETENTION <= now));
         }
@@ -202,7 +203,7 @@ impl Module for SpamReports {
         });
     }
 
-    fn deadline(all: &Reports) -> Option<u64> {
+    fn expiry(all: &Reports) -> Option<u64> {
         let (_, oldest) = all.by_number.first_key_value()?;
         Some(oldest.time + RETENTION)
     }

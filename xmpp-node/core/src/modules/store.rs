@@ -15,6 +15,7 @@
 mod access;
 mod deferred;
 pub mod disabled_chat;
+mod eras;
 mod loads;
 mod model;
 mod owners;
@@ -34,6 +35,8 @@ pub(super) use self::access::{
 pub(super) use self::deferred::defer;
 pub use self::deferred::{Completion, Deferred, Rows, outline};
 use self::disabled_chat::Selection;
+pub(super) use self::eras::{admit, advance, era, era_of, time_of_day_at};
+pub use self::eras::{first_kept, id_time, time_of_day};
 pub(super) use self::loads::{load, loads};
 pub use self::model::Model;
 pub use self::owners::Owners;
@@ -146,6 +149,7 @@ pub struct Journal {
     lookup_bytes: u64,
     checksum: u64,
     pub(crate) disabled_chat: Merged<Selection>,
+    era_ends: eras::Ends,
 }
 
 /// The journal.
@@ -254,7 +258,9 @@ impl Stored for Journal {
                 self.erased_at,
                 collections,
                 lookups,
-                self.time,
+                self.era_ends
+                    .iter()
+                    .fold(self.time, |sum, end| sum.wrapping_add(*end)),
                 self.bytes,
                 self.lookup_bytes,
                 self.checksum,
@@ -282,6 +288,7 @@ impl Module for Store {
                 }
             }
             Event::BridgeGone(_) => end_orphans(cx),
+            Event::Tick => eras::tick(cx),
             _ => {}
         }
     }

@@ -169,7 +169,7 @@ impl Module for Strangers {
         (!is_stranger(router, user, remote.bare_str())).then(|| remote.bare())
     }
 
-    fn deadline(sweep: &expiry::Sweep) -> Option<u64> {
+    fn expiry(sweep: &expiry::Sweep) -> Option<u64> {
         sweep.deadline()
     }
 }

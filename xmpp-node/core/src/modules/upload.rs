@@ -273,6 +273,7 @@ impl Module for Upload {
             }
             Event::Tick => {
                 slots::expire(cx);
+                usage::reopen_days(cx);
                 usage::expire(cx);
             }
             Event::Erasure(target @ &Target::Retention(Content::Files, days), step) => match step {
@@ -345,11 +346,13 @@ impl Module for Upload {
     }
 
     fn deadline(state: &Uploads) -> Option<u64> {
+        (!state.slots.is_empty()).then_some(state.slots_due)
+    }
+
+    fn expiry(state: &Uploads) -> Option<u64> {
         let days = u64::from(state.settings.as_ref()?.days);
         let oldest = state.days.keys().next();
-        let files = oldest.map(|day| (u64::from(*day) + days + 1) * DAY);
-        let slots = (!state.slots.is_empty()).then_some(state.slots_due);
-        files.into_iter().chain(slots).min()
+        oldest.map(|day| (u64::from(*day) + days + 1) * DAY)
     }
 
     fn digest_configuration(state: &Uploads, digest: &mut Digest) {

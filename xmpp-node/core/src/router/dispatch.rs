@@ -10,7 +10,7 @@ use crate::data_form::Field;
 use crate::jid::BareJid;
 use crate::module::{Entity, Event, Fact, Info, Listed, Message, Module, Outcome, OwnPresence};
 use crate::modules::store::Data;
-use crate::modules::{States, each_module};
+use crate::modules::{States, clock, each_module};
 use crate::stanza::{RoutedStanza, stanza_id};
 use crate::xml::Xml;
 
@@ -130,9 +130,19 @@ impl Router {
     /// The time at which a module or a route wants [`Command::Tick`], in milliseconds since 1970.
     #[must_use]
     pub fn deadline(&self) -> Option<u64> {
+        let expiry = self.expiry().filter(|_| !clock::state(self).is_held());
         each_module!(M => M::deadline(&M::entry(&self.modules).state))
             .into_iter()
-            .chain([self.routes.deadline()])
+            .chain([self.routes.deadline(), expiry])
+            .flatten()
+            .min()
+    }
+
+    /// The time from which a tick erases data by age, unless that is suspended.
+    #[must_use]
+    pub fn expiry(&self) -> Option<u64> {
+        each_module!(M => M::expiry(&M::entry(&self.modules).state))
+            .into_iter()
             .flatten()
             .min()
     }

@@ -81,7 +81,8 @@ fn survey(
         .filter_map(|name| Some(router.room_jid(name)?.to_string()))
         .chain(of_tenants.map(|it| it.to_string()))
         .collect();
-    let last_expired = archive_days.map(|days| now.saturating_sub(u64::from(days) * DAY + 1));
+    let last_expired =
+        archive_days.map(|days| store::first_kept(router, now, u64::from(days) * DAY + 1));
 
     let mut size = ErasureSize::default();
     let mut archives = Vec::new();

@@ -249,16 +249,17 @@ impl Node {
                 store::journal(&router).last(),
             )
         };
+        let level = self.streams.applied.router().level();
         let mut seen = BTreeSet::new();
-        messages.retain(|it| seen.insert(it.row_id()));
+        messages.retain(|it| seen.insert(it.row_id(level)));
         let Some(collection) = collection else {
             return Ok(progress);
         };
         // An id of our own may be that of a message which this very cluster has exported.
         let doubtful = messages
             .iter()
-            .filter(|it| it.time <= progress.latest || it.row_id().to_string() == it.id);
-        let doubtful: Vec<_> = doubtful.map(Message::row_id).collect();
+            .filter(|it| it.time <= progress.latest || it.row_id(level).to_string() == it.id);
+        let doubtful: Vec<_> = doubtful.map(|it| it.row_id(level)).collect();
         let (Some(first), Some(last)) = (doubtful.iter().min(), doubtful.iter().max()) else {
             return Ok(progress);
         };
@@ -293,7 +294,7 @@ impl Node {
                 Err(Failure::Unavailable) => return Err(again("no store is available")),
             }
         }
-        messages.retain(|it| seen.contains(&it.row_id()));
+        messages.retain(|it| seen.contains(&it.row_id(level)));
         Ok(progress)
     }
 }

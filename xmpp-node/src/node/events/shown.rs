@@ -2,7 +2,7 @@
 
 use xmpp_core::modules::archive::FoundMessage;
 use xmpp_core::modules::events::{Entry, Kind, MessageInfo, RoomInfo, Subject};
-use xmpp_core::modules::store::{Row, RowId};
+use xmpp_core::modules::store::{Row, RowId, time_of_day};
 use xmpp_node_api::admin::{Event, EventData};
 use xmpp_node_api::time::Timestamp;
 
@@ -40,7 +40,7 @@ pub(super) fn event(id: RowId, entry: &Entry, row: Option<&Row>) -> Event {
     Event {
         id: id.to_string(),
         kind: entry.kind.name().to_owned(),
-        timestamp: Timestamp::from_unix_ms(id.time),
+        timestamp: Timestamp::from_unix_ms(time_of_day(id.time)),
         data,
     }
 }

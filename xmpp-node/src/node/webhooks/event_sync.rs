@@ -6,7 +6,7 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 use xmpp_core::modules::events::{Entry, Kind, OccupantInfo, RoomInfo, Subject, feeds};
 use xmpp_core::modules::muc::RoomService;
-use xmpp_core::modules::store::{Failure, Query, RowId};
+use xmpp_core::modules::store::{Failure, Query, RowId, time_of_day};
 use xmpp_core::modules::{applications, jitsi};
 use xmpp_core::router::Router;
 
@@ -60,7 +60,7 @@ pub(super) async fn post(
         body["created_at"] = json!(room.created / 1000);
     }
     if entry.kind == Kind::RoomEnded {
-        body["destroyed_at"] = json!(id.time / 1000);
+        body["destroyed_at"] = json!(time_of_day(id.time) / 1000);
         body["all_occupants"] = all_occupants(node, application, id, room).await?;
     }
 
@@ -105,9 +105,9 @@ fn occupant(kind: Kind, id: RowId, room: &RoomInfo, client: &OccupantInfo) -> Va
 
     if kind == Kind::RoomLeft {
         occupant["joined_at"] = json!(client.joined.unwrap_or(room.created) / 1000);
-        occupant["left_at"] = json!(id.time / 1000);
+        occupant["left_at"] = json!(time_of_day(id.time) / 1000);
     } else {
-        occupant["joined_at"] = json!(id.time / 1000);
+        occupant["joined_at"] = json!(time_of_day(id.time) / 1000);
     }
     occupant
 }

@@ -196,13 +196,25 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     async fn select(&self, selection: &mut Selection<'_>) -> Result<(), Stop> {
+        for times in selection.query.spans() {
+            if !selection.is_full {
+                self.select_span(selection, times.into_inner()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn select_span(
+        &self,
+        selection: &mut Selection<'_>,
+        (start, end): (u64, u64),
+    ) -> Result<(), Stop> {
         let query = selection.query;
         let named = self.positions(&query.ids).await?;
-        let range = Range::of_times(signed(*query.times.start()), signed(*query.times.end()))
-            .between(
-                &self.positions(&query.after).await?,
-                &self.positions(&query.before).await?,
-            );
+        let range = Range::of_times(signed(start), signed(end)).between(
+            &self.positions(&query.after).await?,
+            &self.positions(&query.before).await?,
+        );
         let mut candidates = match named.is_empty() {
             true => {
                 self.candidates(range, query.backwards, Term::of_query(query))

@@ -90,6 +90,19 @@ impl From<rusqlite::Error> for Stop {
 }
 
 pub(super) fn select(connection: &Connection, selection: &mut Selection<'_>) -> Result<(), Stop> {
+    for times in selection.query.spans() {
+        if !selection.is_full {
+            select_span(connection, selection, times.into_inner())?;
+        }
+    }
+    Ok(())
+}
+
+fn select_span(
+    connection: &Connection,
+    selection: &mut Selection<'_>,
+    (start, end): (u64, u64),
+) -> Result<(), Stop> {
     let query = selection.query;
     let key = key(query.collection);
     let hidden = Hidden::of(connection, key)?;
@@ -98,7 +111,7 @@ pub(super) fn select(connection: &Connection, selection: &mut Selection<'_>) -> 
             .map(|id| position(connection, key, *id, &hidden)?.ok_or(Stop::NotFound))
             .collect()
     };
-    let range = Range::of_times(signed(*query.times.start()), signed(*query.times.end()))
+    let range = Range::of_times(signed(start), signed(end))
         .between(&positions(&query.after)?, &positions(&query.before)?);
     // A count without further conditions reads only the index.
     let is_counted = query.limit == 0 && query.words.is_empty() && query.peer.is_none();

@@ -103,3 +103,21 @@ fn without_an_archive_a_file_goes_with_its_waiting_message() {
         assert!(!chat.is_stored("PHOTO"), "{to} {seconds}");
     }
 }
+
+#[test]
+fn a_message_and_its_file_are_removed_after_the_clock_was_set_back() {
+    for way @ (_, to) in WAYS {
+        let mut chat = Chat::with_uploads();
+        chat.harness.set_clocks(5, true);
+        chat.harness.set_clocks(1, true);
+
+        let body = format!("<body>look: {}</body>", chat.upload("bob", "PHOTO"));
+        chat.post("bob", to, "m", &body);
+        chat.post("bob", to, "c", &correct("m", "better"));
+        chat.remove(way, "m", "look:");
+        assert!(
+            !chat.is_stored("PHOTO") && !chat.is_stored("better"),
+            "{way:?}"
+        );
+    }
+}

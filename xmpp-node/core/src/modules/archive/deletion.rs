@@ -12,7 +12,7 @@ use super::transfer::{collection, id_of};
 use crate::jid::BareJid;
 use crate::module::MessageId;
 use crate::modules::muc;
-use crate::modules::store::{Collection, Data, Query, Row, RowId};
+use crate::modules::store::{self, Collection, Data, Query, Row, RowId};
 use crate::ns;
 use crate::router::{Effects, Router};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
@@ -44,7 +44,7 @@ impl StoredMessage {
 pub struct FoundMessage {
     /// What its deletion needs.
     pub stored: StoredMessage,
-    /// When it was accepted, in milliseconds since 1970.
+    /// When it was accepted, as in [`RowId::time`].
     pub time: u64,
     /// Its body, or else its subject.
     pub text: String,
@@ -66,13 +66,20 @@ impl FoundMessage {
             ids: Vec::new(),
             ..query.clone()
         };
-        let found = history(router, room).filter_map(|(time, stanza)| {
+        let found = history(router, room).filter_map(|(stamp, stanza)| {
+            // The era sorts the message among those of the archive.
+            let id = first_id(stanza)?;
+            let era = id
+                .parse()
+                .map_or_else(|()| store::era(router), |it: RowId| store::era_of(it.time));
+            let time = store::id_time(era.min(store::era(router)), stamp);
+
             let row = Row {
                 id: RowId { time, tag: 0 },
                 peer: stanza.from()?.into_owned(),
                 data: Data::copied(&stanza.bytes),
             };
-            Self::read(first_id(stanza)?, &row, None).filter(|_| query.matches(&row))
+            Self::read(id, &row, None).filter(|_| query.matches(&row))
         });
         found.collect()
     }

@@ -47,7 +47,7 @@ pub(super) fn begin(
     query.map_or_else(Outcome::Error, |mut query| {
         let first = erasure::hidden_before(cx, cx.now()).max(*query.times.start());
         query.times = first..=*query.times.end();
-        store::look_up(cx, sender, request, query)
+        store::look_up(cx, sender, request, query.in_eras(store::era(cx)))
     })
 }
 
@@ -77,10 +77,11 @@ fn metadata(
     request: &RoutedStanza,
     page: &Page,
 ) -> Option<Result<Xml, StanzaCondition>> {
+    let level = cx.level();
     let end = |name, row: &Row| {
         element(name)
             .attr("id", id_of(row))
-            .attr("timestamp", stamp(row.id))
+            .attr("timestamp", stamp(level, row.id))
             .empty()
     };
     let start = request.children().next().filter(|it| it.name == "start");
@@ -233,7 +234,7 @@ fn message(
     let message = str::from_utf8(&text.0).map_err(|_| StanzaCondition::InternalServerError)?;
     let delay = element("delay")
         .ns(ns::DELAY)
-        .attr("stamp", stamp(row.id))
+        .attr("stamp", stamp(level, row.id))
         .empty();
     let forwarded = element("forwarded")
         .ns(ns::FORWARD)
@@ -266,9 +267,10 @@ fn fin(page: &Page) -> Xml {
         .child(set)
 }
 
-fn stamp(id: RowId) -> String {
+fn stamp(level: Level, id: RowId) -> String {
+    let time = store::time_of_day_at(level, id.time);
     format!(
         "{:.3}",
-        Timestamp::from_millisecond(id.time.cast_signed()).unwrap_or_default()
+        Timestamp::from_millisecond(time.cast_signed()).unwrap_or_default()
     )
 }

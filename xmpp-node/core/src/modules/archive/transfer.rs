@@ -12,7 +12,7 @@ use crate::jid::BareJid;
 use crate::modules::store::{self, Change, Collection, Data, Row, RowId};
 use crate::modules::{muc, offload};
 use crate::ns;
-use crate::router::{ConfigureError, Effects, Priority, Router};
+use crate::router::{ConfigureError, Effects, Level, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::tag::{Child, parsed};
 use crate::user_list::OVERHEAD;
@@ -74,12 +74,12 @@ impl Message {
     /// The id of its row in an archive. A message that a cluster like this one has exported gets
     /// the one that it had.
     #[must_use]
-    pub fn row_id(&self) -> RowId {
+    pub fn row_id(&self, level: Level) -> RowId {
         let own = self
             .id
             .parse()
             .ok()
-            .filter(|it: &RowId| it.time == self.time);
+            .filter(|it: &RowId| store::time_of_day_at(level, it.time) == self.time);
         own.unwrap_or_else(|| RowId {
             time: self.time,
             ..RowId::foreign(&self.id)
@@ -105,7 +105,8 @@ pub(in crate::modules) fn import(
     let mut history = Vec::new();
     for message in messages {
         let mut stanza = message.stanza();
-        let id = message.row_id();
+        let id = message.row_id(cx.level());
+        store::admit(cx, id.time);
         // Other servers store the real JID of each sender, and hide it when they answer.
         if shows_addresses == Some(false) {
             stanza = stanza.without_child("x", ns::MUC_USER);

@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Delivery, Entry, Kind, State, THIS, Webhook, feeds};
 use crate::module::Fact;
+use crate::modules::clock;
 use crate::modules::store::{self, Change, Collection, Content, RowId};
-use crate::router::{ConfigureError, Effects, Router, checksum_numbers};
+use crate::router::{ConfigureError, Effects, Level, Router, checksum_numbers};
 
 /// The maximum number of applications that have events.
 pub const MAX_FEEDS: usize = 8;
@@ -81,9 +82,9 @@ impl Feed {
     }
 
     /// Uses up so many numbers. The clock of a new leader may be behind.
-    fn advance(&mut self, now: u64, numbers: u64) {
+    fn advance(&mut self, time: u64, numbers: u64) {
         self.last = RowId {
-            time: self.last.time.max(now),
+            time: self.last.time.max(time),
             tag: self.last.tag.wrapping_add(numbers),
         };
         if let Some(delivery) = &mut self.delivery {
@@ -92,16 +93,16 @@ impl Feed {
     }
 
     /// Notes a change of types or domains. It may revert a mistake, during which events were lost.
-    fn rescope(&mut self, now: u64, may_narrow: bool) {
+    fn rescope(&mut self, time: u64, may_narrow: bool) {
         if self.was_narrowed {
-            self.advance(now, 1);
+            self.advance(time, 1);
         }
         self.was_narrowed |= may_narrow;
     }
 
-    fn leap(&mut self, now: u64) {
+    fn leap(&mut self, now: u64, time: u64) {
         let seconds = (now / 1000).saturating_sub(self.last.tag >> 32);
-        self.advance(now, seconds.max(1) << 32);
+        self.advance(time, seconds.max(1) << 32);
     }
 
     /// Whether the quota of the day allows another event.
@@ -126,20 +127,20 @@ pub(in crate::modules) fn put(
         open(cx, name)?;
     }
 
-    let now = cx.now();
+    let time = id_time(cx);
     change(cx, name, |feed| {
         if let (Some(old), Some(new)) = (&feed.settings, &settings)
             && old.types != new.types
         {
             let may_narrow = old.types.iter().any(|it| !new.types.contains(it));
-            feed.rescope(now, may_narrow);
+            feed.rescope(time, may_narrow);
         }
 
         feed.settings = settings;
         feed.generation += 1;
         if feed.settings.is_none() {
             // Readers see a gap for the time without events.
-            feed.advance(now, 1);
+            feed.advance(time, 1);
         }
         if feed.webhook().is_some() && feed.delivery.is_none() {
             feed.delivery = Some(Delivery::at(feed.last));
@@ -150,8 +151,16 @@ pub(in crate::modules) fn put(
 
 /// An application gets other domains.
 pub(in crate::modules) fn change_domains(cx: &mut Effects<'_>, name: &str) {
-    let now = cx.now();
-    change(cx, name, |feed| feed.rescope(now, true));
+    let time = id_time(cx);
+    change(cx, name, |feed| feed.rescope(time, true));
+}
+
+/// The time for the ID of a new event.
+fn id_time(cx: &mut Effects<'_>) -> u64 {
+    match cx.level() >= Level::ERAS && store::is_on(cx) {
+        true => store::advance(cx),
+        false => cx.now(),
+    }
 }
 
 /// Checks that a feed can be switched on, and creates it if necessary.
@@ -175,7 +184,7 @@ fn open(cx: &mut Effects<'_>, name: &str) -> Result<(), ConfigureError> {
         collection: store::new_collection(cx, Content::Events),
         ..Feed::default()
     };
-    feed.leap(cx.now());
+    feed.leap(cx.now(), id_time(cx));
     cx.change_state(THIS, |it| it.feeds.insert(name.to_owned(), feed));
     Ok(())
 }
@@ -221,9 +230,14 @@ pub(super) fn publish(cx: &mut Effects<'_>, entry: &Entry) {
 
 /// Writes an event for one application, or leaves a gap if there is no space.
 pub(super) fn write(cx: &mut Effects<'_>, name: &str, entry: &Entry) {
+    let level = cx.level();
     let now = cx.now();
+    let time = id_time(cx);
     let place = change(cx, name, |feed| {
-        feed.advance(now, 1);
+        if level >= Level::FUTURE_QUOTA_PERIODS {
+            feed.written.0 = feed.written.0.min(now / DAY + 1);
+        }
+        feed.advance(time, 1);
         feed.has_quota(now).then_some((feed.collection, feed.last))
     });
 
@@ -235,26 +249,26 @@ pub(super) fn write(cx: &mut Effects<'_>, name: &str, entry: &Entry) {
 
 /// Leaves a gap in place of an event.
 pub(super) fn skip(cx: &mut Effects<'_>, name: &str) {
-    let now = cx.now();
-    change(cx, name, |feed| feed.advance(now, 1));
+    let time = id_time(cx);
+    change(cx, name, |feed| feed.advance(time, 1));
 }
 
 /// Skips all numbers that readers may have seen in a later state.
 pub(super) fn leap(cx: &mut Effects<'_>) {
     let now = cx.now();
+    let time = id_time(cx);
     cx.change_state(THIS, |it| {
-        it.feeds.values_mut().for_each(|feed| feed.leap(now));
+        it.feeds.values_mut().for_each(|feed| feed.leap(now, time));
     });
 }
 
 /// Removes old events, and the feeds that have been switched off for as long.
 pub(super) fn expire(cx: &mut Effects<'_>) {
-    let now = cx.now();
-    if now < cx.state(THIS).expiry {
+    let Some(now) = clock::due(cx, cx.state(THIS).expiry, HOUR) else {
         return;
-    }
+    };
 
-    let time = now.saturating_sub(RETENTION);
+    let time = store::first_kept(cx, now, RETENTION);
     cx.change_state(THIS, |it| it.expiry = now + HOUR);
     store::append(cx, Change::Expire(Content::Events, time));
 

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::THIS;
 use crate::jid::{BareJid, Jid};
 use crate::module::Stored;
+use crate::modules::clock;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Level, Router, Shared, checksum,
 };
@@ -97,9 +98,8 @@ impl Tombstones {
 
 /// Removes the expired tombstones, if that is due.
 pub(super) fn expire(cx: &mut Effects<'_>) {
-    let now = cx.now();
     let due = cx.state(THIS).tombstones.next_expiry;
-    if due.is_some_and(|it| it <= now) {
+    if let Some(now) = due.and_then(|it| clock::due(cx, it, LIFETIME)) {
         cx.change_state(THIS, |it| it.tombstones.expire(now));
     }
 }
@@ -114,7 +114,7 @@ pub(super) fn add(cx: &mut Effects<'_>, room: BareJid<'_>, venue: Option<Jid>) {
         return;
     }
     let new = Tombstone {
-        expires: cx.now() + LIFETIME,
+        expires: clock::creation_time(cx) + LIFETIME,
         party: checksum(cx.payer().name()),
         venue: venue.filter(|it| it.as_str().len() <= VENUE_BYTES),
     };

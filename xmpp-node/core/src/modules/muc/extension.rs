@@ -18,6 +18,7 @@ use super::join::put_new_room;
 use super::owner::configure_room;
 use super::presence::change_occupant;
 use super::shares;
+use super::stored_history::row_of;
 use super::{
     Affiliation, Occupant, RoomSettings, THIS, change_room, destroyed_rooms, find_occupant,
     find_room, room_history,
@@ -25,6 +26,7 @@ use super::{
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Event;
+use crate::modules::store;
 use crate::router::{Effects, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
@@ -279,15 +281,26 @@ pub(in crate::modules) fn remove_from_history(cx: &mut Effects<'_>, room: BareJi
     super::stored_history::remove(cx, room, id);
 }
 
-/// Removes the messages before a time from what newcomers are sent.
+/// Removes the messages before the time of an id from what newcomers are sent.
 pub(in crate::modules) fn expire_histories(cx: &mut Effects<'_>, time: u64) {
+    let level = cx.level();
+    let has_eras = store::era(cx) > 0;
+    // After the clock was set back, only the row of a message tells its age.
+    let is_old = |said: &HistoryEntry, room: BareJid<'_>| match has_eras
+        .then(|| row_of(level, said, room))
+        .flatten()
+    {
+        Some(row) => row.time < time,
+        None => said.stamp < store::time_of_day_at(level, time),
+    };
+
     let rooms = cx
         .state(THIS)
         .iter()
-        .filter(|(_, room)| room.history.iter().any(|it| it.stamp < time));
+        .filter(|(jid, room)| room.history.iter().any(|it| is_old(it, *jid)));
     let rooms: Vec<Jid> = rooms.map(|(jid, _)| jid.to_jid()).collect();
     for room in rooms.iter().filter_map(Jid::entity) {
-        change_room(cx, room, |it| it.history.retain(|said| said.stamp >= time));
+        change_room(cx, room, |it| it.history.retain(|said| !is_old(said, room)));
     }
     room_history::expire(cx, time);
 }

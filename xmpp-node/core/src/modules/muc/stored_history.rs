@@ -37,10 +37,11 @@ pub(in crate::modules) fn offload_history(
     if room_history::newcomers(cx, room).next().is_some() {
         return offload::schedule(cx, room, IDLE);
     }
+    let level = cx.level();
     let said = find_room(cx, room).into_iter();
     let said = said.flat_map(|it| it.history.iter());
     let (stamps, new): (Vec<u64>, Vec<RowId>) = said
-        .filter_map(|it| Some((it.stamp, row_of(it, room)?)))
+        .filter_map(|it| Some((it.stamp, row_of(level, it, room)?)))
         .unzip();
     let Some(newest) = stamps.into_iter().max() else {
         return;
@@ -58,7 +59,8 @@ pub(in crate::modules) fn offload_history(
     let rows = all[all.len().saturating_sub(HISTORY)..].to_vec().into();
     room_history::set(cx, room.as_str(), Index { collection, rows });
     change_room(cx, room, |it| {
-        it.history.retain(|said| row_of(said, room).is_none());
+        it.history
+            .retain(|said| row_of(level, said, room).is_none());
     });
 }
 
@@ -72,8 +74,9 @@ pub(super) fn fetch(
     let found = room_history::index(cx, room).zip(find_room(cx, room));
     let query = found
         .filter(|(index, it)| {
+            let last = index.rows.last().map_or(0, |it| it.time);
             it.history
-                .lacks(wanted, index.rows.last().map_or(0, |it| it.time))
+                .lacks(wanted, store::time_of_day_at(cx.level(), last))
         })
         .map(|(index, _)| by_ids(index));
     let has_begun = query
@@ -266,14 +269,15 @@ fn next_query(index: &Index, asked: &Query, answer: &Answer) -> Option<Query> {
 
 /// The history of a room with those rows of an answer that are in its index.
 fn merged(router: &Router, room: BareJid<'_>, answer: &Answer) -> Option<History> {
+    let level = router.level();
     let index = room_history::index(router, room);
     let rows = answer.iter().flat_map(|it| &it.rows);
     let rows = rows.filter(|row| index.is_some_and(|it| it.rows.contains(&row.id)));
-    let mut all: Vec<HistoryEntry> = rows.filter_map(entry_of).collect();
+    let mut all: Vec<HistoryEntry> = rows.filter_map(|it| entry_of(level, it)).collect();
     let in_memory = find_room(router, room)?.history.iter();
     // What the archive lacks can be older than its rows.
     for said in in_memory {
-        let is_archived = row_of(said, room).is_some();
+        let is_archived = row_of(level, said, room).is_some();
         let at = all.partition_point(|it| is_archived || it.stamp <= said.stamp);
         all.insert(at, said.clone());
     }
@@ -284,13 +288,13 @@ fn merged(router: &Router, room: BareJid<'_>, answer: &Answer) -> Option<History
 
 /// The row of the archive that has a message. The id of any other message is made from its position
 /// in the log.
-fn row_of(said: &HistoryEntry, room: BareJid<'_>) -> Option<RowId> {
+pub(super) fn row_of(level: Level, said: &HistoryEntry, room: BareJid<'_>) -> Option<RowId> {
     let first = said.stanza.children().next()?;
     let is_of_room = first.is("stanza-id", ns::STANZA_ID) && first.value("by")? == room.as_str();
     let (id, (index, offset)) = (first.value("id").filter(|_| is_of_room)?, said.position);
     match id.parse::<RowId>() {
         Ok(row) => (said.stamp..said.stamp + MAX_LEAD)
-            .contains(&row.time)
+            .contains(&store::time_of_day_at(level, row.time))
             .then_some(row),
         Err(()) if id.ends_with(&format!("-{index}-{offset}")) => None,
         Err(()) => Some(RowId {
@@ -301,7 +305,7 @@ fn row_of(said: &HistoryEntry, room: BareJid<'_>) -> Option<RowId> {
 }
 
 /// The message of a row, without the namespace and the real JID that the archive has added.
-fn entry_of(row: &Row) -> Option<HistoryEntry> {
+fn entry_of(level: Level, row: &Row) -> Option<HistoryEntry> {
     let start = ["<message xmlns='", ns::CLIENT, "'"].concat();
     let text = ["<message", checked(&row.data.0).strip_prefix(&start)?].concat();
     let tag_len = u32::try_from(first_tag(&text).len()).ok()?;
@@ -316,7 +320,7 @@ fn entry_of(row: &Row) -> Option<HistoryEntry> {
     }
     Some(HistoryEntry {
         stanza,
-        stamp: row.id.time,
+        stamp: store::time_of_day_at(level, row.id.time),
         position: (0, 0),
     })
 }

@@ -5,7 +5,7 @@ use super::directory::{Item, Node};
 use super::publishing::remove_items;
 use super::{avatar, directory};
 use crate::jid::BareJid;
-use crate::modules::offload;
+use crate::modules::{clock, offload};
 use crate::router::Effects;
 
 /// The longest delay, in milliseconds. A user has one entry in the schedule, so a longer one would
@@ -15,18 +15,23 @@ const MAX_DELAY: u64 = 3_600_000;
 /// Schedules the next expiry in a node whose items or settings have changed.
 pub(super) fn schedule(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str) {
     if let Some(time) = directory(cx, owner).node(name).and_then(next_expiry) {
-        let delay = time.saturating_sub(cx.now()).min(MAX_DELAY);
+        let soonest = match clock::expiry_time(cx) {
+            None => MAX_DELAY,
+            // Only the next tick brings a later confirmed time.
+            Some(now) => u64::from(now < time),
+        };
+        let delay = time.saturating_sub(cx.now()).clamp(soonest, MAX_DELAY);
         offload::schedule(cx, owner, delay);
     }
 }
 
 /// Removes the expired items of a user.
 pub(super) fn expire(cx: &mut Effects<'_>, owner: BareJid<'_>) {
-    let now = cx.now();
+    let now = clock::expiry_time(cx);
     let nodes = directory(cx, owner).nodes();
     let nodes = nodes.filter_map(|(name, node)| Some((next_expiry(node)?, name.to_owned())));
     for (time, name) in nodes.collect::<Vec<_>>() {
-        if time <= now {
+        if let Some(now) = now.filter(|now| time <= *now) {
             avatar::watch(cx, owner, &name, |cx| {
                 remove_items(cx, owner, &name, |node| {
                     let lifetime = node.config.lifetime();

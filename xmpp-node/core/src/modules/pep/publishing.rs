@@ -14,6 +14,7 @@ use super::{
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::Event;
+use crate::modules::clock;
 use crate::modules::store::{self, Change, Collection, Content, Data, Row};
 use crate::router::{Effects, Party, Priority, Router, checksum_numbers};
 use crate::tag::{Child, TagReader, checked, first_tag};
@@ -235,7 +236,7 @@ pub(super) fn put(
     let event = published(name, id, config.sends_payloads.then(|| Xml::checked(text)));
     let item = Item {
         id: id.to_owned(),
-        time: cx.now(),
+        time: clock::creation_time(cx),
         payload,
     };
     remove_items(cx, owner, name, |node| {

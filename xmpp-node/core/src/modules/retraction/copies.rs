@@ -111,7 +111,7 @@ pub(super) fn remove_in_room(
         candidates.iter().for_each(|it| versions.append(it, it));
         for found in versions.finish() {
             ids.extend(found.id.clone());
-            files.extend(files::of(files::keys(cx), found));
+            files.extend(files::of(cx.level(), files::keys(cx), found));
         }
     }
 
@@ -279,7 +279,10 @@ fn find<'a>(
     let found = versions.finish();
     Found {
         indices: found.iter().map(|it| it.0).collect(),
-        files: found.iter().flat_map(|it| files::of(keys, &it.1)).collect(),
+        files: found
+            .iter()
+            .flat_map(|it| files::of(router.level(), keys, &it.1))
+            .collect(),
         has_original,
     }
 }

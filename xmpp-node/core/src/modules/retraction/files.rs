@@ -12,7 +12,7 @@ use super::steps::{insert, take};
 use super::versions::Candidate;
 use super::{Command, Pending, THIS};
 use crate::jid::{BareJid, Jid};
-use crate::modules::store::{Collection, Page, Query, Row};
+use crate::modules::store::{self, Collection, Page, Query, Row};
 use crate::modules::upload::{self, FileId, Head, Keys, uploads};
 use crate::modules::{archive, muc};
 use crate::router::{ConfigureError, Effects, Level, Router};
@@ -127,12 +127,12 @@ pub(super) fn keys(router: &Router) -> Option<Keys> {
 }
 
 /// The files that may belong to a message. Their uploader is checked later.
-pub(super) fn of(keys: Option<Keys>, candidate: &Candidate<'_>) -> Vec<FileId> {
+pub(super) fn of(level: Level, keys: Option<Keys>, candidate: &Candidate<'_>) -> Vec<FileId> {
     let linked = keys
         .iter()
         .flat_map(|it| it.linked_files(&candidate.message));
     linked
-        .filter(|it| it.is_new_at(candidate.time))
+        .filter(|it| it.is_new_at(store::time_of_day_at(level, candidate.time)))
         .take(MAX_FILES)
         .collect()
 }

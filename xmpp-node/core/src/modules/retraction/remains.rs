@@ -10,7 +10,7 @@ use super::{copies, files};
 use crate::jid::{BareJid, Jid};
 use crate::modules::archive::{self, FoundMessage};
 use crate::modules::muc;
-use crate::modules::store::Row;
+use crate::modules::store::{self, Row, RowId};
 use crate::modules::upload::FileId;
 use crate::ns;
 use crate::router::{Added, Effects, Router};
@@ -31,7 +31,13 @@ impl Remains {
     pub(in crate::modules) fn of_deleted(router: &Router, found: &FoundMessage) -> Option<Self> {
         let stored = &found.stored;
         let peer = stored.row.as_ref().map_or(&stored.from, |(.., peer)| peer);
-        let mut remains = Self::read(router, stored.id.clone(), peer, found.time, &found.stanza.0)?;
+        // The versions of a message that has no row are ordered by their time of day.
+        let time = match stored.id.parse::<RowId>() {
+            Ok(_) => found.time,
+            Err(()) => store::time_of_day_at(router.level(), found.time),
+        };
+
+        let mut remains = Self::read(router, stored.id.clone(), peer, time, &found.stanza.0)?;
         remains.removed.by_administrator = true;
         Some(remains)
     }
@@ -87,7 +93,7 @@ impl Remains {
             id: None,
             time,
         };
-        let files = files::of(files::keys(router), &candidate);
+        let files = files::of(router.level(), files::keys(router), &candidate);
         Some(Self {
             id,
             peer: peer.to_owned(),

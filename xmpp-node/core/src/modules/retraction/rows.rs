@@ -16,10 +16,10 @@ use super::versions::{Candidate, Versions};
 use super::{Command, Pending};
 use crate::modules::archive::{self, FoundMessage};
 use crate::modules::offline::Backlog;
-use crate::modules::store::{Content, Data, PAGE_BYTES, Page, Query, Row, RowId};
+use crate::modules::store::{self, Content, Data, PAGE_BYTES, Page, Query, Row, RowId};
 use crate::modules::upload::Keys;
 use crate::ns;
-use crate::router::Router;
+use crate::router::{Level, Router};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::tag::{Child, parsed};
 use crate::xml::{Xml, element};
@@ -30,6 +30,7 @@ const MAX_PAGES: usize = 8;
 pub(super) struct RowSearch {
     pending: Pending,
     source: Source,
+    level: Level,
     keys: Option<Keys>,
     query: Option<Query>,
     /// The pages that were read with the present direction and peer.
@@ -74,6 +75,7 @@ impl RowSearch {
         let mut search = Self {
             pending: pending.clone(),
             source,
+            level: router.level(),
             keys: files::keys(router),
             query: None,
             pages: 0,
@@ -129,7 +131,7 @@ impl RowSearch {
         let mut bytes = 0;
         for row in &found {
             self.source.read(row, |candidate| {
-                files.extend(files::of(self.keys, candidate));
+                files.extend(files::of(self.level, self.keys, candidate));
                 let new = match self.source {
                     Source::Offline(_) => Backlog::head(row),
                     Source::User | Source::Room => self.pending.tombstone(row, &candidate.message),
@@ -256,7 +258,8 @@ impl Pending {
         };
         let is_private = message.value("type").as_deref() != Some("groupchat")
             && message.children().any(|it| it.is("x", ns::MUC_USER));
-        let stamp = Timestamp::from_millisecond(self.time.cast_signed()).unwrap_or_default();
+        let stamp = Timestamp::from_millisecond(store::time_of_day(self.time).cast_signed())
+            .unwrap_or_default();
         let retracted = element("retracted")
             .ns(ns::RETRACT[1])
             .attr_if("id", self.retraction.id.as_ref())

@@ -6,7 +6,7 @@ use siphasher::sip128::{Hasher128 as _, SipHasher24};
 
 use super::{
     Change, Collection, Content, Data, LOOKUP_LIMITS, LOOKUPS, Lookup, Query, Record, Row, RowId,
-    THIS, budget, journal,
+    THIS, budget, eras, journal,
 };
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
@@ -54,7 +54,7 @@ pub(in crate::modules) fn secret(cx: &Effects<'_>, collection: Collection) -> u1
 /// [`Effects::reserve`] before.
 pub(in crate::modules) fn row_id(cx: &Effects<'_>, collection: Collection) -> RowId {
     RowId {
-        time: journal(cx).time.max(cx.now()),
+        time: eras::next(cx),
         tag: secret(cx, collection) as u64,
     }
 }
@@ -159,7 +159,11 @@ pub(in crate::modules) fn append_if_spare(cx: &mut Effects<'_>, change: Change) 
 }
 
 fn push(cx: &mut Effects<'_>, record: Record) {
-    let now = cx.now();
+    let now = match record.change {
+        Change::Put(..) if cx.level() >= Level::ERAS => eras::advance(cx),
+        _ => cx.now(),
+    };
+
     cx.change_state(THIS, |it| {
         it.last = record.number;
         if let Change::Put(_, row) = &record.change {

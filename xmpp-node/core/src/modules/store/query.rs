@@ -19,7 +19,7 @@ pub const PAGE_BYTES: usize = 256 << 10;
 pub struct Query {
     /// The collection.
     pub collection: Collection,
-    /// The times of the rows.
+    /// The times in the ids of the rows. Stores read them through [`Self::spans`].
     pub times: RangeInclusive<u64>,
     /// Rows that all selected ones follow.
     pub after: Vec<RowId>,
@@ -116,7 +116,7 @@ impl Query {
                 .iter()
                 .all(|word| body.contains(&folded(word.to_lowercase())))
         };
-        self.times.contains(&row.id.time)
+        self.spans().any(|it| it.contains(&row.id.time))
             && (self.ids.is_empty() || self.ids.iter().any(|it| it.names(row.id)))
             && self.peer.as_ref().is_none_or(is_peer)
             && (self.words.is_empty() || has_words())

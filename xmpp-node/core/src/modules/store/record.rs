@@ -84,7 +84,7 @@ pub struct Row {
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct RowId {
-    /// When the row was accepted, in milliseconds since 1970; below 2^48.
+    /// When the row was accepted: an era and the [time of day](super::time_of_day); below 2^48.
     pub time: u64,
     /// Tells the rows of one time apart.
     pub tag: u64,

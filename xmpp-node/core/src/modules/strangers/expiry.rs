@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::{THIS, change, details};
 use crate::jid::{BareJid, Jid};
 use crate::module::Stored;
-use crate::modules::roster;
+use crate::modules::{clock, roster};
 use crate::router::{Added, Effects, Level, checksum};
 
 /// In milliseconds.
@@ -66,15 +66,18 @@ pub(super) fn renew(cx: &mut Effects<'_>, user: BareJid<'_>, from: &str) {
 }
 
 pub(super) fn tick(cx: &mut Effects<'_>) {
-    let now = cx.now();
-    let Some((_, after)) = cx.state(THIS).0.as_ref().filter(|(due, _)| *due <= now) else {
+    let Some((due, after)) = cx.state(THIS).0.as_ref() else {
         return;
     };
+    let Some(now) = clock::due(cx, *due, DAY) else {
+        return;
+    };
+
     let users = cx.users_after(after).take(TICK_USERS);
     let users: Vec<Jid> = users.map(|(jid, _)| jid.to_jid()).collect();
 
     for user in users.iter().filter_map(Jid::entity) {
-        review(cx, user);
+        review(cx, user, now);
     }
 
     match users.get(TICK_USERS - 1) {
@@ -83,8 +86,7 @@ pub(super) fn tick(cx: &mut Effects<'_>) {
     }
 }
 
-fn review(cx: &mut Effects<'_>, user: BareJid<'_>) {
-    let now = cx.now();
+fn review(cx: &mut Effects<'_>, user: BareJid<'_>, now: u64) {
     let level = cx.level();
     let old = details(cx, user).map(|it| (*it.requests).clone());
     let old = old.unwrap_or_default();

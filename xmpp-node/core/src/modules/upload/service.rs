@@ -16,7 +16,7 @@ use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::module::{Envelope, Outcome};
 use crate::modules::disco::{features, identity};
-use crate::modules::shares;
+use crate::modules::{clock, shares};
 use crate::ns;
 use crate::router::{Effects, Level, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -108,7 +108,7 @@ fn request(
 
     let state = uploads(cx);
     // A clock that went back must not add to a day that has expired.
-    let time = cx.now().max(u64::from(state.first_day) * DAY);
+    let time = clock::creation_time(cx).max(u64::from(state.first_day) * DAY);
     let day = day_of(time);
     let own = usage::of(cx, owner);
     let quotas = if user.is_some() { 1 } else { BRIDGE_QUOTAS };

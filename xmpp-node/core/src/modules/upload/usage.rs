@@ -7,9 +7,10 @@ use serde::{Deserialize, Serialize};
 use super::uploaders::{Bytes, Usage, bridges, change_bridges};
 use super::{FileId, Head, Settings, THIS, uploads};
 use crate::error::StanzaCondition;
-use crate::jid::BareJid;
+use crate::jid::{BareJid, Jid};
+use crate::modules::clock;
 use crate::modules::store::{self, Change, Content};
-use crate::router::{Budget, Effects, Held, Pool, Priority, Router, Tally};
+use crate::router::{Budget, Effects, Held, Level, Pool, Priority, Router, Tally};
 
 /// In milliseconds.
 pub(super) const DAY: u64 = 86_400_000;
@@ -186,11 +187,47 @@ pub(super) fn give_back(cx: &mut Effects<'_>, owner: &str, file: FileId, head: &
     }
 }
 
+/// Lets new files have the present day again after a clock that was ahead has expired it.
+pub(super) fn reopen_days(cx: &mut Effects<'_>) {
+    let state = uploads(cx);
+    let first_day = state.first_day;
+    let today = day_of(clock::creation_time(cx));
+    // That deletion would take the new objects along.
+    let is_deleting = || {
+        state
+            .deletions
+            .iter()
+            .any(|it| matches!(it, Deletion::Before(_)))
+    };
+    if cx.level() < Level::CONFIRMED_TIME || first_day <= today || is_deleting() {
+        return;
+    }
+
+    // The erased files of those days must not count again.
+    let has_expired = |user: &BareJid<'_>| {
+        let usage = cx.user_state(THIS, *user);
+        usage.is_some_and(|it| it.days.range(today..first_day).next().is_some())
+    };
+    let users = cx.users_after("").map(|(user, _)| user).filter(has_expired);
+    let users: Vec<Jid> = users.map(|it| it.to_jid()).collect();
+    for user in users {
+        change(cx, user.as_str(), |it| {
+            it.days = it.days.split_off(&first_day)
+        });
+    }
+
+    cx.change_state(THIS, |it| it.first_day = today);
+}
+
 /// Erases the files of the days that have expired.
 pub(super) fn expire(cx: &mut Effects<'_>) {
+    let Some(now) = clock::expiry_time(cx) else {
+        return;
+    };
+
     let state = uploads(cx);
     let days = state.settings.as_ref().map_or(u32::MAX, |it| it.days);
-    let first = day_of(cx.now()).saturating_sub(days);
+    let first = day_of(now).saturating_sub(days);
     if state.days.range(..first).next().is_none() {
         return;
     }

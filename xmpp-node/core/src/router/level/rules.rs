@@ -362,4 +362,10 @@ impl Level {
 
     /// A silent member keeps its sessions until other streams claim them.
     pub const SILENT_MEMBERS: Self = V0_6;
+    /// Data is erased by age only up to a time that a majority of the clocks has confirmed.
+    pub const CONFIRMED_TIME: Self = V0_6;
+    /// After the clock was set back, the ids of new rows have the present time in a new era.
+    pub const ERAS: Self = V0_6;
+    /// Daily and hourly quotas are renewed although a clock that was ahead has begun their period.
+    pub const FUTURE_QUOTA_PERIODS: Self = V0_6;
 }

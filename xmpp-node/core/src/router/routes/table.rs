@@ -188,7 +188,8 @@ impl Router {
         let hour = context.stamp / HOUR;
         let most = OPENED[usize::from(self.route_count() > MAX_ROUTES / 2)];
         let history = &mut self.routes.history;
-        if history.hour < hour {
+        let is_stuck = self.level >= Level::FUTURE_QUOTA_PERIODS && history.hour > hour + 1;
+        if history.hour < hour || is_stuck {
             history.hour = hour;
             history.opened = Tally::default();
         }

@@ -44,7 +44,10 @@ pub fn module_summary(router: &Router, name: &str) -> ModuleSummary {
             used: entry.used,
             size: entry.state.size(),
             checksum: entry.state.checksum(),
-            deadline: M::deadline(&entry.state),
+            deadline: M::deadline(&entry.state)
+                .into_iter()
+                .chain(M::expiry(&entry.state))
+                .min(),
             is_default: entry.state == M::State::default(),
         }
     }

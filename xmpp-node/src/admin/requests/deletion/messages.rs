@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::abuse::Object;
 use xmpp_core::modules::archive::FoundMessage;
-use xmpp_core::modules::store::{Collection, Query, RowId};
+use xmpp_core::modules::store::{Collection, Query, RowId, time_of_day};
 use xmpp_core::modules::{retraction, transfer};
 use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch, MessageSummary};
 use xmpp_node_api::time::Timestamp;
@@ -32,7 +32,7 @@ impl Node {
         };
         let summary = |it: FoundMessage| MessageSummary {
             id: it.stored.id,
-            time: Timestamp::from_unix_ms(it.time),
+            time: Timestamp::from_unix_ms(time_of_day(it.time)),
             from: it.stored.from,
             to: it.stored.to,
             text: it.text.chars().take(characters).collect(),

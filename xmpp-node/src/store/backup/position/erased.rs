@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_base::system;
-use xmpp_core::modules::store::{Change, Content, Record, journal};
+use xmpp_core::modules::store::{Change, Content, Record, journal, time_of_day};
 
 use super::{COMPARED, Position, checksum};
 use crate::store::Store;
@@ -95,7 +95,7 @@ impl Store {
                     return false;
                 };
                 has_rows = true;
-                row.id.time > time
+                time_of_day(row.id.time) > time
             };
 
             let after = through.saturating_sub(width);
