@@ -3,7 +3,7 @@
 from admin_api import call
 from harness import Harness, Stream, eventually
 from test_domain_commands import logs_in, xmpp
-from test_upload_bucket import node_with_clock, set_clock
+from test_upload_bucket import move_clock, node_with_clock
 from uploads import PASSWORD, Web, person
 
 DAY = 86_400
@@ -39,7 +39,7 @@ async def test_everything_that_was_scheduled_comes_back_or_is_erased_at_its_dead
             return await history(stream, own), await history(stream, hall), (await web.ask("GET", url)).status, bob
 
         assert await history(ann, own) == ["note"]
-        set_clock(harness, 3 * DAY)
+        await move_clock(node, 3 * DAY)
         whole, gone = (["note"], ["minutes"], 200, True), ([], None, 404, False)
         assert await in_service() == whole
         targets = [{"domain": {"name": other}}, {"user": {"name": f"bob@{other}"}}, {"room_service": {"domain": rooms}}]
@@ -51,14 +51,14 @@ async def test_everything_that_was_scheduled_comes_back_or_is_erased_at_its_dead
         assert all(it in xmpp(node, "erasure list") for it in (f"user/bob@{other}", f"room-service/{rooms}", "archive/1", "files/1"))
         assert "scheduled for erasure" in xmpp(node, f"user add cat@{other}", given=PASSWORD, code=1)
 
-        set_clock(harness, 4 * DAY)
+        await move_clock(node, 4 * DAY)
         call(node, "set_chat", **chat | {"push": False})
         xmpp(node, "erasure cancel --all")
         assert await in_service() == whole
         assert call(node, "show_chat")["upload"]["days"] == 30
 
         call(node, "schedule_erasure", targets=targets, grace_seconds=2 * DAY)
-        set_clock(harness, 7 * DAY)
+        await move_clock(node, 7 * DAY)
         await eventually(lambda: not call(node, "list_erasures"), "the grace period ends")
         for line in ("room serve", f"domain add {other}", "chat enable --archive-days 100 --file-days 100"):
             xmpp(node, line)

@@ -38,6 +38,16 @@ def set_clock(harness: Harness, ahead: int) -> None:
         file.write(struct.pack("qq", ahead, 0))
 
 
+async def move_clock(node: Node, ahead: int) -> None:
+    """As `set_clock`, in steps that the node does not take for a jump. It commits an entry for each."""
+    now, _ = struct.unpack("qq", (node.directory / "machine").read_bytes())
+    step = DAY // 4 if ahead > now else -DAY // 4
+    for seconds in range(now + step, ahead + step, step):
+        before = node.status()["applied"]
+        node.machine(clock=seconds)
+        await eventually(lambda before=before: node.status()["applied"] > before, "the node reads its clock")
+
+
 @asynccontextmanager
 async def node_with_clock(harness: Harness) -> AsyncIterator[tuple[Node, str]]:
     """A node whose clock `set_clock` moves, and the URL of its port for browsers."""
@@ -89,15 +99,15 @@ async def test_files_expire_in_the_bucket_and_in_the_store(harness: Harness, buc
     async with node_with_clock(harness) as (node, url):
         web, stream = Web(node), await person(node)
         admin(node, "set_chat", upload={"url": url, "days": 9})
-        set_clock(harness, -3 * DAY)
+        await move_clock(node, -3 * DAY)
         embedded = await web.upload(stream, b"in the store")
-        set_clock(harness, 0)
+        await move_clock(node, 0)
         admin(node, "set_chat", upload={"url": url, "days": 9, "bucket": bucket.settings()})
         new = await slot(stream, 3)
         assert (await web.ask("PUT", new.put, None, b"new")).status == 200
-        set_clock(harness, -3 * DAY)
+        await move_clock(node, -3 * DAY)
         old = [await slot(stream, 3) for _ in range(3)]
-        set_clock(harness, 0)
+        await move_clock(node, 0)
         for each in old:
             assert (await web.ask("PUT", each.put, None, b"old")).status == 403, "its time is over"
             bucket.ask("PUT", path_of(each.put), b"old")
@@ -148,9 +158,9 @@ async def test_files_stay_below_the_prefix_and_are_deleted_there(harness: Harnes
         assert (await web.ask("GET", location)).body == b"new"
         new = urllib.parse.unquote(path_of(location))
         assert new.startswith("/files/chat/site=a/xmpp-upload/")
-        set_clock(harness, -3 * DAY)
+        await move_clock(node, -3 * DAY)
         old = await slot(stream, 3)
-        set_clock(harness, 0)
+        await move_clock(node, 0)
         bucket.ask("PUT", path_of(old.put), b"old")
         admin(node, "set_chat", upload={"url": url, "days": 1, "bucket": bucket.settings(prefix="chat/site=a")})
         await eventually(lambda: bucket.has_only(new), "the old file is deleted")

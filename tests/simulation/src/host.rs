@@ -35,6 +35,8 @@ pub(super) struct Setup {
     pub(super) pace: u64,
     /// How far the machines are apart at the start.
     pub(super) distances: Distances,
+    /// The highest level that the first members support.
+    pub(super) newest: Level,
 }
 
 impl Default for Setup {
@@ -52,6 +54,7 @@ impl Default for Setup {
             },
             pace: 1,
             distances: Distances::default(),
+            newest: Level::NEWEST,
         }
     }
 }

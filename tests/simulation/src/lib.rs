@@ -75,6 +75,7 @@
 mod bridge;
 mod chat;
 mod client;
+mod clocks;
 mod cost;
 mod damaged_files;
 mod elections;

@@ -105,6 +105,7 @@ impl World {
         let any = world.random.usize(3..=5);
         for _ in 0..nodes.unwrap_or(any) {
             let host = world.add_host();
+            world.hosts[host].newest = world.setup.newest;
             if old && (host == 0 || world.random.bool()) {
                 world.hosts[host].newest = Level(0);
             }

@@ -231,7 +231,7 @@ pub struct Consensus {
     contact: Arc<LeaderContact>,
     sealing: Arc<ArcSwapOption<SealingKey>>,
     proposer: Proposer,
-    clocks: clock::Clocks,
+    clocks: parking_lot::Mutex<clock::Clocks>,
     matched: Arc<Matched>,
     lagging: Lagging,
     compaction: compaction::Compaction,
@@ -390,7 +390,7 @@ impl Consensus {
             contact,
             sealing,
             proposer: Proposer::default(),
-            clocks: clock::Clocks::default(),
+            clocks: clock::Clocks::default().into(),
             matched,
             lagging,
             compaction: compaction::Compaction::default(),
@@ -448,7 +448,7 @@ impl Consensus {
             let pipeline = || proposing.times().pipeline();
             proposing
                 .proposer
-                .run(&proposing.raft, &proposing.clocks, pipeline)
+                .run(&proposing.raft, || proposing.stamp(), pipeline)
                 .await
         }));
     }

@@ -286,7 +286,7 @@ impl Node {
             version: VERSION.to_owned(),
             uptime_seconds: self.started.elapsed().as_secs(),
             now: Some(system::now()),
-            clocks: None,
+            clocks: Some(self.consensus.clock_status()),
             serves: Some(self.serves()),
             disk: Some(DiskStatus {
                 free_bytes: self.consensus.free_bytes(),

@@ -35,7 +35,6 @@ use xmpp_core::router::BatchBuilder;
 
 use super::StateMachine;
 use super::batch_linger::{Amount, Linger};
-use super::clock::Clocks;
 use super::times::PIPELINE_PERIOD;
 use super::types::{Batch, Raft};
 
@@ -91,10 +90,11 @@ impl Proposer {
     }
 
     /// Proposes until the Raft core ends. `pipeline` says how many entries fill a round trip.
+    /// Entries wait while `stamp` gives no time.
     pub(super) async fn run(
         &self,
         raft: &Raft<StateMachine>,
-        clocks: &Clocks,
+        stamp: impl Fn() -> Option<u64>,
         pipeline: impl Fn() -> usize,
     ) {
         let mut in_flight = FuturesOrdered::new();
@@ -128,7 +128,12 @@ impl Proposer {
                     break;
                 }
 
-                let (batch, amount) = self.take(clocks.now());
+                let Some(stamp) = stamp() else {
+                    pause = Some(now + RETRY);
+                    break;
+                };
+
+                let (batch, amount) = self.take(stamp);
                 linger.proposed(amount, now);
                 last_proposed = now;
                 let (responder, answer) = ProgressResponder::complete_only();

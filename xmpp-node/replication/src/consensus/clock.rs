@@ -1,83 +1,80 @@
-//! The time of day by which a leader stamps entries.
+//! The time of day by which a leader stamps entries and erases data.
 //!
-//! These stamps erase what has expired, and ids never go back behind them. So one wrong clock must
-//! not set them: members tell each other their time with their health, and a leader whose clock is
-//! far from the median of all takes that.
+//! Members tell each other their time with their health. [`agreement`] derives the cluster's time
+//! from that, and [`report`] tells administrators. The leader passes its reading to
+//! [`xmpp_core::modules::clock`], which decides whether data is erased by age.
+//!
+//! Below [`Level::CONFIRMED_TIME`], every tick erases by its stamp. So there the leader withholds
+//! the ticks that would erase, which also delays the other deadlines of modules. It then knows only
+//! of the jumps that its own process has seen.
 
-use std::collections::BTreeMap;
+mod agreement;
+mod report;
 
-use parking_lot::Mutex;
 use tokio::time::Instant;
 use xmpp_base::system;
+use xmpp_core::modules::clock::{self, Reading};
+use xmpp_core::router::{Command, Level};
 
-/// How far the own clock may be from the median, in milliseconds.
-const TOLERANCE: u64 = 60_000;
+pub(super) use self::agreement::Clocks;
+use self::agreement::View;
+pub(super) use self::report::Warnings;
+use super::Consensus;
 
-/// The time that each other member has told last, and when.
-#[derive(Debug, Default)]
-pub(super) struct Clocks(Mutex<BTreeMap<u64, (u64, Instant)>>);
-
-impl Clocks {
-    /// Notes the time of a member, or that it tells none.
-    pub(super) fn note(&self, id: u64, time: Option<u64>) {
-        match time {
-            Some(time) => self.0.lock().insert(id, (time, Instant::now())),
-            None => self.0.lock().remove(&id),
-        };
+impl Consensus {
+    /// The cluster's time, as far as this node can tell.
+    pub(super) fn read_clocks(&self) -> Reading {
+        let view = self.clock_view();
+        self.clocks.lock().read(&view)
     }
 
-    /// Forgets all but these members.
-    pub(super) fn retain(&self, members: &[u64]) {
-        self.0.lock().retain(|id, _| members.contains(id));
+    /// The stamp for a new entry; `None` while the entry should wait for the others' times.
+    pub(super) fn stamp(&self) -> Option<u64> {
+        let view = self.clock_view();
+        self.clocks.lock().stamp(&view)
     }
 
-    /// In milliseconds since 1970.
-    pub(super) fn now(&self) -> u64 {
-        let told = self.0.lock();
-        let now = Instant::now();
-        let others = told
-            .values()
-            .map(|(time, at)| time.saturating_add((now - *at).as_millis() as u64));
-        agreed(system::now().unix_ms(), others)
+    /// Whether this node has too few clocks to compare its own with.
+    pub(super) fn lacks_time(&self) -> bool {
+        let view = self.clock_view();
+        self.clocks.lock().lacks_time(&view)
     }
-}
 
-/// Of two medians the earlier one counts, since a time that is behind erases nothing.
-fn agreed(own: u64, others: impl Iterator<Item = u64>) -> u64 {
-    let mut all: Vec<u64> = others.chain([own]).collect();
-    all.sort_unstable();
-    let median = all[(all.len() - 1) / 2];
-    if own.abs_diff(median) > TOLERANCE {
-        median
-    } else {
-        own
+    /// The commands of a tick, if the leader should propose one now.
+    pub(super) fn due_tick(&self) -> Vec<Command<'static>> {
+        let mut reading = self.read_clocks();
+        let jump = self.clocks.lock().jump();
+        let router = self.applied.router();
+        let is_due = router.deadline().is_some_and(|it| it <= reading.time);
+
+        if router.level() < Level::CONFIRMED_TIME {
+            let is_held = !reading.is_agreed || jump.is_some();
+            let erases = router.expiry().is_some_and(|it| it <= reading.time);
+            return Vec::from_iter((is_due && !(is_held && erases)).then_some(Command::Tick));
+        }
+
+        // A hold must survive the rise of the level, so the state gets to see that jump too.
+        let state = clock::state(&router);
+        if let Some(jump) = jump.filter(|_| state.confirmed.is_none()) {
+            reading.time = jump.from;
+        }
+
+        match is_due || state.needs(reading) {
+            true => vec![reading.into(), Command::Tick],
+            false => Vec::new(),
+        }
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn one_wrong_clock_does_not_count() {
-        let right = 1_000_000;
-        let ahead = 9_000_000;
-        let behind = 5;
-        for (own, others, expected) in [
-            (ahead, &[][..], ahead),
-            (right + 900, &[right, right], right + 900),
-            (ahead, &[right, right + 1], right + 1),
-            (behind, &[right, right + 1], right),
-            (right, &[ahead, right + 1], right),
-            (right, &[behind, right + 1], right),
-            (ahead, &[right], right),
-            (right, &[ahead], right),
-        ] {
-            assert_eq!(
-                agreed(own, others.iter().copied()),
-                expected,
-                "{own} {others:?}"
-            );
+    fn clock_view(&self) -> View {
+        let voters = self.voters();
+        let router = self.applied.router();
+        View {
+            id: self.local.id,
+            voters,
+            all_tell: router.level() >= Level::CONFIRMED_TIME,
+            confirmed: clock::state(&router).confirmed.unwrap_or(0),
+            own: system::now().unix_ms(),
+            now: Instant::now(),
         }
     }
 }

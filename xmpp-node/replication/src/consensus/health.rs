@@ -19,12 +19,13 @@ use bytes::Bytes;
 use futures::future::{join, join_all};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use xmpp_base::runtime::ticks;
 use xmpp_base::system;
 use xmpp_node_api::status::{Health, Readiness};
 
 use super::Consensus;
+use super::clock::Warnings;
 
 /// What a member answers.
 #[derive(Serialize, Deserialize)]
@@ -43,9 +44,20 @@ pub(super) struct Reports {
 
 /// Asks the other members, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
+    let mut leadership = consensus.leadership();
+    let mut warnings = Warnings::default();
+
     loop {
-        ticks::next(PERIOD).await;
+        // A leader that has just started stamps no entry until it knows the others' times.
+        tokio::select! {
+            () = ticks::next(PERIOD) => {}
+            Ok(()) = leadership.changed(), if consensus.lacks_time() => {}
+        }
+
         consensus.ask_all().await;
+        // A follower needs the agreed time once it leads without the others' clocks.
+        consensus.read_clocks();
+        warnings.update(&consensus);
     }
 }
 
@@ -58,7 +70,7 @@ impl Consensus {
             .by_member
             .lock()
             .retain(|id, _| others.contains(id));
-        self.clocks.retain(&others);
+        self.clocks.lock().retain(&others);
         join_all(others.iter().map(|id| self.ask_health(*id, ASK))).await;
     }
 
@@ -118,6 +130,7 @@ impl Consensus {
     }
 
     async fn ask_health(&self, id: u64, question: &'static [u8]) -> Option<Health> {
+        let mut has_answered = false;
         let report = async {
             // An examination may wait for two syncs: the one under way, and its own.
             let time_limit = 2 * self.hangs_after();
@@ -126,7 +139,10 @@ impl Consensus {
                 .request(HEALTH, vec![question.into()], time_limit)
                 .await
             {
-                Ok(answer) if answer.len() <= MAX_BYTES => serde_json::from_slice(&answer).ok(),
+                Ok(answer) if answer.len() <= MAX_BYTES => {
+                    has_answered = true;
+                    serde_json::from_slice(&answer).ok()
+                }
                 // Only a decision needs an answer. For a status, the link tells whether the member
                 // is there.
                 Ok(_) | Err(_) => (question == EXAMINE).then(|| Report {
@@ -137,7 +153,12 @@ impl Consensus {
         };
         let report = report.await;
 
-        self.clocks.note(id, report.as_ref().and_then(|it| it.time));
+        let time = report.as_ref().and_then(|it| it.time);
+        match has_answered {
+            true => self.clocks.lock().note(id, time, Instant::now()),
+            false => self.clocks.lock().forget(id),
+        }
+
         let health = report.map(|it| it.health);
         let mut reports = self.reports.by_member.lock();
         match &health {

@@ -75,7 +75,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let file = consensus.receiver.store().path().with_file_name(FILE);
     let first_start = Scrubbed {
         index: consensus.log.purged().unwrap_or(0),
-        time: consensus.clocks.now(),
+        time: consensus.read_clocks().time,
     };
     let mut last = Scrubbed::load(file.clone(), first_start).await;
     last.index = last.index.min(first_start.index);
@@ -85,7 +85,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let erased_at = erased_at(&consensus.applied.router());
         // Without the entry, no new member and no other release can apply a step that was skipped.
         let index = erased_at.max(consensus.applied.guard().last_skipped());
-        let time = consensus.clocks.now();
+        let time = consensus.read_clocks().time;
         let members = consensus.members();
         let position = members.iter().position(|(id, _)| *id == consensus.local.id);
 

@@ -211,15 +211,22 @@ impl Timers {
         }
     }
 
-    /// Tells the modules that a time has come which one of them waits for. They judge by the time
-    /// stamp of the entry, so a tick is harmless in any term.
+    /// Tells the modules what the clocks show, and that a time has come which one of them waits
+    /// for.
     fn check_deadline(&mut self, consensus: &Consensus) {
-        let deadline = consensus.applied.router().deadline();
-        if deadline.is_some_and(|it| it <= consensus.clocks.now())
-            && consensus.applied.last_request() >= self.last_tick
-            && !has_failed(consensus, &Command::Tick)
-        {
-            self.last_tick = consensus.proposals.propose(&Command::Tick);
+        if consensus.applied.last_request() < self.last_tick {
+            return;
+        }
+
+        let commands = consensus.due_tick();
+        if commands.iter().any(|it| has_failed(consensus, it)) {
+            return;
+        }
+
+        for command in &commands {
+            self.last_tick = consensus.proposals.propose(command);
+            // A later leader has other clocks, and a late reading could look like a jump.
+            consensus.proposals.bind_to_term(self.last_tick);
         }
     }
 
