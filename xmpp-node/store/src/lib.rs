@@ -9,6 +9,8 @@
 //! A replacement changes its row in place, and is noted among the erasures. [`Database::read`] then
 //! returns the new content twice: under the number of the row, and under that of the replacement.
 
+mod comparison;
+mod holes;
 mod index;
 #[cfg(feature = "postgresql")]
 mod postgresql;
@@ -17,6 +19,7 @@ mod sqlite;
 #[cfg(test)]
 mod suite;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -24,8 +27,10 @@ use xmpp_core::modules::store::{
     Answer, Collection, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query, Record, Row,
 };
 
+pub use self::comparison::{Excerpt, Merged, Quality};
+pub use self::holes::Holes;
 pub use self::shared::{Epoch, Found, Owner, Shared, postgresql};
-pub use self::sqlite::Sqlite;
+pub use self::sqlite::{IndexCheck, IndexPosition, Lost, Sqlite};
 
 /// [`Database::read`] takes no further record once it has so many bytes, counted by
 /// [`Record::size`].
@@ -91,6 +96,28 @@ pub trait Database: Send + Sync {
     /// `through` and the cursor. It may stop earlier, but advances if it can: the next call
     /// continues after [`Batch::through`].
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error>;
+
+    /// As [`Self::read`], but it skips what is damaged, and returns those errors with the rest.
+    fn inspect(&self, after: u64, through: u64) -> Result<(Excerpt, Vec<Error>), Error> {
+        Ok((Excerpt::unverified(self.read(after, through)?), Vec::new()))
+    }
+
+    /// The numbers of those records that this database is known to lack rightly, because a later
+    /// erasure covers or repeats them.
+    fn obsolete(&self, _records: &[Record]) -> Result<BTreeSet<u64>, Error> {
+        Ok(BTreeSet::new())
+    }
+
+    /// Does a bounded step of checking the indexes against the rows. Returns `None` after the last
+    /// one, and fails with [`Error::Damaged`] if they differ.
+    fn check(&self, _progress: IndexCheck) -> Result<Option<IndexCheck>, Error> {
+        Ok(None)
+    }
+
+    /// Does a bounded step of searching the index for lost rows with these numbers.
+    fn lost(&self, _holes: &Holes, _after: IndexPosition) -> Result<Lost, Error> {
+        Ok(Lost::default())
+    }
 
     /// Removes a few of the erased rows for good. Returns whether it should be called again; if
     /// not, their text is gone, also from the index.

@@ -6,10 +6,12 @@
 //! - Peers, words and the ids of imported messages are found through FTS5: see [`indexing`].
 //! - An erasure of many rows is noted as *pending*. Queries leave those rows out, and
 //!   [`Database::purge`] deletes them.
-//! - SQLite does not notice changed bytes within a value, so each row has a checksum. Damage thus
-//!   reaches no client and no other member.
+//! - SQLite does not notice changed bytes within a value, so each row has a checksum. Nor does it
+//!   notice missing rows, so [`excerpts`] and [`checking`] compare the rows with the indexes.
 //! - Opening reads the schema and one row, whatever the size of the file.
 
+mod checking;
+mod excerpts;
 mod indexing;
 mod purging;
 mod reading;
@@ -17,6 +19,7 @@ mod reading;
 mod tests;
 mod writing;
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -27,7 +30,8 @@ use parking_lot::Mutex;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 use xmpp_core::modules::store::{Answer, Collection, Content, Query, Record, RowId};
 
-use crate::{Batch, Database, Error, QUERY_TIME};
+pub use self::checking::{IndexCheck, IndexPosition, Lost};
+use crate::{Batch, Database, Error, Excerpt, Holes, QUERY_TIME};
 
 /// The latest version of the schema. A new file has version 1, which the previous release can open,
 /// until [`Database::index`] upgrades it.
@@ -147,6 +151,11 @@ impl Sqlite {
         })
     }
 
+    /// Replaces [`QUERY_TIME`], which is real time.
+    pub const fn set_query_time(&mut self, time: Duration) {
+        self.query_time = time;
+    }
+
     /// Answers a query from the store in a directory without writing to it. Its node may be
     /// running.
     ///
@@ -177,7 +186,8 @@ impl Sqlite {
         let result = work(&mut connection)?;
         // An interrupted statement may have ended the transaction.
         if !connection.is_autocommit() {
-            connection.prepare_cached("COMMIT")?.execute([])?;
+            // After a statement has met damage, SQLite would refuse to commit.
+            connection.prepare_cached("ROLLBACK")?.execute([])?;
         }
         let mut readers = self.readers.lock();
         if readers.len() < READERS {
@@ -231,7 +241,24 @@ impl Database for Sqlite {
     }
 
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error> {
-        self.reading(|connection| reading::batch(connection, after, through))
+        let (excerpt, faults) = self.inspect(after, through)?;
+        faults.into_iter().next().map_or(Ok(excerpt.batch), Err)
+    }
+
+    fn inspect(&self, after: u64, through: u64) -> Result<(Excerpt, Vec<Error>), Error> {
+        self.reading(|connection| excerpts::read(connection, after, through))
+    }
+
+    fn obsolete(&self, records: &[Record]) -> Result<BTreeSet<u64>, Error> {
+        self.reading(|connection| excerpts::obsolete(connection, records))
+    }
+
+    fn check(&self, progress: IndexCheck) -> Result<Option<IndexCheck>, Error> {
+        self.reading(|connection| checking::step(connection, progress))
+    }
+
+    fn lost(&self, holes: &Holes, after: IndexPosition) -> Result<Lost, Error> {
+        self.reading(|connection| checking::lost(connection, holes, after))
     }
 
     fn purge(&self) -> Result<bool, Error> {
@@ -341,7 +368,7 @@ impl From<rusqlite::Error> for Error {
     fn from(error: rusqlite::Error) -> Self {
         use rusqlite::Error::{
             FromSqlConversionFailure, IntegralValueOutOfRange, InvalidColumnType,
-            QueryReturnedNoRows, Utf8Error,
+            QueryReturnedNoRows, SqlInputError, Utf8Error,
         };
         let is_unexpected = matches!(
             error,
@@ -349,10 +376,15 @@ impl From<rusqlite::Error> for Error {
                 | IntegralValueOutOfRange(..)
                 | InvalidColumnType(..)
                 | QueryReturnedNoRows
+                | SqlInputError { .. }
                 | Utf8Error(..)
         );
         match error.sqlite_error_code() {
             Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase) => {
+                Self::Damaged(error.to_string())
+            }
+            // The statements are fixed, so only a changed schema or changed values cause these.
+            Some(ErrorCode::Unknown | ErrorCode::ConstraintViolation | ErrorCode::TooBig) => {
                 Self::Damaged(error.to_string())
             }
             Some(ErrorCode::DiskFull) => Self::Full(error.to_string()),

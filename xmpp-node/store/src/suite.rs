@@ -22,6 +22,8 @@ const PEERS: [&str; 7] = [
     "ä%_@x/ü",
     "",
 ];
+/// As a body, it makes its message a tombstone.
+pub(crate) const TOMBSTONE: &str = "</body><retracted/><body>";
 const WORDS: [&str; 4] = ["apple", "Birne", "ÉCLAIR", "100%"];
 
 /// Runs all tests. `XMPP_STORE_SEEDS` sets the number of random histories.

@@ -24,7 +24,8 @@ use crate::index::{
 };
 
 /// The rows of a collection in a range, for the values of [`bounds`].
-const IN_RANGE: &str = "rows INDEXED BY places WHERE collection = ?1 AND time BETWEEN ?2 AND ?4
+pub(super) const IN_RANGE: &str =
+    "rows INDEXED BY places WHERE collection = ?1 AND time BETWEEN ?2 AND ?4
     AND (time > ?2 OR number > ?3) AND (time < ?4 OR number <= ?5)";
 
 static TERM_COLUMNS: LazyLock<String> = LazyLock::new(|| {
@@ -34,7 +35,7 @@ static TERM_COLUMNS: LazyLock<String> = LazyLock::new(|| {
         .join(", ")
 });
 
-const fn bounds(key: i64, Range { after, through }: Range) -> [i64; 5] {
+pub(super) const fn bounds(key: i64, Range { after, through }: Range) -> [i64; 5] {
     [key, after.0, after.1, through.0, through.1]
 }
 
@@ -115,13 +116,13 @@ fn postings(connection: &Connection, token: &str) -> rusqlite::Result<HashMap<i6
 }
 
 /// The offset of the row in a result of `postings`, whose second value is the column.
-fn offset(posting: &rusqlite::Row<'_>) -> rusqlite::Result<usize> {
+pub(super) fn offset(posting: &rusqlite::Row<'_>) -> rusqlite::Result<usize> {
     let column = posting.get_ref(1)?.as_str().ok();
     let offset = column.and_then(|it| it.strip_prefix('r')?.parse().ok());
     (offset.filter(|it| *it < BLOCK_ROWS)).ok_or(rusqlite::Error::IntegralValueOutOfRange(1, -1))
 }
 
-fn layout(connection: &Connection, key: i64) -> rusqlite::Result<Layout> {
+pub(super) fn layout(connection: &Connection, key: i64) -> rusqlite::Result<Layout> {
     let mut statement = connection.prepare_cached(
         "SELECT after_time, after_number, time, number, shard, document FROM blocks WHERE collection = ? ORDER BY time, number",
     )?;

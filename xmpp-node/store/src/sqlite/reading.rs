@@ -1,32 +1,26 @@
-//! Answers queries, and reads ranges of records. Both leave out the rows that pending erasures
-//! hide.
+//! Answers queries, without the rows that pending erasures hide.
 
 use std::time::{Duration, Instant};
 
 use rusqlite::{Connection, ErrorCode, OptionalExtension as _, params};
-use xmpp_core::modules::store::{
-    Answer, Change, Collection, Data, Failure, Query, Record, Row, RowId,
-};
+use xmpp_core::modules::store::{Answer, Collection, Data, Failure, Query, Row, RowId};
 
+use super::checking::missing_row;
 use super::indexing::walk;
-use super::writing::{COLLECTION, REPLACEMENT, ROWS, TIME};
-use super::{
-    NUMBER_BITS, checksum, collection_of, content_key, cursor, key, signed, tag_key, tag_of,
-};
+use super::{NUMBER_BITS, checksum, collection_of, key, signed, tag_key, tag_of};
 use crate::index::{Range, RowPosition, Term};
-use crate::{BATCH_BYTES, Batch, Error, Selection};
+use crate::{Error, Selection};
 
 /// The steps of SQLite's virtual machine between two looks at the clock: about 100 rows.
 const STEPS: i32 = 2000;
-/// The rows that one batch looks at, hidden ones included.
-const BATCH_ROWS: usize = 8192;
 
 /// The pending erasures of one collection. Each hides the rows whose time and number are both
 /// lower.
-struct Hidden(Vec<RowPosition>);
+#[derive(Default)]
+pub(super) struct Hidden(Vec<RowPosition>);
 
 impl Hidden {
-    fn of(connection: &Connection, key: i64) -> rusqlite::Result<Self> {
+    pub(super) fn of(connection: &Connection, key: i64) -> rusqlite::Result<Self> {
         let mut statement = connection.prepare_cached(
             "SELECT ?3, number FROM pending_collections WHERE collection = ?1
              UNION ALL SELECT time, number FROM pending_times WHERE content = ?2",
@@ -36,7 +30,7 @@ impl Hidden {
         found.collect::<Result<_, _>>().map(Self)
     }
 
-    fn hides(&self, (time, number): RowPosition) -> bool {
+    pub(super) fn hides(&self, (time, number): RowPosition) -> bool {
         self.0
             .iter()
             .any(|below| time < below.0 && number < below.1)
@@ -116,8 +110,8 @@ fn select_span(
     // A count without further conditions reads only the index.
     let is_counted = query.limit == 0 && query.words.is_empty() && query.peer.is_none();
     let mut statement = connection.prepare_cached(&format!(
-        "SELECT {COLUMNS} FROM rows WHERE number = ?1
-         AND (?2 IS NULL OR peer = ?2 OR (instr(?2, '/') = 0 AND peer >= ?2 || '/' AND peer < ?2 || '0'))"
+        "SELECT {COLUMNS}, ?2 IS NULL OR peer = ?2 OR (instr(?2, '/') = 0 AND peer >= ?2 || '/' AND peer < ?2 || '0')
+         FROM rows WHERE number = ?1 AND +collection = ?3 AND +time = ?4"
     ))?;
     let mut visit = |position: RowPosition| -> Result<bool, Stop> {
         if hidden.hides(position) {
@@ -127,8 +121,15 @@ fn select_span(
             selection.count += 1;
             return Ok(true);
         }
-        let found = statement.query_row(params![position.1, query.peer], |it| Ok(row(it)));
-        let found = found.optional()?.transpose().map_err(Stop::Failed)?;
+        let (time, number) = position;
+        let found = statement.query_row(params![number, query.peer, key, time], |it| {
+            let has_peer: bool = it.get(7)?;
+            Ok(has_peer.then(|| row(it)).transpose())
+        });
+        let found = found
+            .optional()?
+            .unwrap_or_else(|| Err(missing_row(number)));
+        let found = found.map_err(Stop::Failed)?;
         Ok(found.is_none_or(|it| selection.offer(it)))
     };
     if query.ids.is_empty() {
@@ -155,7 +156,7 @@ fn select_span(
 }
 
 /// The last visible row that an id names.
-fn position(
+pub(super) fn position(
     connection: &Connection,
     key: i64,
     id: RowId,
@@ -203,117 +204,4 @@ pub(super) fn row(columns: &rusqlite::Row<'_>) -> Result<Row, Error> {
         peer,
         data: Data(data.into()),
     })
-}
-
-pub(super) fn batch(connection: &Connection, after: u64, through: u64) -> Result<Batch, Error> {
-    let mut through = through.min(cursor(connection)?).max(after);
-    let mut records = Vec::new();
-    let mut erasures = connection
-        .prepare_cached("SELECT number, kind, collection, time, first, last FROM erasures WHERE number > ? AND number <= ? ORDER BY number")?;
-    let mut found = erasures.query([signed(after), signed(through)])?;
-    let mut bytes = 0;
-    while let Some(it) = found.next()? {
-        let Some(record) = erasure(connection, it)? else {
-            continue;
-        };
-        bytes += record.size();
-        through = if bytes >= BATCH_BYTES {
-            record.number
-        } else {
-            through
-        };
-        records.push(record);
-        if bytes >= BATCH_BYTES {
-            break;
-        }
-    }
-    let mut rows = connection.prepare_cached(&format!(
-        "SELECT {COLUMNS} FROM rows WHERE number > ? AND number <= ? ORDER BY number"
-    ))?;
-    let mut found = rows.query([signed(after), signed(through)])?;
-    let any =
-        "SELECT EXISTS (SELECT 1 FROM pending_collections) OR EXISTS (SELECT 1 FROM pending_times)";
-    let is_any_pending: bool = connection
-        .prepare_cached(any)?
-        .query_row([], |it| it.get(0))?;
-    let mut bytes = 0;
-    let mut seen = 0;
-    while let Some(it) = found.next()? {
-        let (position, key): (RowPosition, i64) = ((it.get(0)?, it.get(1)?), it.get(2)?);
-        let number = position.1.cast_unsigned();
-        if !(is_any_pending && Hidden::of(connection, key)?.hides(position)) {
-            let record = Record {
-                number,
-                change: Change::Put(collection_of(key)?, row(it)?),
-            };
-            bytes += record.size();
-            records.push(record);
-        }
-        seen += 1;
-        if bytes >= BATCH_BYTES || seen >= BATCH_ROWS {
-            through = number;
-            break;
-        }
-    }
-    records.retain(|it| it.number <= through);
-    records.sort_by_key(|it| it.number);
-    let mut bytes = 0;
-    let last = records.iter().position(|it| {
-        bytes += it.size();
-        bytes >= BATCH_BYTES
-    });
-    if let Some(last) = last {
-        through = records[last].number;
-        records.truncate(last + 1);
-    }
-    Ok(Batch {
-        after,
-        through,
-        records,
-    })
-}
-
-/// The record of a row of `erasures`; `None` for a replacement whose row is gone.
-fn erasure(connection: &Connection, columns: &rusqlite::Row<'_>) -> Result<Option<Record>, Error> {
-    let (number, kind, key, time, first, last): (i64, i64, i64, i64, i64, i64) =
-        columns.try_into()?;
-    let collection = collection_of(key)?;
-    let time = time.cast_unsigned();
-    let change = match kind {
-        ROWS => Change::Erase(
-            collection,
-            RowId {
-                time,
-                tag: tag_of(first),
-            },
-            tag_of(last),
-        ),
-        REPLACEMENT => {
-            let id = RowId {
-                time,
-                tag: tag_of(first),
-            };
-            let found = position(connection, key, id, &Hidden::of(connection, key)?)?;
-            let Some((_, replaced)) = found.filter(|it| it.1 < number) else {
-                return Ok(None);
-            };
-
-            let sql = format!("SELECT {COLUMNS} FROM rows WHERE number = ?");
-            let found = connection
-                .prepare_cached(&sql)?
-                .query_row([replaced], |it| Ok(row(it)));
-            Change::Replace(collection, found??)
-        }
-        COLLECTION => Change::EraseAll(collection),
-        TIME if key == content_key(collection.content) => Change::Expire(collection.content, time),
-        _ => {
-            return Err(Error::Damaged(format!(
-                "erasure {number} has an unknown kind"
-            )));
-        }
-    };
-    Ok(Some(Record {
-        number: number.cast_unsigned(),
-        change,
-    }))
 }

@@ -1,5 +1,6 @@
 //! The suite, and what only a file of SQLite has.
 
+mod damage;
 mod indexing;
 
 use std::sync::Arc;
