@@ -2,6 +2,8 @@
 //!
 //! - [`writer`] takes the records of the journal in batches, and syncs them. [`filling`] fetches
 //!   those that the journal has dropped.
+//! - [`checking`] looks for damage in the background, and [`rebuilding`] replaces a damaged file.
+//!   Both read from several members by [`comparing`], as does all [`copying`] of the store.
 //! - [`gap`] goes on without records that are lost, and [`full`] makes space in a store that cannot
 //!   write.
 //! - [`lookups`] answers the lookups of this node's sessions, by [`reading`], and keeps their
@@ -17,12 +19,15 @@
 //!
 //! Decisions are made on the serving thread, and each call of the database runs on a blocking
 //! thread. Nothing else waits for them, so a store that fails or hangs stops no stanza. A cluster
-//! without a store, or with a small one at rest, wakes none of these tasks.
+//! without a store, or with a small one at rest, wakes only the check.
 //!
 //! Bounds: one thread writes, and those of [`Lanes`] read.
 
 pub(crate) mod backend;
 pub(crate) mod backup;
+mod checking;
+mod comparing;
+mod copying;
 pub(crate) mod embedded;
 pub(crate) mod external;
 mod feeding;
@@ -33,6 +38,7 @@ mod lookups;
 mod moving;
 mod pages;
 mod reading;
+mod rebuilding;
 mod remote;
 mod retracting;
 mod returning;
@@ -46,7 +52,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
-use futures::future::{join3, join5};
+use futures::future::{join, join3, join5};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, timeout};
@@ -90,6 +96,9 @@ pub struct Store {
     written: watch::Sender<u64>,
     /// Ends the writer's wait for more records.
     hurry: Notify,
+    /// The writer holds it while it uses the database.
+    writing: tokio::sync::Mutex<()>,
+    checks: checking::Checks,
     lanes: Lanes,
     pages: Mutex<pages::Pages>,
 }
@@ -102,8 +111,11 @@ struct Shared {
     bytes: u64,
     /// Why the writer does not take the journal's records.
     obstacle: Option<(StoreState, String)>,
-    /// What was found to be damaged. The store is used until a complete member can replace it.
+    /// What was found to be damaged. The store is used until its successor is complete.
     damage: Option<String>,
+    rebuilding: rebuilding::Rebuilding,
+    /// When members last left a request for an excerpt unanswered.
+    silent: BTreeMap<u64, Instant>,
     /// The numbers of damaged rows, and whether the last attempt to fetch each from another member
     /// has failed.
     bad_rows: BTreeMap<u64, bool>,
@@ -159,6 +171,8 @@ impl Store {
             shared: Mutex::default(),
             written: watch::Sender::new(0),
             hurry: Notify::new(),
+            writing: tokio::sync::Mutex::default(),
+            checks: checking::Checks::default(),
             pages: Mutex::default(),
             lanes: Lanes {
                 pages: lane(2),
@@ -174,7 +188,7 @@ impl Store {
         drop(self.applied.journal_end().wait_for(Option::is_some).await);
         join5(
             moving::run(&self),
-            writer::run(&self),
+            join(checking::run(&self), writer::run(&self)),
             join3(
                 lookups::run(&self),
                 returning::run(&self),
@@ -192,19 +206,24 @@ impl Store {
             return;
         };
         // The other members have what is lost here.
-        let _ = timeout(SLOW, blocking(move || database.sync())).await;
+        let _ = timeout(
+            SLOW,
+            join(blocking(move || database.sync()), self.save_progress()),
+        )
+        .await;
     }
 
     fn note_damage(&self, error: &Error) {
-        if self
-            .shared
-            .lock()
-            .damage
-            .replace(error.to_string())
-            .is_none()
-        {
-            tracing::error!(%error, "the store will be replaced as soon as another member has a complete store");
+        let mut shared = self.shared.lock();
+        if shared.damage.is_none() {
+            shared.damage = Some(error.to_string());
+            tracing::error!(%error, "rebuilding the store");
+            self.checks.wake.notify_one();
         }
+    }
+
+    fn is_damaged(&self) -> bool {
+        self.shared.lock().damage.is_some()
     }
 
     /// The state of the store; `None` if the cluster has none. It locks the router.
@@ -216,10 +235,20 @@ impl Store {
     fn embedded_status(&self) -> Option<StoreStatus> {
         let last = (*self.applied.journal_end().borrow())?;
         let trimmed = journal(&self.applied.router()).trimmed();
+        let check = self.plan().present.is_none().then(|| self.checks.status());
 
         let shared = self.shared.lock();
         let (state, cause) = match (&shared.obstacle, &shared.damage, shared.busy_since) {
-            (_, Some(damage), _) => (StoreState::Failed, Some(damage.clone())),
+            (_, Some(damage), _) => match &shared.rebuilding.obstacle {
+                Some((state, cause)) => (
+                    *state,
+                    Some(format!("{damage}; it cannot be rebuilt: {cause}")),
+                ),
+                None => (
+                    StoreState::Failed,
+                    Some(format!("{damage}; it is being rebuilt")),
+                ),
+            },
             _ if let Some((number, _)) =
                 shared.bad_rows.iter().find(|(_, has_failed)| **has_failed) =>
             {
@@ -255,7 +284,7 @@ impl Store {
             last,
             bytes: shared.bytes,
             moving: None,
-            check: None,
+            check,
         })
     }
 
@@ -284,7 +313,9 @@ impl Store {
                 external.hurry.notify_one();
             }
             None => {
-                self.shared.lock().waived = trimmed;
+                let mut shared = self.shared.lock();
+                shared.waived = trimmed;
+                shared.rebuilding.is_waived = shared.damage.is_some();
                 self.hurry.notify_one();
             }
         }

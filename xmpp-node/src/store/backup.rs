@@ -31,6 +31,7 @@ use xmpp_store::Batch;
 pub(crate) use self::loading::Destination;
 pub(crate) use self::position::Position;
 use super::Store;
+use super::copying::{Copying, lost_row};
 use super::writer::RETRY;
 
 /// A batch ends soon after [`xmpp_store::BATCH_BYTES`], but its last row can be as large as a
@@ -68,8 +69,10 @@ impl Store {
         mut cursor: u64,
         out: &mut dyn Write,
     ) -> io::Result<Router> {
+        let mut copying = Copying::default();
         loop {
-            let next = runtime.block_on(async { timeout(TIMEOUT, self.next_part(cursor)).await });
+            let next = runtime
+                .block_on(async { timeout(TIMEOUT, self.next_part(&mut copying, cursor)).await });
             match next.map_err(|_| {
                 io::Error::other(format!(
                     "cannot read the store's records after record {cursor}: either the cluster \
@@ -88,6 +91,7 @@ impl Store {
                     out.flush()?;
                     cursor = batch.through;
                 }
+                Part::Lost(number) => return Err(io::Error::other(lost_row(number))),
                 Part::State(mut router, applied) => {
                     router.set_store_backend(Vec::new());
                     out.write_all(&0u32.to_le_bytes())?;
@@ -98,7 +102,7 @@ impl Store {
         }
     }
 
-    async fn next_part(&self, cursor: u64) -> Part {
+    async fn next_part(&self, copying: &mut Copying, cursor: u64) -> Part {
         let mut is_current = false;
         loop {
             let last = {
@@ -113,12 +117,24 @@ impl Store {
             };
 
             match last {
+                // An empty batch for each step keeps the reader waiting.
+                None if copying.is_pending() => {
+                    copying.verify(self).await;
+                    return match copying.lost.first() {
+                        Some(row) => Part::Lost(row.number),
+                        None => Part::Rows(Batch {
+                            after: cursor,
+                            through: cursor,
+                            records: Vec::new(),
+                        }),
+                    };
+                }
                 // The store that was read may be further than this node.
                 None => {
                     self.contact.caught_up().await;
                     is_current = true;
                 }
-                Some(last) => match self.fetch(cursor, last).await {
+                Some(last) => match copying.next(self, cursor, last).await {
                     Some(batch) => return Part::Rows(batch),
                     None => sleep(RETRY).await,
                 },
@@ -129,5 +145,7 @@ impl Store {
 
 enum Part {
     Rows(Batch),
+    /// The backup lacks the row with this number.
+    Lost(u64),
     State(Box<Router>, u64),
 }

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tracing::{info, warn};
-use xmpp_base::security::identity::{STORE, STORE_PREFIX, sync_parent};
+use xmpp_base::security::identity::{STORE, STORE_PREFIX, sync_parent, write_atomically};
 use xmpp_base::system;
 use xmpp_node_api::config;
 use xmpp_node_api::status::NodeId;
@@ -19,7 +19,11 @@ use xmpp_store::{Database, Error, Sqlite};
 
 use super::gap::Gap;
 
-/// Holds a damaged store until its successor is complete.
+/// Holds the successor of a damaged store until it is complete.
+const SUCCESSOR: &str = "successor";
+/// The file with the progress of the check.
+const PROGRESS: &str = "check.json";
+/// Where releases up to 0.5.0 have put a damaged store.
 const ASIDE: &str = "damaged";
 /// Holds the store of a backup until the cluster begins with it.
 const RESTORED: &str = "restored";
@@ -50,11 +54,63 @@ impl Embedded {
     /// Opens the store of a cluster, and creates it if there is none.
     pub(crate) fn open(&self, cluster: &str) -> Result<Arc<dyn Database>, Error> {
         self.prepare()?;
-        #[cfg(feature = "simulation")]
-        if let Some(host) = crate::simulation::host() {
-            return host.open_store(&self.dir);
+        open(&self.dir, cluster)
+    }
+
+    /// Opens the successor of a damaged store. It begins one only if all of it will fit.
+    pub(super) fn open_successor(
+        &self,
+        cluster: &str,
+        snapshot: u64,
+    ) -> Result<Arc<dyn Database>, Error> {
+        let dir = self.dir.join(SUCCESSOR);
+        if !dir.exists() {
+            let (free, reserve) = self.space(snapshot)?;
+            let bytes = fs::metadata(self.dir.join(Sqlite::FILE)).map_or(0, |it| it.len());
+            self.require(free, reserve.saturating_add(bytes))?;
+            create(&dir)?;
         }
-        Ok(Arc::new(Sqlite::open(&self.dir, cluster)?))
+        open(&dir, cluster)
+    }
+
+    /// Replaces the store by its successor. Both are closed. After a crash, one of them is in
+    /// place.
+    pub(super) fn adopt_successor(&self) -> Result<(), Error> {
+        let [file, wal, shared_memory] = names();
+        let successor = self.dir.join(SUCCESSOR);
+        if successor.join(&wal).exists() {
+            return Err(Error::Failed(
+                "the new file was not closed cleanly".to_owned(),
+            ));
+        }
+        File::open(successor.join(&file))?.sync_all()?;
+
+        // SQLite would apply the old WAL to the new file.
+        for name in [wal, shared_memory] {
+            absent_is_fine(fs::remove_file(self.dir.join(name)))?;
+        }
+        File::open(&self.dir)?.sync_all()?;
+        fs::rename(successor.join(&file), self.dir.join(&file))?;
+        File::open(&self.dir)?.sync_all()?;
+        self.forget_successor()
+    }
+
+    pub(super) fn forget_successor(&self) -> Result<(), Error> {
+        Ok(absent_is_fine(fs::remove_dir_all(
+            self.dir.join(SUCCESSOR),
+        ))?)
+    }
+
+    /// The saved progress of the check. It does not apply if an administrator has removed the
+    /// store.
+    pub(super) fn read_progress(&self) -> Result<Vec<u8>, Error> {
+        fs::metadata(self.dir.join(Sqlite::FILE))?;
+        Ok(fs::read(self.dir.join(PROGRESS))?)
+    }
+
+    pub(super) fn write_progress(&self, bytes: &[u8]) -> Result<(), Error> {
+        write_atomically(&self.dir, PROGRESS, bytes)
+            .map_err(|error| Error::Failed(error.to_string()))
     }
 
     /// Begins an empty store for the rows of a backup.
@@ -88,6 +144,8 @@ impl Embedded {
         for name in names() {
             absent_is_fine(fs::remove_file(self.dir.join(name)))?;
         }
+        absent_is_fine(fs::remove_file(self.dir.join(PROGRESS)))?;
+        self.forget_successor()?;
         self.forget_aside()
     }
 
@@ -188,24 +246,18 @@ impl Embedded {
         )))
     }
 
-    /// Moves the files of a closed database out of the way. SQLite deletes a WAL that has no
-    /// database.
-    pub(super) fn set_aside(&self) -> Result<(), Error> {
-        self.forget_aside()?;
-        create(&self.dir.join(ASIDE))?;
-        for name in names() {
-            absent_is_fine(fs::rename(
-                self.dir.join(&name),
-                self.dir.join(ASIDE).join(&name),
-            ))?;
-        }
-        Ok(File::open(&self.dir)?.sync_all()?)
-    }
-
     /// Deletes what was set aside, since later erasures would not reach it.
     pub(super) fn forget_aside(&self) -> Result<(), Error> {
         Ok(absent_is_fine(fs::remove_dir_all(self.dir.join(ASIDE)))?)
     }
+}
+
+fn open(dir: &Path, cluster: &str) -> Result<Arc<dyn Database>, Error> {
+    #[cfg(feature = "simulation")]
+    if let Some(host) = crate::simulation::host() {
+        return host.open_store(dir);
+    }
+    Ok(Arc::new(Sqlite::open(dir, cluster)?))
 }
 
 fn names() -> [String; 3] {

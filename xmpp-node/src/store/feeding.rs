@@ -16,6 +16,7 @@ use xmpp_core::modules::store::{Change, Command, journal};
 use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Error, Found};
 
+use super::copying::{Copying, first_absent};
 use super::external::{External, Plan, WAITS};
 use super::gap::Gap;
 use super::writer::indexing::Indexing;
@@ -34,6 +35,7 @@ struct Feeder<'a> {
     is_open: bool,
     must_purge: bool,
     indexing: Indexing,
+    copying: Copying,
     /// The result of the last look.
     found: Found,
     look_at: Instant,
@@ -49,6 +51,7 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
         is_open: false,
         must_purge: true,
         indexing: Indexing::new(),
+        copying: Copying::default(),
         found: Found {
             cursor: None,
             failures: Vec::new(),
@@ -117,6 +120,7 @@ impl Feeder<'_> {
 
     async fn watch(&mut self) -> Result<bool, Error> {
         self.is_open = false;
+        self.copying = Copying::default();
         let (trimmed, _) = self.journal();
         self.look().await?;
         let has_gap = !self.is_target && self.found.cursor < Some(trimmed);
@@ -171,11 +175,16 @@ impl Feeder<'_> {
         }
 
         let after = self.external.cursor();
+        if self.is_target && !self.is_open {
+            self.copying.resume(self.store, after);
+        }
         let next = match self.store.next_batch(after) {
             Ok(next) if self.is_target || self.found.cursor.is_some() => Some(next),
-            Err(trimmed) if self.is_target => {
-                self.store.fetch(after, trimmed).await.map(|it| (it, true))
-            }
+            Err(trimmed) if self.is_target => self
+                .copying
+                .next(self.store, after, trimmed)
+                .await
+                .map(|it| (it, true)),
             Ok(_) | Err(_) => self.waived(after).await?.map(|it| (it, true)),
         };
         let Some((batch, has_more)) = next else {
@@ -193,6 +202,7 @@ impl Feeder<'_> {
         }
         self.external.seen().waived = None;
 
+        let has_more = has_more || self.verify().await?;
         if self.is_target && !has_more {
             self.finish().await;
         } else {
@@ -206,6 +216,27 @@ impl Feeder<'_> {
         let step = self.external.work(|it| it.index());
         self.indexing.run(self.store, step).await;
         Ok(has_more || self.must_purge)
+    }
+
+    /// Does a step of verifying the target, since the members delete their stores after the move.
+    /// Returns false if nothing was left to do.
+    async fn verify(&mut self) -> Result<bool, Error> {
+        if !self.copying.verify(self.store).await {
+            return Ok(false);
+        }
+
+        let lost = self.copying.lost.clone();
+        if let Some(number) = self
+            .external
+            .work(move |it| first_absent(it, &lost))
+            .await?
+        {
+            return Err(Error::Failed(format!(
+                "row {number} was not copied, because the current store is damaged; cancel the move, and repeat it when the store is complete"
+            )));
+        }
+        self.copying.lost.clear();
+        Ok(true)
     }
 
     /// Ends the move once the other members have reached the target too, since each of them may

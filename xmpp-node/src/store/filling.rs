@@ -1,4 +1,4 @@
-//! Fills the store of a new or long-absent member from another one, page by page, up to where its
+//! Fills the store of a new or long-absent member from the others, page by page, up to where its
 //! own journal begins.
 //!
 //! Every store is a prefix of the same records. So any member that is further will do, also one
@@ -13,40 +13,54 @@ use tracing::warn;
 use xmpp_node_api::status::StoreState;
 use xmpp_store::Error;
 
+use super::comparing::Asked;
+use super::copying::{first_absent, lost_row};
 use super::gap::Gap;
 use super::writer::{RETRY, Writer};
 
 /// How long no member must have had the missing records before that is called a gap. Members tell
 /// their cursors once a second.
-const GAP_AFTER: Duration = RETRY.saturating_mul(5);
+pub(super) const GAP_AFTER: Duration = RETRY.saturating_mul(5);
 
 impl Writer<'_> {
-    /// Fetches the damaged rows from other members. Each may have other bad rows, so to replace
-    /// whole files could lose all copies.
+    /// Fetches the damaged rows from other members. That takes much less than a rebuild.
     pub(super) async fn mend(&mut self) -> Result<(), Error> {
         let store = self.store;
         let numbers: Vec<u64> = store.shared.lock().bad_rows.keys().copied().collect();
-        'rows: for number in numbers {
-            for source in store.others() {
-                if let Some(batch) = store
-                    .read_elsewhere(source.id, number.saturating_sub(1), number)
-                    .await
-                {
-                    let database = Arc::clone(&self.database);
-                    store.work(move || database.replace(&batch)).await?;
-                    warn!(
-                        number,
-                        from = source.name,
-                        "replacing a damaged row of the store"
-                    );
-                    store.shared.lock().bad_rows.remove(&number);
-                    self.purge_at.get_or_insert_with(Instant::now);
-                    continue 'rows;
-                }
-            }
-            store.shared.lock().bad_rows.insert(number, true);
+        for number in numbers {
+            let Some(batch) = store.fetch(number.saturating_sub(1), number).await else {
+                store.shared.lock().bad_rows.insert(number, true);
+                continue;
+            };
+
+            let database = Arc::clone(&self.database);
+            store
+                .work(move || database.replace(&batch).and_then(|()| database.sync()))
+                .await?;
+            warn!(number, "replacing a damaged row of the store");
+            store.shared.lock().bad_rows.remove(&number);
+            store.checks.change(|it| it.tally.repaired += 1);
+            self.purge_at.get_or_insert_with(Instant::now);
         }
         Ok(())
+    }
+
+    /// Does a step of verifying what was fetched. Returns false if nothing was left to do.
+    pub(super) async fn verify(&mut self) -> Result<bool, Error> {
+        if !self.copying.verify(self.store).await {
+            return Ok(false);
+        }
+
+        let lost = std::mem::take(&mut self.copying.lost);
+        let database = Arc::clone(&self.database);
+        if let Some(number) = self
+            .store
+            .work(move || first_absent(&*database, &lost))
+            .await?
+        {
+            self.store.note_damage(&lost_row(number));
+        }
+        Ok(true)
     }
 
     /// Fetches and writes one page of the records up to `trimmed`. Returns whether the cursor has
@@ -68,26 +82,31 @@ impl Writer<'_> {
         store.shared.lock().behind_since = None;
         let mut sources = store.others();
         sources.retain(|it| it.cursor() > after);
-        for source in &sources {
-            if let Some(batch) = store.read_elsewhere(source.id, after, trimmed).await {
-                self.stuck_since = None;
-                let is_written = self.write(batch).await?;
-                if is_written {
-                    store.set_obstacle(Some((
-                        StoreState::Filling,
-                        format!("copying from {}", source.name),
-                    )));
-                }
-                return Ok(is_written);
+        if let Some(source) = sources.first()
+            && let Some(batch) = self.copying.next(store, after, trimmed).await
+        {
+            self.stuck_since = None;
+            let is_written = self.write(batch).await?;
+            if is_written {
+                store.set_obstacle(Some((
+                    StoreState::Filling,
+                    format!("copying from {}", source.name),
+                )));
             }
+            return Ok(is_written);
         }
 
         // A member that has only missed one request still has the records.
         let is_lost = sources
             .iter()
-            .all(|it| it.store.state == StoreState::Failed);
+            .all(|it| matches!(it.store.state, StoreState::Failed | StoreState::Gap));
         let waived = store.shared.lock().waived;
         if is_lost && waived.min(trimmed) > after {
+            // Damaged stores still provide the records that they can read.
+            if let Some(found) = store.compare(after, waived.min(trimmed), Asked::All).await {
+                return self.write(found.merged.batch).await;
+            }
+
             let gap = Gap::new(&store.applied.router(), waived);
             let database = Arc::clone(&self.database);
             let batch = store.work(move || gap.batch(&*database, after)).await?;

@@ -223,17 +223,17 @@ impl Store {
         None
     }
 
-    /// The next records, by this node or else by another member, if there are any in this range.
-    pub(super) async fn fetch(&self, after: u64, through: u64) -> Option<Batch> {
-        if let Some(batch) = self.read_here(after, through).await {
-            return Some(batch);
+    /// Closes the embedded store as soon as nobody reads it.
+    pub(super) async fn close_embedded(&self) {
+        let database = self.shared.lock().database.take();
+        // A connection that closes later would delete the WAL of the next store.
+        while database
+            .as_ref()
+            .is_some_and(|it| Arc::strong_count(it) > 1)
+        {
+            sleep(PERIOD).await;
         }
-        for other in self.others().iter().filter(|it| it.cursor() > after) {
-            if let Some(batch) = self.read_elsewhere(other.id, after, through).await {
-                return Some(batch);
-            }
-        }
-        None
+        let _ = blocking(move || Ok(database.map(drop))).await;
     }
 
     /// Returns when this node needs its embedded store. Until then it deletes that, since no
@@ -241,15 +241,7 @@ impl Store {
     pub(super) async fn await_embedded(&self) {
         let mut changes = self.applied.store_backend();
         while !self.plan().backend.has_embedded() {
-            let database = self.shared.lock().database.take();
-            // A connection that closes later would delete the WAL of the next store.
-            while database
-                .as_ref()
-                .is_some_and(|it| Arc::strong_count(it) > 1)
-            {
-                sleep(PERIOD).await;
-            }
-            let _ = blocking(move || Ok(database.map(drop))).await;
+            self.close_embedded().await;
 
             self.contact.caught_up().await;
             changes.mark_unchanged();

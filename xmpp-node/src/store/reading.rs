@@ -6,10 +6,11 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use xmpp_core::modules::store::{Answer, Collection, Failure, Query, Row, journal};
+use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Database, Error, QUERY_TIME};
 
 use super::external::External;
-use super::{Store, blocking};
+use super::{Other, Store, blocking};
 
 /// How long a query looks for a store that answers.
 pub(super) const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -89,6 +90,13 @@ impl Store {
     }
 
     async fn query_local(&self, cursor: u64, query: &Query, accepts_slow: bool) -> Option<Answer> {
+        // A damaged store may omit rows without an error, so it answers only as a last resort.
+        let is_intact = |it: &Other| it.store.state == StoreState::Complete;
+        if self.is_damaged() && self.plan().present.is_none() && self.others().iter().any(is_intact)
+        {
+            return None;
+        }
+
         let lane = match query {
             _ if !query.words.is_empty() => &self.lanes.searches,
             _ if query.limit == 0 || query.peer.is_some() => &self.lanes.scans,
@@ -211,6 +219,8 @@ impl Store {
     pub(super) fn note_read_error(&self, error: &Error) {
         tracing::debug!(%error, "the store cannot be read");
         match error {
+            // The writer reads it again for each attempt to mend it.
+            Error::Row(number) if self.shared.lock().bad_rows.contains_key(number) => return,
             Error::Row(number) if self.shared.lock().note_bad_row(*number) => {}
             Error::Row(_) | Error::Damaged(_) => self.note_damage(error),
             _ => return,

@@ -6,7 +6,7 @@
 //! fills. It deletes erased rows and maintains the index between its writes.
 //!
 //! After an error it opens the database again and goes on at its cursor, so no record is written
-//! twice or left out.
+//! twice or left out. A damaged database stays open, since it is a source for its successor.
 
 pub(super) mod indexing;
 
@@ -21,6 +21,7 @@ use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Database, Error};
 
 use self::indexing::Indexing;
+use super::copying::Copying;
 use super::{Store, blocking};
 
 /// How long records gather at least.
@@ -48,7 +49,8 @@ pub(super) struct Writer<'a> {
     pub(super) purge_at: Option<Instant>,
     purged_at: Instant,
     indexing: Indexing,
-    /// Whether a damaged file may wait to be deleted.
+    pub(super) copying: Copying,
+    /// Whether a damaged file of an earlier release may wait to be deleted.
     has_aside: bool,
     /// Since when no member has had what this store lacks.
     pub(super) stuck_since: Option<Instant>,
@@ -58,6 +60,7 @@ pub(super) struct Writer<'a> {
 pub(super) async fn run(store: &Store) {
     loop {
         store.await_embedded().await;
+        let writing = store.writing.lock().await;
         let served = async { Writer::open(store).await?.serve().await };
         let Err(error) = served.await else { continue };
 
@@ -71,32 +74,10 @@ pub(super) async fn run(store: &Store) {
         store.set_obstacle(Some((state, error.to_string())));
         if let Error::Damaged(_) | Error::Foreign(_) = error {
             store.note_damage(&error);
+        } else {
+            store.close_embedded().await;
         }
-
-        // Closing may wait for the disk.
-        let database = store.shared.lock().database.take();
-        let _ = store
-            .work(move || {
-                drop(database);
-                Ok(())
-            })
-            .await;
-
-        if store.is_replaceable() {
-            let embedded = store.embedded.clone();
-            match store.work(move || embedded.set_aside()).await {
-                Ok(()) => {
-                    warn!("moved the damaged store aside; rebuilding the store");
-                    store.written.send_replace(0);
-                    let mut shared = store.shared.lock();
-                    shared.damage = None;
-                    shared.synced = 0;
-                    shared.bad_rows.clear();
-                    continue;
-                }
-                Err(error) => warn!(%error, "cannot move the damaged store aside"),
-            }
-        }
+        drop(writing);
         sleep(RETRY).await;
     }
 }
@@ -105,8 +86,9 @@ impl<'a> Writer<'a> {
     async fn open(store: &'a Store) -> Result<Self, Error> {
         let embedded = store.embedded.clone();
         let cluster = store.applied.router().cluster().to_owned();
+        let open = store.shared.lock().database.clone();
         let opened = store.work(move || {
-            let database = embedded.open(&cluster)?;
+            let database = open.map_or_else(|| embedded.open(&cluster), Ok)?;
             // The last process may have written more than it has synced.
             Ok((database.sync()?, database.bytes()?, database))
         });
@@ -127,26 +109,23 @@ impl<'a> Writer<'a> {
             purge_at: Some(now),
             purged_at: now,
             indexing: Indexing::new(),
+            copying: Copying::default(),
             has_aside: true,
             stuck_since: None,
         })
     }
 
-    /// Ends when the rows have moved to another database.
+    /// Ends when the rows have moved to another database, or a successor is complete.
     async fn serve(&mut self) -> Result<(), Error> {
-        while self.store.plan().backend.has_embedded() {
+        while self.store.plan().backend.has_embedded()
+            && !self.store.shared.lock().rebuilding.is_ending
+        {
             self.step().await?;
         }
         Ok(())
     }
 
     async fn step(&mut self) -> Result<(), Error> {
-        if self.store.is_replaceable() {
-            return Err(Error::Damaged(
-                self.store.shared.lock().damage.clone().unwrap_or_default(),
-            ));
-        }
-
         let began = Instant::now();
         // A purge takes many steps, and each batch would be copied from the journal in vain.
         let next = if self.is_still_full().await {
@@ -158,13 +137,14 @@ impl<'a> Writer<'a> {
             None => false,
             Some(Ok((batch, has_more))) => {
                 let is_written = self.write(batch).await?;
-                if is_written {
+                let is_verifying = is_written && self.verify().await?;
+                if is_written && !self.copying.is_pending() {
                     self.note_complete().await?;
                 }
                 let mut shared = self.store.shared.lock();
                 shared.behind_since =
                     (is_written && has_more).then(|| shared.behind_since.unwrap_or(began));
-                is_written && has_more
+                is_verifying || (is_written && has_more)
             }
             Some(Err(trimmed)) => self.fill(trimmed).await?,
         };
@@ -303,10 +283,7 @@ impl<'a> Writer<'a> {
     async fn wait(&self) {
         let (is_hindered, is_damaged) = {
             let shared = self.store.shared.lock();
-            (
-                shared.obstacle.is_some(),
-                shared.damage.is_some() || !shared.bad_rows.is_empty(),
-            )
+            (shared.obstacle.is_some(), !shared.bad_rows.is_empty())
         };
 
         let records = async {
@@ -372,16 +349,6 @@ impl Store {
         let result = blocking(work).await;
         self.shared.lock().busy_since = None;
         result
-    }
-
-    /// Whether the store is damaged, and another member can fill a new one.
-    fn is_replaceable(&self) -> bool {
-        let is_damaged = self.shared.lock().damage.is_some();
-        is_damaged
-            && self
-                .others()
-                .iter()
-                .any(|it| it.store.state == StoreState::Complete)
     }
 
     /// Logs each change of the state once.

@@ -35,7 +35,7 @@ impl Node {
 
     /// Returns whether this node has an embedded store to check.
     pub(super) fn start_own_check(&self) -> bool {
-        false
+        self.streams.store.start_check()
     }
 
     async fn start_check_on(&self, id: u64) -> Result<(), &'static str> {
