@@ -17,6 +17,7 @@
 //! | `elections` | several candidates at a distance |
 //! | `histories` | two histories that part in one term |
 //! | `damaged_files` | a snapshot or a log that is changed, truncated or deleted |
+//! | `damaged_stores` | stores with bad pages, which the members check and repair |
 //! | `slow` | a member that receives entries too slowly |
 //! | `cost` | the heartbeats that a cluster saves at rest, and the packets under load |
 //! | `store`, `chat` | a database that loses what is not synced; users whose archives must have each message once |
@@ -78,6 +79,7 @@ mod client;
 mod clocks;
 mod cost;
 mod damaged_files;
+mod damaged_stores;
 mod elections;
 mod faults;
 mod health;

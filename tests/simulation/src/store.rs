@@ -1,20 +1,32 @@
-//! The database of a simulated node: the model, and a file with the records that were synced. So a
-//! node that is killed loses the others.
+//! The database of a simulated node: real SQLite, with faults.
+//!
+//! It works on a private copy of its file, which stands for the page cache, and which each sync
+//! writes back. So a node that is killed loses what it has not synced.
 
-use std::fs::{self, File};
-use std::io::Write as _;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
-use xmpp_core::modules::store::{Answer, Change, Collection, Model, Query, Record};
-use xmpp_store::{Batch, Database, Error};
+use parking_lot::Mutex;
+use tempfile::TempDir;
+use xmpp_base::security::identity::STORE;
+use xmpp_core::modules::store::{Answer, Collection, Query, Record};
+use xmpp_store::{Batch, Database, Error, Excerpt, Holes, IndexCheck, IndexPosition, Lost, Sqlite};
 
 use super::here;
 
-/// Few records, so that a filling has many pages.
-const PAGE: usize = 16;
+/// Few records, so that a copy has many batches.
+const BATCH: usize = 32;
+/// The bytes of a page of SQLite.
+pub(super) const PAGE: usize = 4096;
+
+thread_local! {
+    /// The database that has last opened each file.
+    static OPEN: RefCell<BTreeMap<PathBuf, Weak<Simulated>>> = RefCell::default();
+}
 
 /// Until when a store has each of its faults.
 #[derive(Clone, Copy, Default)]
@@ -24,27 +36,29 @@ pub(super) struct StoreFaults {
     pub(super) fails: u64,
 }
 
-struct Simulated(PathBuf, Mutex<Content>);
-
-#[derive(Default)]
-struct Content {
-    model: Model,
-    records: Vec<Record>,
-    unsynced: Vec<Batch>,
+struct Simulated {
+    database: Mutex<Result<Sqlite, Error>>,
+    cache: TempDir,
+    file: PathBuf,
 }
 
 /// Opens the store of the running node in this directory.
 pub(crate) fn open(dir: &Path) -> Result<Arc<dyn Database>, Error> {
-    let file = dir.join("batches");
-    let mut content = Content::default();
-    let bytes = fs::read(&file).unwrap_or_default();
-    let mut rest = &bytes[..];
-    while !rest.is_empty() {
-        let batch: Batch;
-        (batch, rest) = postcard::take_from_bytes(rest).expect("it was written whole");
-        content.take(&batch);
+    let file = dir.join(Sqlite::FILE);
+    let store = dir.ancestors().find(|it| it.ends_with(STORE));
+    let world = store.and_then(|it| it.ancestors().nth(2));
+    let cache = tempfile::tempdir_in(world.expect("the store is on a host"))?;
+    if file.exists() {
+        fs::copy(&file, cache.path().join(Sqlite::FILE))?;
     }
-    Ok(Arc::new(Simulated(file, Mutex::new(content))))
+
+    let simulated = Arc::new(Simulated {
+        database: Mutex::new(Ok(connect(cache.path())?)),
+        cache,
+        file: file.clone(),
+    });
+    OPEN.with_borrow_mut(|it| it.insert(file, Arc::downgrade(&simulated)));
+    Ok(simulated)
 }
 
 /// How long the next call of the running node's store takes.
@@ -54,85 +68,134 @@ pub(crate) fn delay() -> Duration {
     })
 }
 
-impl Content {
-    fn take(&mut self, batch: &Batch) {
-        let old = self.model.cursor;
-        for record in batch.records.iter().filter(|it| it.number > old) {
-            self.model.write(record);
-            self.records.push(record.clone());
+/// Flips a bit or zeroes a page in the store of a host. Returns false if it has none.
+pub(super) fn damage(host_dir: &Path, random: &mut fastrand::Rng) -> bool {
+    let seed = random.u64(..);
+    edit(host_dir, |bytes| {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let start = random.usize(..bytes.len() / PAGE) * PAGE;
+        if random.u8(..3) == 0 {
+            bytes[start..start + PAGE].fill(0);
+            return;
         }
-        self.model.cursor = old.max(batch.through);
+
+        // With another version, the file seems to be of a later release, and no node touches it.
+        let is_version = |at: usize| matches!(at, 18 | 60..64);
+        let used = (start..start + PAGE).filter(|at| bytes[*at] != 0 && !is_version(*at));
+        let at = random.choice(used.collect::<Vec<_>>()).unwrap_or(start);
+        bytes[at] ^= 1 << random.u8(..8);
+    })
+}
+
+/// Changes the store of a host, whose node may be running. Returns false if it has none.
+pub(super) fn edit(host_dir: &Path, change: impl Fn(&mut [u8])) -> bool {
+    let file = host_dir.join(STORE).join(Sqlite::FILE);
+    let edit = |path: &Path| {
+        fs::read(path).is_ok_and(|mut bytes| {
+            change(&mut bytes);
+            fs::write(path, bytes).is_ok()
+        })
+    };
+
+    let exists = edit(&file);
+    if exists && let Some(open) = OPEN.with_borrow(|it| it.get(&file)?.upgrade()) {
+        open.while_closed(edit);
     }
+    exists
+}
+
+fn connect(dir: &Path) -> Result<Sqlite, Error> {
+    let mut database = Sqlite::open(dir, "simulated")?;
+    database.set_query_time(Duration::from_secs(86_400));
+    Ok(database)
 }
 
 impl Simulated {
-    fn content(&self) -> Result<MutexGuard<'_, Content>, Error> {
+    fn call<T>(&self, work: impl FnOnce(&Sqlite) -> Result<T, Error>) -> Result<T, Error> {
         if here(|here| here.now < here.store.fails) {
-            Err(Error::Failed("a simulated error".to_owned()))
-        } else {
-            Ok(self.1.lock())
+            return Err(Error::Failed("a simulated error".to_owned()));
         }
+        work(self.database.lock().as_ref().map_err(Error::clone)?)
+    }
+
+    /// Gives `work` the private file. Closing the database moves its WAL into that.
+    fn while_closed<T>(&self, work: impl FnOnce(&Path) -> T) -> T {
+        let mut database = self.database.lock();
+        *database = Err(Error::Failed("closed".to_owned()));
+        let result = work(&self.cache.path().join(Sqlite::FILE));
+        *database = connect(self.cache.path());
+        result
     }
 }
 
 impl Database for Simulated {
     fn cursor(&self) -> Result<u64, Error> {
-        Ok(self.content()?.model.cursor)
+        self.call(Sqlite::cursor)
     }
 
     fn write(&self, batch: &Batch) -> Result<u64, Error> {
-        let mut content = self.content()?;
-        assert!(batch.after <= content.model.cursor, "a write after a gap");
         if here(|here| here.now < here.store.is_full) {
             return Err(Error::Full("a simulated disk".to_owned()));
         }
-        content.take(batch);
-        content.unsynced.push(batch.clone());
-        Ok(content.model.cursor)
+        self.call(|it| it.write(batch))
+    }
+
+    fn erase_ahead(&self, erasures: &[Record]) -> Result<bool, Error> {
+        self.call(|it| it.erase_ahead(erasures))
+    }
+
+    fn replace(&self, batch: &Batch) -> Result<(), Error> {
+        self.call(|it| it.replace(batch))
     }
 
     fn sync(&self) -> Result<u64, Error> {
-        let mut content = self.content()?;
-        let mut file = File::options().append(true).create(true).open(&self.0)?;
-        for batch in content.unsynced.drain(..) {
-            file.write_all(&postcard::to_stdvec(&batch).expect("encoded"))?;
-        }
-        Ok(content.model.cursor)
+        let cursor = self.cursor()?;
+        self.while_closed(|it| fs::copy(it, &self.file))?;
+        Ok(cursor)
     }
 
     fn query(&self, query: &Query) -> Result<Answer, Error> {
-        Ok(self.content()?.model.query(query))
+        self.call(|it| it.query(query))
+    }
+
+    fn query_with(&self, unwritten: &Batch, query: &Query) -> Result<Answer, Error> {
+        self.call(|it| it.query_with(unwritten, query))
     }
 
     fn collections(&self) -> Result<Vec<Collection>, Error> {
-        let mut all = std::collections::BTreeSet::new();
-        for record in &self.content()?.records {
-            match record.change {
-                Change::Put(of, _) => all.insert(of),
-                Change::EraseAll(of) => all.remove(&of),
-                Change::Erase(..) | Change::Expire(..) | Change::Replace(..) => false,
-            };
-        }
-        Ok(all.into_iter().collect())
+        self.call(Sqlite::collections)
     }
 
     fn read(&self, after: u64, through: u64) -> Result<Batch, Error> {
-        let content = self.content()?;
-        let through = through.min(content.model.cursor).max(after);
-        let wanted = content
-            .records
-            .iter()
-            .filter(|it| (after + 1..=through).contains(&it.number));
-        let records: Vec<Record> = wanted.take(PAGE).cloned().collect();
-        Ok(Batch {
-            after,
-            through: records.get(PAGE - 1).map_or(through, |it| it.number),
-            records,
-        })
+        self.call(|it| it.read(after, through))
+    }
+
+    fn inspect(&self, after: u64, through: u64) -> Result<(Excerpt, Vec<Error>), Error> {
+        let all = self.call(|it| it.inspect(after, through))?;
+        match all.0.batch.records.get(BATCH - 1) {
+            Some(last) => self.call(|it| it.inspect(after, last.number)),
+            None => Ok(all),
+        }
+    }
+
+    fn obsolete(&self, records: &[Record]) -> Result<BTreeSet<u64>, Error> {
+        self.call(|it| it.obsolete(records))
+    }
+
+    fn check(&self, progress: IndexCheck) -> Result<Option<IndexCheck>, Error> {
+        self.call(|it| it.check(progress))
+    }
+
+    fn lost(&self, holes: &Holes, after: IndexPosition) -> Result<Lost, Error> {
+        self.call(|it| it.lost(holes, after))
     }
 
     fn purge(&self) -> Result<bool, Error> {
-        self.content().map(|_| false)
+        self.call(Sqlite::purge)
+    }
+
+    fn index(&self) -> Result<bool, Error> {
+        self.call(Sqlite::index)
     }
 
     fn bytes(&self) -> Result<u64, Error> {
