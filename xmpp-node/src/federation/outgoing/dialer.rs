@@ -48,7 +48,7 @@ type Failures = HashMap<usize, Failure>;
 impl Dialer<'_> {
     /// Returns the first authenticated stream, or the failure of the candidate that got furthest.
     pub(super) async fn dial(&self) -> Result<Dialled, Failure> {
-        let mut failures = Failures::new();
+        let mut failures = Failures::default();
         if let Some(dialled) = self.try_all(self.pair.remote, &mut failures).await {
             return Ok(dialled);
         }
