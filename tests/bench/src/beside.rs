@@ -15,6 +15,7 @@ mod history;
 mod isolation;
 mod morning;
 mod sizing;
+mod store_check;
 mod tally;
 
 use std::path::{Path, PathBuf};
@@ -60,6 +61,8 @@ pub struct Plan {
     pub idle_measure: Duration,
     /// The messages in the stores of [`Part::History`].
     pub messages: Vec<u64>,
+    /// The size of each store in [`Part::StoreCheck`].
+    pub store_mib: u64,
     /// The company of [`Part::Day`] and [`Part::Sizing`].
     pub company: Size,
     /// Concurrent logins or conversations in [`Part::Day`].
@@ -147,6 +150,8 @@ pub enum Part {
     Uploads,
     /// Pages of small and large archives, and the memory and start of their nodes.
     History,
+    /// The speed and the cost of the background check of large stores.
+    StoreCheck,
     /// The latency of other users while one user, or 100 guests, send expensive requests.
     Isolation,
     /// Messages between bridges, beside the builds of `--build`.
@@ -292,6 +297,9 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
                 comparison.chat(&[0, 6].map(named)).await;
             }
             Part::History => history::run(&binary, plan, &mut comparison.record, say).await?,
+            Part::StoreCheck => {
+                store_check::run(&binary, plan, &mut comparison.record, say).await?
+            }
             Part::Isolation => isolation::run(&binary, plan, &mut comparison.record, say).await?,
             Part::Failover => kill_leaders(plan.kills, &mut comparison.record, say).await?,
             Part::Scale => {

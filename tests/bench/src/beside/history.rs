@@ -72,7 +72,6 @@ struct History {
 
 impl History {
     async fn fill(&self, server: &Server) -> Result<()> {
-        let lab = server.lab().context("the cluster is ours")?;
         // The first message of a user makes the collection.
         crowd(USERS, async |number| {
             let (address, mut client) = server.client_of(number, number).await?;
@@ -83,31 +82,7 @@ impl History {
             Ok(())
         })
         .await?;
-        until("the stores have synced", async || {
-            server.has_stored_all().await.unwrap_or(false)
-        })
-        .await?;
-        let cluster = lab.status(0).await?.cluster_id.context("no cluster")?;
-        let nodes = 0..server.nodes.len();
-        for node in nodes.clone() {
-            server.kill(node).await;
-        }
-        let first = file(lab, 0);
-        self.write(&Sqlite::open(
-            first.parent().context("a folder")?,
-            &cluster,
-        )?)?;
-        for copy in nodes.clone().skip(1).map(|node| file(lab, node)) {
-            for ending in ["sqlite-wal", "sqlite-shm"] {
-                fs::remove_file(copy.with_extension(ending))?;
-            }
-            fs::copy(&first, &copy)?;
-            File::open(copy)?.sync_all()?;
-        }
-        for node in nodes {
-            lab.cluster.start_node(node)?;
-        }
-        lab.leader().await.map(drop)
+        write_stores(server, |store| self.write(store)).await
     }
 
     fn write(&self, store: &Sqlite) -> Result<()> {
@@ -219,14 +194,52 @@ impl History {
     }
 }
 
-fn file(lab: &Lab, node: usize) -> PathBuf {
+/// Stops the nodes, lets `write` change the first store, copies it to the others, and starts them.
+pub(super) async fn write_stores<T>(
+    server: &Server,
+    write: impl FnOnce(&Sqlite) -> Result<T>,
+) -> Result<T> {
+    let lab = server.lab().context("the cluster is ours")?;
+    let nodes = 0..server.nodes.len();
+    until("the stores have synced", async || {
+        let is_open = |node| file(lab, node).with_extension("sqlite-shm").exists();
+        nodes.clone().all(is_open) && server.has_stored_all().await.unwrap_or(false)
+    })
+    .await?;
+
+    let cluster = lab.status(0).await?.cluster_id.context("no cluster")?;
+    for node in nodes.clone() {
+        server.kill(node).await;
+    }
+
+    let first = file(lab, 0);
+    let written = write(&Sqlite::open(
+        first.parent().context("a folder")?,
+        &cluster,
+    )?)?;
+    for copy in nodes.clone().skip(1).map(|node| file(lab, node)) {
+        for ending in ["sqlite-wal", "sqlite-shm"] {
+            fs::remove_file(copy.with_extension(ending))?;
+        }
+        fs::copy(&first, &copy)?;
+        File::open(copy)?.sync_all()?;
+    }
+
+    for node in nodes {
+        lab.cluster.start_node(node)?;
+    }
+    lab.leader().await?;
+    Ok(written)
+}
+
+pub(super) fn file(lab: &Lab, node: usize) -> PathBuf {
     let dir = &lab.cluster.sites()[node].dir;
     dir.join("store").join(Sqlite::FILE)
 }
 
 /// The messages are a second apart, from the year 2020 on. Their tags take as many bytes as real
 /// ones.
-const fn id(number: u64) -> RowId {
+pub(super) const fn id(number: u64) -> RowId {
     RowId {
         time: 1_600_000_000_000 + 1000 * number,
         tag: number.wrapping_mul(0x9e37_79b9_7f4a_7c15),

@@ -37,7 +37,7 @@ struct Arguments {
     /// messages per second in total [default: window:64, rate:1000 and rate:5000; beside other
     /// servers also rate:100 and rate:20000; in the part `archive` rate:100, rate:500 and
     /// window:4; in the part `federation` rate:100 and window:16; the parts `chatter`, `busy`,
-    /// `feed`, `large` and `clusters` have one each].
+    /// `feed`, `large`, `clusters` and `store-check` have one each].
     #[arg(long, value_name = "MODE", value_delimiter = ',')]
     mode: Vec<Mode>,
     /// Duration of the measurement of each mode, and the time within which people enter
@@ -115,6 +115,9 @@ struct Arguments {
     /// 13 GB of disk.
     #[arg(long, value_name = "N", value_delimiter = ',', default_value = "100000,10000000", value_parser = clap::value_parser!(u64).range(beside::FEWEST..=1_000_000_000))]
     messages: Vec<u64>,
+    /// Size of each of the three stores in the part `store-check`.
+    #[arg(long, value_name = "N", default_value = "5120", value_parser = clap::value_parser!(u64).range(16..=1 << 20))]
+    store_mib: u64,
     /// Measure the cost against the number of nodes, bytes, bridges, clients, rooms or users;
     /// without a name, against all. Sizes may follow, as in `users:1000,10000`.
     #[arg(long, value_name = "WHAT", num_args = 0.., default_missing_values = CAUSES, group = "comparison", required_if_eq("part", "scale"))]
@@ -250,6 +253,7 @@ async fn main() -> ExitCode {
             crowd: arguments.crowd.map(|clients| clients as usize),
             idle_measure: arguments.measure.unwrap_or(Duration::from_secs(30)),
             messages: arguments.messages,
+            store_mib: arguments.store_mib,
             company: Size {
                 people: arguments.people as usize,
                 group: arguments.group.map(usize::from),

@@ -62,6 +62,8 @@ pub enum Figure {
     ColdPageMs,
     /// Size of the store of a node.
     StoreMib,
+    /// The time that a phase of the check would take for the whole store.
+    ProjectedHours,
     /// Resident memory of all nodes.
     MemoryMib,
     /// The sum of their peaks.
@@ -129,6 +131,7 @@ impl Figure {
             Self::PageMs => "page ms",
             Self::ColdPageMs => "page from disk ms",
             Self::StoreMib => "store MiB",
+            Self::ProjectedHours => "projected hours",
             Self::MemoryMib => "MiB",
             Self::NodeMib => "max node MiB",
             Self::Stanzas => "stanzas received",

@@ -251,6 +251,13 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
              ready and has opened its store, with a resolution of 20 ms.",
             &[],
         ),
+        Part::StoreCheck => (
+            "Checking large stores",
+            "Three members are measured alternately without a background pass, and in each of its two phases. A whole pass takes the sum\n\
+             of the projected hours. Latencies are those of messages between bridges, and the stores get no new records. Idle CPU is the\n\
+             share of a core that one node uses without these messages. The files are in the page cache as far as they fit.",
+            &[],
+        ),
         Part::Isolation => (
             "Isolation under abuse",
             "One user with nine sessions, or 100 guests, continuously send the most expensive known requests to all nodes. Deliveries\n\
