@@ -348,7 +348,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: calls, xmpp_cluster: xmpp, instance: a, severity: critical}
             exp_annotations:
-              summary: The store of the XMPP node a is damaged, and no intact copy was found.
+              summary: The store of the XMPP node a has damage that could not be repaired.
               runbook_url: how-to/monitoring.md#xmppstoredamaged
 
   # The next pass finds nothing.

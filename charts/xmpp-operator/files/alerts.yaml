@@ -129,7 +129,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: The store of the XMPP node {{ $labels.instance }} is damaged, and no intact copy was found.
+          summary: The store of the XMPP node {{ $labels.instance }} has damage that could not be repaired.
           runbook_url: how-to/monitoring.md#xmppstoredamaged
       - alert: XmppStoreRepaired
         expr: xmpp_store_check_repairs > 0

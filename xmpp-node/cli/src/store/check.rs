@@ -57,16 +57,21 @@ async fn wait(
     before: &NodeStatus,
 ) -> Result<Report, Failure> {
     let mut shown = String::new();
-    let mut all_seen = Instant::now();
+    let mut previous = BTreeMap::new();
+    let mut advanced = Instant::now();
     loop {
         let status = client.status().await?;
-        let report = Report::new(started, before, &status);
-        if report.checks.len() == started.started.len() {
-            if !report.is_running() {
-                return Ok(report);
-            }
-            all_seen = Instant::now();
-        } else if !report.is_running() && all_seen.elapsed() >= ABSENCE {
+        let mut report = Report::new(started, before, &status);
+        if report.checks != previous {
+            previous.clone_from(&report.checks);
+            advanced = Instant::now();
+        }
+
+        let is_stalled = advanced.elapsed() >= STALL;
+        if is_stalled {
+            report.skip_faulty(&status);
+        }
+        if !report.is_running() && (is_stalled || report.checks.len() == started.started.len()) {
             return Ok(report);
         }
 
@@ -105,6 +110,18 @@ impl Report {
         }
 
         Self { checks, skipped }
+    }
+
+    /// Gives up on the running passes of faulty stores. One with a gap, for example, never starts.
+    fn skip_faulty(&mut self, status: &NodeStatus) {
+        for (name, store) in status.stores() {
+            let is_running = self.checks.get(name).is_some_and(|it| it.running.is_some());
+            if is_running && let Some(fault) = store.fault() {
+                self.checks.remove(name);
+                self.skipped
+                    .insert(name.to_owned(), format!("its store {fault}"));
+            }
+        }
     }
 
     fn is_running(&self) -> bool {
@@ -166,13 +183,13 @@ fn explain(failure: Failure) -> Failure {
     }
 }
 
-/// How long the command waits for a member that pauses or restarts during its pass.
-const ABSENCE: Duration = Duration::from_secs(30);
+/// How long the command waits without progress for a member that is absent or has a faulty store.
+const STALL: Duration = Duration::from_secs(30);
 
 #[cfg(test)]
 mod tests {
     use xmpp_node::admin::test_control::status;
-    use xmpp_node_api::status::StorePass;
+    use xmpp_node_api::status::{StorePass, StoreState};
 
     use super::*;
 
@@ -193,6 +210,23 @@ mod tests {
                 ..StoreStatus::default()
             }),
             ..status()
+        }
+    }
+
+    #[test]
+    fn a_stalled_pass_is_given_up_only_if_its_store_is_faulty() {
+        for (state, is_awaited) in [(StoreState::Complete, true), (StoreState::Gap, false)] {
+            let mut now = with_pass(Some(0), 0, 0);
+            now.store.as_mut().expect("a store").state = state;
+            let started = StartedChecks {
+                started: vec![now.name.clone()],
+                skipped: BTreeMap::new(),
+            };
+
+            let mut report = Report::new(&started, &now, &now);
+            report.skip_faulty(&now);
+            assert_eq!(report.is_running(), is_awaited);
+            assert_eq!(report.problem().is_none(), is_awaited);
         }
     }
 

@@ -44,10 +44,8 @@ fn wrong_clock(clock: &MemberClock, status: &NodeStatus) -> Finding {
 fn held(status: &NodeStatus) -> Option<Finding> {
     let hold = status.clocks.as_ref()?.hold?;
     let fix = match hold.cause {
-        // A node that is starting or has no quorum cannot know enough clocks.
-        HoldCause::NoMajority if !status.ready.ok || status.uptime_seconds < STARTING_SECONDS => {
-            return None;
-        }
+        // A node without a quorum cannot know enough clocks, and has another finding.
+        HoldCause::NoMajority if !status.ready.ok => return None,
         HoldCause::NoMajority | HoldCause::Other => {
             Fix::new("start the members that are down, and compare `date -u` on all members")
         }
@@ -87,7 +85,9 @@ fn clock_text(clock: &MemberClock) -> String {
 fn hold_text(hold: ExpiryHold) -> String {
     let cause = match hold.cause {
         HoldCause::NoMajority => "no majority of the members agrees on the time",
-        HoldCause::Jump => "the time has jumped by more than a day",
+        HoldCause::Jump => {
+            "the time has jumped by more than a day, or the cluster was down that long"
+        }
         HoldCause::Other => "the time is not trusted",
     };
     match hold.remaining_seconds {
@@ -95,9 +95,6 @@ fn hold_text(hold: ExpiryHold) -> String {
         None => format!("suspended, because {cause}"),
     }
 }
-
-/// The time in which a node has heard the clocks of all running members.
-const STARTING_SECONDS: u64 = 10;
 
 #[cfg(test)]
 mod tests {
@@ -138,16 +135,14 @@ mod tests {
     }
 
     #[test]
-    fn a_hold_is_reported_unless_a_start_or_an_outage_explains_it() {
-        for (cause, is_ready, uptime_seconds, is_reported) in [
-            (HoldCause::NoMajority, true, 60, true),
-            (HoldCause::NoMajority, true, 1, false),
-            (HoldCause::NoMajority, false, 60, false),
-            (HoldCause::Jump, true, 1, true),
+    fn a_hold_is_reported_unless_an_outage_explains_it() {
+        for (cause, is_ready, is_reported) in [
+            (HoldCause::NoMajority, true, true),
+            (HoldCause::NoMajority, false, false),
+            (HoldCause::Jump, false, true),
         ] {
             let mut status = sample(1);
             status.ready.ok = is_ready;
-            status.uptime_seconds = uptime_seconds;
             status.clocks = Some(ClockStatus {
                 members: Vec::new(),
                 hold: Some(ExpiryHold {

@@ -44,8 +44,8 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
         .and(accept_gap),
         (StoreState::Gap, StoreBackend::Sqlite) => Fix::new("start the members that are down")
             .then(
-                "only if none of them can be started, back up the store/damaged directory (if \
-                 there is one), then accept the loss of the records with ",
+                "only if none of them can be started, copy the store directory of each member to a \
+                 safe place, then accept the loss of the records with ",
             )
             .and(accept_gap),
         (_, StoreBackend::Postgresql) => Fix::new(
@@ -63,8 +63,8 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
         .and(" and the retention settings ")
         .and(Fix::either("of `xmpp chat`", "in spec.chat")),
         (StoreState::Failed, _) => Fix::new(format!(
-            "fix the reported error; {name} retries automatically, and replaces a damaged file if \
-             another member has a complete store"
+            "fix the reported error; {name} retries automatically, and rebuilds a damaged file \
+             from the intact records of all members"
         ))
         .and(Fix::either(
             "",

@@ -69,11 +69,11 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
 }
 
 fn damaged(name: &str) -> Finding {
-    let what = format!("the store of {name} is damaged, and no intact copy was found");
-    let fix = Fix::new("start any members that are down, and run ")
+    let what = format!("the store of {name} has damage that could not be repaired");
+    let fix = Fix::new("start any members that are down, make sure that the disk has space for a second copy of the store, and run ")
         .and(plugin("store check"))
         .then("do not remove or replace a member until the damage is repaired")
-        .then("if the damage remains, restore a backup: see docs/how-to/store.md#corruption");
+        .then("if the damage remains, see docs/how-to/store.md#corruption");
 
     Finding::new(Code::StoreDamaged, Severity::Fault, node_object(name), what).with_fix(fix)
 }
