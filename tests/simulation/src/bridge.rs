@@ -16,7 +16,7 @@ use xmpp_node::node::Node;
 use xmpp_replication::applied_state::Signal;
 
 use super::host::{DOMAIN, Host};
-use super::oracle::Oracle;
+use super::oracle::{Oracle, body};
 
 /// Stanzas that a bridge sends before the first of them is confirmed.
 const WINDOW: usize = 30;
@@ -262,7 +262,7 @@ impl Bridge {
             for _ in 0..around.random.u8(1..4) {
                 let to = around.names[around.random.usize(0..around.names.len())];
                 let number = around.oracle.next_number();
-                let body = "x".repeat(around.random.usize(0..400));
+                let body = body(number);
                 let from = domain(self.name);
                 let to = domain(to);
                 let text = format!(

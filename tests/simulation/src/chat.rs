@@ -2,8 +2,8 @@
 //! lose what they have not synced.
 //!
 //! What must hold: an archive has each message that was confirmed or delivered before it was asked,
-//! once, and under the id with which it was delivered. In the end, each node's own store has all of
-//! them, and the journal is empty.
+//! once, with the right time, and under the id with which it was delivered. In the end, each node's
+//! own store has all of them, and the journal is empty.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,20 +13,23 @@ use xmpp_core::modules::archive;
 use xmpp_core::modules::store::{Collection, Query, journal};
 use xmpp_core::ns;
 use xmpp_node::admin::Control as _;
-use xmpp_node_api::admin::Request;
+use xmpp_node_api::admin::{self, Request};
 use xmpp_node_api::status::StoreState;
+use xmpp_node_api::time::Timestamp;
 
 use super::client::add_user;
 use super::host::{DOMAIN, Host, Setup};
-use super::seeds;
 use super::store::StoreFaults;
 use super::visitor::Visitor;
 use super::world::World;
+use super::{EPOCH, NOW, seeds};
 
 /// Each writes to the next one.
 const USERS: [&str; 3] = ["ann", "bob", "cat"];
 /// The messages of one user. Two users' messages fit into one page.
 const MESSAGES: usize = 100;
+/// The milliseconds by which a clock may be wrong and still count.
+const TOLERANCE: u64 = 60_000;
 const QUERY: &str = "<iq type='set' id='mam'><query xmlns='urn:xmpp:mam:2'><set xmlns='http://jabber.org/protocol/rsm'><max>250</max></set></query></iq>";
 
 /// See the module documentation.
@@ -35,6 +38,7 @@ pub(super) struct Chat {
     users: [User; USERS.len()],
     /// The machine to which all must connect.
     only: Option<usize>,
+    has_store_faults: bool,
     pages: usize,
 }
 
@@ -94,9 +98,21 @@ fn the_only_store_answers_with_its_rows_during_a_long_write() {
 fn each_accepted_message_is_archived_once() {
     seeds(1, |seed| {
         let mut world = World::of(seed, Some(3 + seed as usize % 2), Setup::default());
+        Chat::begin(&mut world, seed, true);
+        world.run()
+    });
+}
+
+impl Chat {
+    /// Adds the users, and turns the archive on with a retention that no simulation reaches.
+    pub(super) fn begin(world: &mut World, seed: u64, has_store_faults: bool) {
         let node = Arc::clone(world.hosts[0].node().expect("it runs"));
         world.hosts[0].run(async move {
-            node.call(Request::SetChat(Box::default()))
+            let chat = admin::Chat {
+                archive_days: Some(1),
+                ..Default::default()
+            };
+            node.call(Request::SetChat(Box::new(chat)))
                 .await
                 .expect("the level has a store");
         });
@@ -107,22 +123,20 @@ fn each_accepted_message_is_archived_once() {
         world.until("the archive is on", 10_000, |world| {
             world.hosts.iter().all(is_on)
         });
-        USERS.iter().for_each(|user| add_user(&mut world, 0, user));
-        world.chat = Some(Chat {
+        USERS.iter().for_each(|user| add_user(world, 0, user));
+        world.chat = Some(Self {
+            has_store_faults,
             random: fastrand::Rng::with_seed(seed),
             users: Default::default(),
             only: None,
             pages: 0,
         });
-        world.run()
-    });
-}
+    }
 
-impl Chat {
     /// Does what happens in the next millisecond. Messages and faults come only while the cluster
     /// `talks`.
     pub(super) fn step(&mut self, now: u64, hosts: &mut [Host], talks: bool) {
-        if talks && self.random.u64(..1200) == 0 {
+        if talks && self.has_store_faults && self.random.u64(..1200) == 0 {
             let faults = &mut hosts[self.random.usize(..hosts.len())].store;
             let until = [&mut faults.stalls, &mut faults.is_full, &mut faults.fails];
             *self.random.choice(until).expect("there are some") = now + self.random.u64(50..7000);
@@ -142,6 +156,12 @@ impl Chat {
             if stream.visitor.is_in() {
                 self.read(at, &mut stream);
                 self.write(at, &mut stream, talks);
+            }
+            // A damaged index can hide rows until its store is checked.
+            if let Some((wanted, _)) = &mut stream.query
+                && hosts.iter().any(|host| host.has_bad_disk)
+            {
+                wanted.clear();
             }
             let stays = self.only.is_none_or(|it| it == stream.visitor.host)
                 && hosts[stream.visitor.host].is_up();
@@ -201,6 +221,7 @@ impl Chat {
                     let Some((_, found)) = &mut stream.query else {
                         continue;
                     };
+                    check_time(&text);
                     assert!(found.insert(body.clone()), "{} has {body} twice", USERS[at]);
                     assert_eq!(
                         *self.users[at]
@@ -251,25 +272,28 @@ impl Chat {
         }
     }
 
+    /// Waits until each store has all records, and the journal is empty.
+    pub(super) fn await_stores(world: &mut World) {
+        let is_complete = |host: &Host| {
+            let (Some(node), Some(store)) = (host.node(), host.store_status()) else {
+                return false;
+            };
+            let trimmed = journal(&node.streams.applied.router()).trimmed();
+            store.state == StoreState::Complete && (store.cursor, store.last) == (trimmed, trimmed)
+        };
+        world.until("all stores have all records", 30_000, |world| {
+            world.hosts.iter().all(is_complete)
+        });
+    }
+
     /// Ends the faults, and reads all archives through each node. Returns a summary.
     pub(super) fn end(world: &mut World) -> String {
         world
             .hosts
             .iter_mut()
             .for_each(|host| host.store = StoreFaults::default());
-        let is_complete = |host: &Host| {
-            let (Some(node), Some(clock)) = (host.node(), host.handle()) else {
-                return false;
-            };
-            let _its_time = clock.enter();
-            let trimmed = journal(&node.streams.applied.router()).trimmed();
-            node.streams.store.status().is_some_and(|it| {
-                it.state == StoreState::Complete && (it.cursor, it.last) == (trimmed, trimmed)
-            })
-        };
-        world.until("all stores have all records", 30_000, |world| {
-            world.hosts.iter().all(is_complete)
-        });
+        Self::await_stores(world);
+
         for host in 0..world.hosts.len() {
             let chat = world.chat.as_mut().expect("it chats");
             chat.only = Some(host);
@@ -300,6 +324,14 @@ impl Chat {
         assert!(delivered > 0, "nothing was delivered");
         format!("{delivered} messages archived, {} pages read", chat.pages)
     }
+}
+
+/// Checks that an archived message has a time within the simulation.
+fn check_time(message: &str) {
+    let stamp = between(message, " stamp='", "'").expect("a delay");
+    let time: Timestamp = stamp.parse().expect("a time");
+    let possible = EPOCH - TOLERANCE..=EPOCH + NOW.get() + TOLERANCE;
+    assert!(possible.contains(&time.unix_ms()), "wrong time: {message}");
 }
 
 fn between(text: &str, start: &str, end: &str) -> Option<String> {

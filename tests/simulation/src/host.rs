@@ -17,7 +17,7 @@ use xmpp_core::router::Level;
 use xmpp_node::node::Node;
 use xmpp_node::node::settings::{Listen, Settings};
 use xmpp_node_api::config::{Clients, Limits, Timing};
-use xmpp_node_api::status::IncomingSnapshot;
+use xmpp_node_api::status::{IncomingSnapshot, StoreStatus};
 
 use super::network::Network;
 use super::store::StoreFaults;
@@ -80,6 +80,8 @@ pub(super) struct Host {
     pub(super) disk_stalls: u64,
     /// Now and then a sync takes up to 200 ms.
     pub(super) has_slow_syncs: bool,
+    /// Its files may be damaged, so its node may refuse to start.
+    pub(super) has_bad_disk: bool,
     pub(super) store: StoreFaults,
     /// Until then, it need not serve although it runs: it is being removed, or there is a copy of
     /// its directory in use.
@@ -118,6 +120,7 @@ impl Host {
             clock_offset: 0,
             disk_stalls: 0,
             has_slow_syncs: true,
+            has_bad_disk: false,
             store: StoreFaults::default(),
             excused: 0,
         }
@@ -164,6 +167,13 @@ impl Host {
         let clock = self.handle()?;
         let _its_time = clock.enter();
         self.node()?.status_without_digest().incoming_snapshot
+    }
+
+    /// The store, as the node's status shows it.
+    pub(super) fn store_status(&self) -> Option<StoreStatus> {
+        let clock = self.handle()?;
+        let _its_time = clock.enter();
+        self.node()?.streams.store.status()
     }
 
     /// Whether the node takes itself for the leader.

@@ -82,6 +82,7 @@ mod damaged_files;
 mod damaged_stores;
 mod elections;
 mod faults;
+mod hardware;
 mod health;
 mod histories;
 mod hooks;
@@ -120,6 +121,8 @@ use ways::Distances;
 const SEEDS: u64 = 8;
 /// The same for silent faults, whose seeds take longer.
 const SILENT_SEEDS: u64 = 3;
+/// The same for wrong clocks and damaged disks.
+const HARDWARE_SEEDS: u64 = 4;
 /// The right time at the start of each simulation, in milliseconds since 1970.
 const EPOCH: u64 = 1_800_000_000_000;
 
@@ -177,7 +180,7 @@ impl FormatTime for SimulatedTime {
     fn format_time(&self, out: &mut Writer<'_>) -> std::fmt::Result {
         HERE.with_borrow(|here| match here {
             Some(here) => write!(out, "{:>6} {}", here.now, here.name),
-            None => write!(out, "     -"),
+            None => write!(out, "{:>6}", NOW.get()),
         })
     }
 }
@@ -223,4 +226,9 @@ fn whole_clusters_keep_every_invariant() {
 #[test]
 fn whole_clusters_serve_through_silent_faults() {
     seeds(SILENT_SEEDS, silent::Trial::run);
+}
+
+#[test]
+fn whole_clusters_survive_wrong_clocks_and_damaged_disks() {
+    seeds(HARDWARE_SEEDS, hardware::Hardware::run);
 }

@@ -64,6 +64,10 @@ impl Oracle {
             self.returned.insert(number);
             return;
         }
+        let text = String::from_utf8_lossy(&item.stanza.bytes);
+        let sent = format!("><body>{}</body></message>", body(number));
+        assert!(text.ends_with(&sent), "stanza {number} has changed: {text}");
+
         let position = (item.index, item.offset);
         if let Some(before) = self.positions.insert(number, position) {
             assert_eq!(before, position, "stanza {number} was applied twice");
@@ -143,4 +147,9 @@ impl Oracle {
                 .map_or("", |(_, (digest, _))| digest),
         )
     }
+}
+
+/// The body of the stanza with this number.
+pub(super) fn body(number: u64) -> String {
+    "x".repeat(fastrand::Rng::with_seed(number).usize(0..400))
 }

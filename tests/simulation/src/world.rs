@@ -14,6 +14,7 @@ use xmpp_core::router::{Command, Level};
 use xmpp_node::admin::Control as _;
 use xmpp_node::node::Node;
 use xmpp_node_api::admin::Request;
+use xmpp_replication::consensus::is_damage;
 
 use super::NOW;
 use super::bridge::{Bridge, Surroundings, domain};
@@ -264,7 +265,11 @@ impl World {
             self.step(true);
         }
         faults.end(&mut self);
+        format!("{}; {faults}", self.settle())
+    }
 
+    /// Waits until everything is in order after the last fault. Returns a summary.
+    pub(super) fn settle(&mut self) -> String {
         // A removal that was asked for just before may still be under way.
         let began = self.now;
         let mut complete_since = self.now;
@@ -280,19 +285,16 @@ impl World {
         self.until("all are members again", REST / 2, Self::is_complete);
         let settled = self.now - began - STEADY;
         let chat = if self.chat.is_some() {
-            Chat::end(&mut self) + ", "
+            Chat::end(self) + ", "
         } else {
             String::new()
         };
         let remote = if self.remote.is_some() {
-            Remote::end(&mut self) + ", "
+            Remote::end(self) + ", "
         } else {
             String::new()
         };
-        format!(
-            "{chat}{remote}{}, in order after {settled} ms; {faults}",
-            self.end()
-        )
+        format!("{chat}{remote}{}, in order after {settled} ms", self.end())
     }
 
     /// Waits until all nodes serve and nothing is under way, and checks that nothing is lost.
@@ -326,7 +328,9 @@ impl World {
             if self.has_forgotten {
                 continue;
             }
-            if let Some(Err(error)) = ended {
+            if let Some(Err(error)) = ended
+                && !(host.has_bad_disk && is_damage(&error))
+            {
                 panic!("{} ended at {}: {error:#}", host.name, self.now);
             }
             if let (Some(node), Some(clock)) = (host.node(), host.handle()) {
@@ -375,7 +379,7 @@ impl World {
 
     /// Whether all nodes vote, and follow one leader. In a joint configuration, the loss of one
     /// node could still cost the quorum.
-    fn is_complete(&self) -> bool {
+    pub(super) fn is_complete(&self) -> bool {
         let nodes: Option<Vec<&Arc<Node>>> = self.hosts.iter().map(Host::node).collect();
         let Some(nodes) = nodes else { return false };
         let ids: BTreeSet<u64> = nodes.iter().map(|node| node.consensus.local.id).collect();
@@ -415,7 +419,7 @@ impl World {
                 let clock = host.handle();
                 let _its_time = clock.as_ref().map(Handle::enter);
                 format!(
-                    "\n{} {:?} id {:x}, {:?}, votes {}, confirmed {}, {:?}, applied {}, members {:x?}, voters {:x?}",
+                    "\n{} {:?} id {:x}, {:?}, votes {}, confirmed {}, {:?}, applied {}, members {:x?}, voters {:x?}, {:?}",
                     host.name,
                     host.address,
                     consensus.local.id,
@@ -426,6 +430,7 @@ impl World {
                     *node.streams.applied.index().borrow(),
                     consensus.members().iter().map(|(id, _)| id).collect::<Vec<_>>(),
                     consensus.voters(),
+                    host.store_status(),
                 )
             }
             None => format!("\n{} is down", host.name),
