@@ -154,7 +154,7 @@ def test_the_node_is_restarted_until_its_directory_is_mounted(host):
     wait_until(lambda: leads(host), "it is there again")
 
 
-@pytest.mark.parametrize(("file", "status"), [("node.toml", "78"), ("data/identity.json", "65")])
+@pytest.mark.parametrize(("file", "status"), [("node.toml", "78"), ("state/identity.json", "65")])
 def test_the_unit_fails_if_no_restart_can_help(host, file, status):
     path = f"/var/lib/xmpp/{file}"
     do(host, f"systemctl stop {UNIT}")
@@ -226,8 +226,9 @@ def test_the_store_moves_to_another_disk_which_may_be_mounted_late(host):
     do(host, "install -d -o xmpp -g xmpp -m 700 /mnt/store/xmpp")
     write(host, config, do(host, f"cat {config}") + '\n[store]\ndir = "/mnt/store/xmpp"\n')
     do(host, f"systemctl restart {UNIT}")
-    wait_until(lambda: store() == "complete", "the store has moved")
-    assert do(host, "readlink /var/lib/xmpp/data/store").startswith("/mnt/store/xmpp/store-")
+    link = "/var/lib/xmpp/state/store"
+    wait_until(lambda: host.run("readlink", link).stdout.startswith("/mnt/store/xmpp/store-"), "the store has moved")
+    wait_until(lambda: store() == "complete", "the store is open")
 
     host.cut()
     boot(host)
@@ -241,3 +242,7 @@ def test_the_store_moves_to_another_disk_which_may_be_mounted_late(host):
     do(host, mount)
     wait_until(lambda: store() == "complete", "it finds the store")
     assert shown(host, "MainPID") == pid
+
+    assert "Note" not in host.run("xmpp", "enable").stderr
+    write(host, config, do(host, f"cat {config}").replace("/mnt/store/xmpp", "/opt"))
+    assert "ReadWritePaths=-/opt" in host.run("xmpp", "enable").stderr

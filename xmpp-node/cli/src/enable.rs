@@ -86,6 +86,8 @@ async fn launch(home: &Home, client: &AdminClient) -> Result<(), Failure> {
     let answers = async || client.status().await.is_ok();
     let wait = "the node is starting: waiting for its socket";
     if let Some(unit) = Unit::of(home) {
+        unit.tell_if_store_is_read_only(home);
+
         let was_active = unit.is_active();
         let started = match unit.enable() {
             Ok(()) => told(wait, process::wait_for(answers, || unit.failed())).await,

@@ -3,12 +3,13 @@
 //! read it otherwise.
 
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use xmpp_node_client::progress::say;
 
 use super::Home;
+use super::node_file::NodeFile;
 use crate::Failure;
 
 /// The most lines of the journal that an error quotes.
@@ -51,6 +52,29 @@ impl Unit {
                 home.dir().display()
             ));
         }
+    }
+
+    /// Tells the user if the sandbox of the unit keeps the node from writing its store.
+    pub(crate) fn tell_if_store_is_read_only(&self, home: &Home) {
+        if let Some(dir) = self.read_only_store(home) {
+            say(format_args!(
+                "Note: the service cannot write to store.dir. To fix this, run `systemctl edit {}`, add `ReadWritePaths=-{}` under `[Service]`, and restart the node\n",
+                self.name,
+                dir.display()
+            ));
+        }
+    }
+
+    fn read_only_store(&self, home: &Home) -> Option<PathBuf> {
+        let file = NodeFile::open(home).ok()??;
+        let dir = home.path(file.text("store", "dir")?).canonicalize().ok()?;
+
+        let writable = self.shown("ReadWritePaths")?;
+        let is_listed = writable
+            .split_whitespace()
+            .filter_map(|it| std::fs::canonicalize(it.trim_start_matches(['-', '+'])).ok())
+            .any(|it| dir.starts_with(it));
+        (!is_listed && self.shown("ProtectSystem")? == "strict").then_some(dir)
     }
 
     /// Whether the directory belongs to the user of the unit.
