@@ -100,15 +100,19 @@ async fn run_member(
         fatal = node.consensus.failed() => Err(anyhow::anyhow!("fatal: {fatal}")),
     };
 
+    // The next start, or the rescue of a removed node, has only the files.
+    let limit = node.settings.timing.stop_timeout;
+    let repair = node.consensus.repair_files_before_stop(limit);
     match ended {
         Ok(None) => {
-            node.shut_down().await;
-            let limit = node.settings.timing.stop_timeout;
-            node.consensus.repair_files_before_stop(limit).await;
+            tokio::join!(node.shut_down(), repair);
         }
         // Commands that are still under way will not be decided here, so there is nothing to wait
         // for.
-        Ok(Some(_)) => node.redirect_streams(),
+        Ok(Some(_)) => {
+            node.redirect_streams();
+            repair.await;
+        }
         Err(_) => {}
     }
 

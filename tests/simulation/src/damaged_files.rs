@@ -65,6 +65,24 @@ fn a_running_node_repairs_its_files_within_a_minute() {
 }
 
 #[test]
+fn a_node_that_cannot_rewrite_its_snapshot_keeps_serving_and_tries_again() {
+    let mut world = cluster(1);
+    purge_log(&mut world, 0);
+    let folder = world.hosts[0].dir.join("snapshots");
+    Damage::Changed.apply(&folder);
+    fs::create_dir(folder.join("state.tmp")).expect("the directory is ours");
+
+    let node = Arc::clone(world.hosts[0].node().expect("it runs"));
+    world.hosts[0].run(async move { drop(node.consensus.repair_files().await) });
+    (0..1000).for_each(|_| world.step(false));
+    assert!(world.hosts[0].is_ready() && !is_readable(&world.hosts[0]));
+
+    fs::remove_dir(folder.join("state.tmp")).expect("the directory is ours");
+    (0..10_000).for_each(|_| world.step(false));
+    assert!(is_readable(&world.hosts[0]));
+}
+
+#[test]
 fn the_last_survivor_recovers_the_cluster_although_its_files_are_gone() {
     let mut world = cluster(2);
     purge_log(&mut world, 0);

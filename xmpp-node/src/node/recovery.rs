@@ -184,7 +184,13 @@ impl Node {
         }
 
         // The recovery reads the files, and memory may hold the last intact copy of the state.
-        self.consensus.repair_files().await;
+        self.consensus.repair_files().await.map_err(|error| {
+            AdminError::new(
+                ErrorCode::Internal,
+                format!("cannot recover from this node's files: {error}"),
+            )
+            .with_fix("keep the node running, free disk space or repair the disk, and try again")
+        })?;
 
         self.require_lost_majority().await?;
         let survivors = self.consensus.survivors().await;

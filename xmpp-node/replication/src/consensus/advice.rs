@@ -16,6 +16,10 @@ pub(super) fn damaged() -> String {
     )
 }
 
+/// Advice for a running node. Unlike after other failed writes, a restart would lose its state.
+pub(super) const UNREPAIRED: &str = "cannot rewrite a damaged file, and will try again; do not \
+    restart this node, but take a backup, and free disk space or repair the disk";
+
 /// Advice for a format that this build does not know. The data is whole, so it must stay.
 pub(super) const NEWER: &str = "was written by a newer release: run that release";
 

@@ -4,18 +4,19 @@
 //! without a quorum. A starting node has only the files, and must refuse them. So they are verified
 //! periodically, and before the node gives up its memory for a planned stop or a recovery.
 //!
-//! Bounds: reads [`BYTES_PER_SECOND`] on average, and holds one segment in memory.
+//! Bounds: reads about [`BYTES_PER_SECOND`] on average, and holds one segment in memory.
 
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use xmpp_base::security::identity::IdentityError;
 use xmpp_base::{error, warn};
 
 use super::Consensus;
+use super::files::Pace;
 use super::log::LogError;
 use super::snapshot::StoreError;
 use super::state_machine::run_blocking;
@@ -38,25 +39,33 @@ pub fn is_damage(error: &anyhow::Error) -> bool {
 /// Verifies the files from time to time, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     loop {
-        let pause = Duration::from_secs(consensus.file_bytes() / BYTES_PER_SECOND);
-        sleep(pause.max(MIN_PAUSE)).await;
-        consensus.repair_files().await;
+        let period = Duration::from_secs(consensus.file_bytes() / BYTES_PER_SECOND);
+        // Members that have started together must not keep reading together.
+        let percent = 75 + (consensus.process % 25) as u32;
+        sleep(period.max(MIN_PERIOD) * percent / 100).await;
+
+        if let Err(error) = consensus.repair_files_with(READ_PAUSE).await {
+            warn!(%error, "cannot verify or repair the node's files");
+        }
     }
 }
 
 impl Consensus {
-    /// Verifies the snapshot and the log, and returns when any damage is repaired. It logs errors.
-    pub async fn repair_files(self: &Arc<Self>) {
-        if let Err(error) = self.try_repair_files().await {
-            warn!(%error, "cannot verify or repair the snapshot and the Raft log");
-        }
+    /// Verifies the snapshot and the log at full speed, and returns when any damage is repaired.
+    ///
+    /// # Errors
+    /// They cannot be read, or a damaged file cannot be written.
+    pub async fn repair_files(self: &Arc<Self>) -> io::Result<()> {
+        self.repair_files_with(Duration::ZERO).await
     }
 
     /// As [`Self::repair_files`], unless the files are so large that reading them would delay a
     /// stop.
     pub async fn repair_files_before_stop(self: &Arc<Self>, limit: Duration) {
-        if self.file_bytes() <= MAX_BYTES_AT_STOP {
-            let _ = timeout(limit, self.repair_files()).await;
+        if self.file_bytes() <= MAX_BYTES_AT_STOP
+            && let Ok(Err(error)) = timeout(limit, self.repair_files()).await
+        {
+            warn!(%error, "cannot verify or repair the node's files");
         }
     }
 
@@ -65,20 +74,32 @@ impl Consensus {
         error!(file = %file.display(), "a file is damaged or missing, and is rewritten from memory; check the disk");
     }
 
-    async fn try_repair_files(self: &Arc<Self>) -> io::Result<()> {
-        let this = Arc::clone(self);
-        run_blocking(move || this.receiver.store().verify()).await?;
+    async fn repair_files_with(self: &Arc<Self>, pause: Duration) -> io::Result<()> {
+        let pace = Pace {
+            pause,
+            ..Pace::default()
+        };
+        let _cancels = pace.cancel.clone().drop_guard();
 
-        if let Some(segment) = self.log.damaged_segment().await? {
+        let this = Arc::clone(self);
+        let same_pace = pace.clone();
+        run_blocking(move || this.receiver.store().verify(&same_pace)).await?;
+
+        if let Some(segment) = self.log.damaged_segment(pace).await? {
             self.report_damage(&segment);
             self.log.rewrite().await?;
         }
 
         // `compaction` replaces the snapshot.
-        while self.receiver.store().is_damaged() {
-            if let Ok(fatal) = timeout(POLL_PERIOD, self.failed()).await {
-                return Err(io::Error::other(fatal));
+        let store = self.receiver.store();
+        let deadline = Instant::now() + REWRITE_TIMEOUT;
+        while store.is_damaged() {
+            if Instant::now() > deadline && store.writing.age().is_none() {
+                return Err(io::Error::other(
+                    "the snapshot is damaged and cannot be rewritten",
+                ));
             }
+            sleep(POLL_PERIOD).await;
         }
         Ok(())
     }
@@ -88,7 +109,11 @@ impl Consensus {
     }
 }
 
-const MIN_PAUSE: Duration = Duration::from_secs(60);
+/// After each MiB of a periodic check.
+const READ_PAUSE: Duration = Duration::from_millis(50);
+/// How long it may take until a damaged snapshot is being replaced.
+const REWRITE_TIMEOUT: Duration = Duration::from_secs(12);
+const MIN_PERIOD: Duration = Duration::from_secs(60);
 const BYTES_PER_SECOND: u64 = 256 << 10;
 /// A slow disk reads this in a few seconds.
 const MAX_BYTES_AT_STOP: u64 = 256 << 20;

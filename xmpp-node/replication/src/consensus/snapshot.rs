@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use xmpp_base::security::identity::sync_parent;
 
 use super::encoding::encode_value;
-use super::files::{create_missing_dir, evict, is_lost};
+use super::files::{Pace, create_missing_dir, evict, is_lost, require_space};
 use super::types::SnapshotMeta;
 use super::underway::{Underway, Watched};
 use super::wire_types::Wire as _;
@@ -135,10 +135,16 @@ impl SnapshotStore {
         meta: &SnapshotMeta,
         write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
     ) -> Result<(SnapshotMeta, SnapshotData), StoreError> {
-        self.write(meta, write).map_err(|source| StoreError::Io {
-            action: "writing",
-            path: self.unfinished(),
-            source,
+        // A save that panicked left at most a file that the next one overwrites.
+        let _one = self.saving.lock();
+        self.write(meta, write).map_err(|source| {
+            let path = self.unfinished();
+            let _ = fs::remove_file(&path);
+            StoreError::Io {
+                action: "writing",
+                path,
+                source,
+            }
         })
     }
 
@@ -156,8 +162,6 @@ impl SnapshotStore {
             )
         })?;
 
-        // A save that panicked left at most a file that the next one overwrites.
-        let _one = self.saving.lock();
         if let Some(newer) = self.kept()
             && newer.0.last_log_id > meta.last_log_id
         {
@@ -165,6 +169,10 @@ impl SnapshotStore {
         }
         let begun = self.writing.begin();
         create_missing_dir(&self.dir)?;
+        if self.is_damaged() {
+            require_space(&self.dir, self.len())?;
+        }
+
         let file = create(&self.unfinished())?;
         let mut out = Checked {
             out: BufWriter::with_capacity(BUFFER_BYTES, Watched::new(file, begun)),
@@ -216,7 +224,7 @@ impl SnapshotStore {
     /// [`StoreError::Damaged`] if a single bit is not as it was written, [`StoreError::Version`]
     /// after a downgrade, [`StoreError::Io`].
     pub fn load(&self) -> Result<Option<(SnapshotMeta, SnapshotData)>, StoreError> {
-        let found = self.read()?;
+        let found = self.read(&Pace::default())?;
         self.kept.lock().clone_from(&found);
         Ok(found)
     }
@@ -240,14 +248,14 @@ impl SnapshotStore {
 
     /// Marks the snapshot as damaged unless the next start would find it on the disk. Fails if the
     /// node's whole directory is gone, since nothing can be repaired then.
-    pub(super) fn verify(&self) -> io::Result<()> {
+    pub(super) fn verify(&self, pace: &Pace) -> io::Result<()> {
         create_missing_dir(&self.dir)?;
         let Some((_, kept)) = self.kept() else {
             return Ok(());
         };
         evict(&kept.file, None);
 
-        let is_damaged = match self.read() {
+        let is_damaged = match self.read(pace) {
             Ok(found) => found.is_none_or(|(_, found)| found.crc != kept.crc),
             Err(StoreError::Io { source, .. }) => is_lost(&source),
             Err(_) => true,
@@ -261,7 +269,7 @@ impl SnapshotStore {
         Ok(())
     }
 
-    fn read(&self) -> Result<Option<(SnapshotMeta, SnapshotData)>, StoreError> {
+    fn read(&self, pace: &Pace) -> Result<Option<(SnapshotMeta, SnapshotData)>, StoreError> {
         let path = self.path();
         let failed = |source| StoreError::Io {
             action: "reading",
@@ -295,7 +303,7 @@ impl SnapshotStore {
             initial_crc: 0,
             crc: u32::from_le_bytes([c0, c1, c2, c3]),
         };
-        match covered.verify() {
+        match covered.verify(pace) {
             Ok(()) if version == VERSION => {}
             Err(error) if error.kind() != io::ErrorKind::InvalidData => return Err(failed(error)),
             Err(_) if version > VERSION => return Err(StoreError::Version { path, version }),

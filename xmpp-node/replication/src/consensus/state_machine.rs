@@ -15,18 +15,21 @@ use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::type_config::alias::{SnapshotOf, StoredMembershipOf};
 use openraft::{OptionalSend, RaftSnapshotBuilder};
 use parking_lot::Mutex;
-use tokio::time::Instant;
-use xmpp_base::{info, system};
+use tokio::time::{Instant, sleep};
+use xmpp_base::{error, info, system};
 use xmpp_core::router::{Router, SessionId};
 
+use super::advice;
 use super::comparison::Samples;
-use super::snapshot::{SnapshotData, SnapshotStore};
+use super::snapshot::{SnapshotData, SnapshotStore, StoreError};
 use super::types::{LogId, Payload, SnapshotMeta, TypeConfig};
 use crate::applied_state::AppliedState;
 use crate::proposals::Proposals;
 
 /// A backlog is applied for this long. Then heartbeats and streams get the thread and the router.
 const SLICE: Duration = Duration::from_millis(5);
+/// The pause after a failed attempt to replace a damaged snapshot.
+const RETRY: Duration = Duration::from_secs(10);
 
 /// The state machine. Clones share one state.
 #[derive(Clone, Debug)]
@@ -228,14 +231,25 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
         let saved = meta;
         let store = Arc::clone(&self.store);
         let samples = Arc::clone(&self.samples);
-        let ((meta, snapshot), waiting) = run_blocking(move || {
+        let (written, waiting) = run_blocking(move || {
             samples.save();
-            let snapshot = store.save(&saved, |out| router.write_snapshot(out))?;
+            let written = store.save(&saved, |out| router.write_snapshot(out));
             let waiting = router.sessions().filter(|(_, it)| !it.queue.is_empty());
             let waiting: Vec<_> = waiting.map(|(id, _)| id).collect();
-            Ok((snapshot, waiting))
+            Ok((written, waiting))
         })
         .await?;
+
+        let (meta, snapshot) = match (written, self.store.kept()) {
+            // An error would end the node, which could not start again. For the old snapshot,
+            // openraft purges nothing.
+            (Err(StoreError::Io { path, source, .. }), Some(old)) if self.store.is_damaged() => {
+                error!(file = %path.display(), error = %source, "{}", advice::UNREPAIRED);
+                sleep(RETRY).await;
+                old
+            }
+            (written, _) => written?,
+        };
 
         if let Some(last) = self.last.log_id {
             unpin(&self.applied, waiting, last.index).await;

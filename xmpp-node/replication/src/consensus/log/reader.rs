@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use openraft::{OptionalSend, RaftLogReader};
 use tokio::sync::oneshot::error::TryRecvError;
 
+use super::super::files::Pace;
 use super::super::state_machine::run_blocking;
 use super::super::types::{Entry, LogId, TypeConfig, Vote};
 use super::segment::path_of;
@@ -77,10 +78,10 @@ impl LogReader {
     }
 
     /// Reads all segments, and returns one that is damaged or missing.
-    pub(crate) async fn damaged_segment(&self) -> io::Result<Option<PathBuf>> {
+    pub(crate) async fn damaged_segment(&self, pace: Pace) -> io::Result<Option<PathBuf>> {
         let extent = *self.shared.extent.lock();
         let dir = self.shared.dir.clone();
-        let Some(number) = run_blocking(move || extent.last_damaged(&dir)).await? else {
+        let Some(number) = run_blocking(move || extent.last_damaged(&dir, &pace)).await? else {
             return Ok(None);
         };
 
@@ -90,9 +91,17 @@ impl LogReader {
         Ok(is_needed.then(|| path_of(&self.shared.dir, number)))
     }
 
-    /// Replaces all segments by the log in memory.
+    /// Replaces all segments by the log in memory. If no copy can be written, the log goes on with
+    /// its old files.
     pub(crate) async fn rewrite(&self) -> io::Result<()> {
-        self.shared.rewrite()?.await.map_err(io::Error::other)?
+        let old = self.shared.extent.lock().active;
+        self.shared.rewrite()?.await.map_err(io::Error::other)??;
+        if self.shared.extent.lock().first <= old {
+            return Err(io::Error::other(
+                "the Raft log is damaged and cannot be rewritten",
+            ));
+        }
+        Ok(())
     }
 
     /// How often [`Self::rewrite`] was called.

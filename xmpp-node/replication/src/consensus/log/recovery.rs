@@ -184,7 +184,7 @@ fn number_before(numbers: &[u64]) -> u64 {
 fn create(dir: &Path, group: &mut Group) -> Result<Recovered, LogError> {
     Ok(Recovered {
         memory: Memory::default(),
-        active: Segment::create(dir, 1, 0, &State::default(), &[], group)?,
+        active: Segment::create(dir, 1, 0, &State::default(), group)?,
         live_end: 0,
         sealed: VecDeque::new(),
         recovery: Recovery {

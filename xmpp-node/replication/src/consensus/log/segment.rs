@@ -89,9 +89,20 @@ pub(super) struct Segment {
 }
 
 impl Segment {
-    /// Creates segment `number` with the state and the entries that it begins with. It gets its
-    /// name when they are durable, so every segment that exists was complete once.
+    /// Creates segment `number` with the state that it begins with. It gets its name when that is
+    /// durable, so every segment that exists was complete once.
     pub(super) fn create(
+        dir: &Path,
+        number: u64,
+        previous_end: u64,
+        state: &State,
+        group: &mut Group,
+    ) -> Result<Self, LogError> {
+        Self::prepare(dir, number, previous_end, state, &[], group)?.publish(dir)
+    }
+
+    /// Writes and syncs a segment under a temporary name, which recovery ignores.
+    pub(super) fn prepare(
         dir: &Path,
         number: u64,
         previous_end: u64,
@@ -139,10 +150,15 @@ impl Segment {
         }
         segment.append(group, 0)?;
         segment.sync()?;
-
-        fs::rename(&unfinished, &segment.path).map_err(LogError::io("renaming", &unfinished))?;
-        sync_dir(dir)?;
         Ok(segment)
+    }
+
+    /// Gives a prepared segment its name, durably.
+    pub(super) fn publish(self, dir: &Path) -> Result<Self, LogError> {
+        let unfinished = self.path.with_extension("tmp");
+        fs::rename(&unfinished, &self.path).map_err(LogError::io("renaming", &unfinished))?;
+        sync_dir(dir)?;
+        Ok(self)
     }
 
     /// Opens an existing segment of which `content` is good, drops the rest, and makes sure that

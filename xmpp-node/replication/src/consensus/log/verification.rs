@@ -1,13 +1,13 @@
 //! Verifies the files of an open log, while its writer goes on.
 
 use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::num::NonZeroU64;
 use std::path::Path;
 
 use bytes::Bytes;
 
-use super::super::files::{evict, is_lost};
+use super::super::files::{Pace, evict, is_lost};
 use super::format::{HEAD_BYTES, Head, SEAL, read_group};
 use super::segment::{Segment, path_of};
 
@@ -16,7 +16,7 @@ use super::segment::{Segment, path_of};
 pub(super) struct Extent {
     /// The number of the oldest segment.
     pub(super) first: u64,
-    active: u64,
+    pub(super) active: u64,
     active_bytes: u64,
 }
 
@@ -31,10 +31,10 @@ impl Extent {
     }
 
     /// The number of the newest segment that is damaged or missing. Blocks on the disk.
-    pub(super) fn last_damaged(self, dir: &Path) -> io::Result<Option<u64>> {
+    pub(super) fn last_damaged(self, dir: &Path, pace: &Pace) -> io::Result<Option<u64>> {
         for number in (self.first..=self.active).rev() {
             let written = (number == self.active).then_some(self.active_bytes);
-            match read(&path_of(dir, number), written) {
+            match read(&path_of(dir, number), written, pace) {
                 Ok(content) if is_intact(&content, number, written) => {}
                 Err(error) if !is_lost(&error) => return Err(error),
                 Ok(_) | Err(_) => return Ok(Some(number)),
@@ -44,13 +44,13 @@ impl Extent {
     }
 }
 
-fn read(path: &Path, written: Option<u64>) -> io::Result<Bytes> {
-    let mut file = File::open(path)?;
+fn read(path: &Path, written: Option<u64>, pace: &Pace) -> io::Result<Bytes> {
+    let file = File::open(path)?;
     // The zeros behind the content stay cached, or an append would have to read them.
     evict(&file, written.and_then(NonZeroU64::new));
 
     let mut content = Vec::new();
-    file.read_to_end(&mut content)?;
+    pace.copy(file, &mut content)?;
     Ok(content.into())
 }
 

@@ -11,16 +11,18 @@ use std::time::Duration;
 
 use openraft::LogIdOptionExt as _;
 use tokio::time::Instant;
+use xmpp_base::error;
 use xmpp_base::observability::trace::{self, Step};
 
-use super::super::encoding;
-use super::super::files::create_missing_dir;
+use super::super::files::{create_missing_dir, require_space};
 use super::super::trash::Trash;
 use super::super::types::{Entry, LogId};
+use super::super::{advice, encoding};
 use super::error::LogError;
 use super::format::{CLEAN_END, Group};
+use super::memory::weight;
 use super::recovery::Sealed;
-use super::segment::{Segment, remove, sync_dir};
+use super::segment::{Segment, path_of, remove, sync_dir};
 use super::shared::{Operation, Shared, Work};
 use super::state::State;
 use super::verification::Extent;
@@ -216,8 +218,9 @@ impl Files {
     ) -> Result<bool, LogError> {
         let mut unwritten = operations;
         for (position, operation) in operations.iter().enumerate() {
-            if let Operation::Rewrite { state, entries, .. } = operation {
-                self.rewrite(state, entries)?;
+            if let Operation::Rewrite { state, entries, .. } = operation
+                && self.rewrite(state, entries)?
+            {
                 unwritten = &operations[position + 1..];
             }
         }
@@ -326,7 +329,7 @@ impl Files {
 
         let number = self.active.number() + 1;
         let end = self.active.len();
-        let mut next = Segment::create(&self.dir, number, end, &self.state, &[], &mut self.group)?;
+        let mut next = Segment::create(&self.dir, number, end, &self.state, &mut self.group)?;
         next.write_ahead(self.ahead_bytes);
 
         let full = std::mem::replace(&mut self.active, next);
@@ -341,7 +344,8 @@ impl Files {
     }
 
     /// Replaces all segments by one with this content. [`Self::delete_purged`] then deletes them.
-    fn rewrite(&mut self, state: &State, entries: &[Entry]) -> Result<(), LogError> {
+    /// Returns whether it did: a failure before the rename leaves the log usable.
+    fn rewrite(&mut self, state: &State, entries: &[Entry]) -> Result<bool, LogError> {
         let mut before_entries = state.clone();
         if !entries.is_empty() {
             before_entries.last = state.purged;
@@ -349,14 +353,25 @@ impl Files {
 
         // The gap in the numbers makes recovery ignore the old segments.
         let number = self.active.number() + 2;
-        let mut next = Segment::create(
-            &self.dir,
-            number,
-            0,
-            &before_entries,
-            entries,
-            &mut self.group,
-        )?;
+        let prepared = require_space(&self.dir, entries.iter().map(weight).sum())
+            .map_err(LogError::io("writing", &self.dir))
+            .and_then(|()| {
+                Segment::prepare(
+                    &self.dir,
+                    number,
+                    0,
+                    &before_entries,
+                    entries,
+                    &mut self.group,
+                )
+            });
+        if let Err(LogError::Io { path, source, .. }) = &prepared {
+            error!(file = %path.display(), error = %source, "{}", advice::UNREPAIRED);
+            let _ = remove(&path_of(&self.dir, number).with_extension("tmp"));
+            return Ok(false);
+        }
+
+        let mut next = prepared?.publish(&self.dir)?;
         next.write_ahead(self.ahead_bytes);
 
         let path = self.active.path().to_path_buf();
@@ -365,7 +380,7 @@ impl Files {
         self.active = next;
         self.state = state.clone();
         self.live_end = state.last.next_index();
-        Ok(())
+        Ok(true)
     }
 
     /// Deletes the segments in front that hold nothing but purged and truncated entries. Their

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use crc32fast::Hasher;
 
+use super::super::files::Pace;
 use super::BUFFER_BYTES;
 use super::file::SnapshotFile;
 
@@ -42,8 +43,8 @@ impl SnapshotData {
     }
 
     /// Reads all of it, only to verify the checksum.
-    pub(super) fn verify(&self) -> io::Result<()> {
-        io::copy(&mut self.reader(), &mut io::sink()).map(drop)
+    pub(super) fn verify(&self, pace: &Pace) -> io::Result<()> {
+        pace.copy(self.reader(), &mut io::sink())
     }
 }
 
@@ -118,7 +119,7 @@ impl Incoming {
             initial_crc: 0,
             crc: self.crc.finalize(),
         };
-        data.verify()?;
+        data.verify(&Pace::default())?;
         Ok(data)
     }
 }

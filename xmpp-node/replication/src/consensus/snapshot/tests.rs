@@ -185,16 +185,30 @@ fn an_older_copy_is_not_taken_for_the_snapshot() -> anyhow::Result<()> {
     save(&store, 5, b"five");
     let older = fs::read(store.path())?;
     save(&store, 9, b"nine");
-    store.verify()?;
+    store.verify(&Pace::default())?;
     assert!(!store.is_damaged());
 
     fs::write(store.path(), older)?;
-    store.verify()?;
+    store.verify(&Pace::default())?;
     assert!(store.is_damaged());
 
     store.load()?;
     let covers = |purged| store.require_covering(purged).is_ok();
     assert_eq!([None, Some(5), Some(6)].map(covers), [true, true, false]);
+    Ok(())
+}
+
+#[test]
+fn a_cancelled_check_ends_early_without_a_verdict() -> anyhow::Result<()> {
+    let dir = TempDir::new()?;
+    let store = SnapshotStore::open(dir.path())?;
+    let data = save(&store, 5, &vec![7; 2 << 20]);
+    data.file.write_all_at(&[8], data.at)?;
+
+    let pace = Pace::default();
+    pace.cancel.cancel();
+    store.verify(&pace)?;
+    assert!(!store.is_damaged());
     Ok(())
 }
 

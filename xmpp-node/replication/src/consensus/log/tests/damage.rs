@@ -307,7 +307,7 @@ fn a_record_that_checks_but_is_unknown_is_refused_even_at_the_end() {
 
     let dir = new_dir();
     let mut group = Group::default();
-    let mut segment = Segment::create(dir.path(), 1, 0, &State::default(), &[], &mut group)
+    let mut segment = Segment::create(dir.path(), 1, 0, &State::default(), &mut group)
         .expect("creates a segment");
     let offset = segment.len() + GROUP_HEADER_BYTES as u64;
     segment.begin(&mut group);

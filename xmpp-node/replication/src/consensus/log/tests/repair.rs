@@ -3,6 +3,7 @@
 use openraft::storage::IOFlushed;
 
 use super::*;
+use crate::consensus::files::Pace;
 
 #[tokio::test]
 async fn any_changed_byte_cut_or_missing_segment_is_found() -> anyhow::Result<()> {
@@ -20,14 +21,24 @@ async fn any_changed_byte_cut_or_missing_segment_is_found() -> anyhow::Result<()
             bad[at] ^= 0x10;
             for bad in [&bad[..], &good[..at]] {
                 fs::write(path, bad)?;
-                assert_eq!(extent.last_damaged(dir.path())?, Some(number), "at {at}");
+                assert_eq!(
+                    extent.last_damaged(dir.path(), &Pace::default())?,
+                    Some(number),
+                    "at {at}"
+                );
             }
         }
 
         fs::remove_file(path)?;
-        assert_eq!(log.reader().damaged_segment().await?.as_ref(), Some(path));
+        assert_eq!(
+            log.reader()
+                .damaged_segment(Pace::default())
+                .await?
+                .as_ref(),
+            Some(path)
+        );
         fs::write(path, good)?;
-        assert_eq!(log.reader().damaged_segment().await?, None);
+        assert_eq!(log.reader().damaged_segment(Pace::default()).await?, None);
     }
     Ok(())
 }
@@ -52,7 +63,7 @@ async fn a_rewrite_keeps_everything_even_if_a_crash_leaves_the_old_files() -> an
         let rewritten = log.shared.rewrite()?;
         append(&mut log, 2, 8..10).await;
         rewritten.await??;
-        assert_eq!(log.reader().damaged_segment().await?, None);
+        assert_eq!(log.reader().damaged_segment(Pace::default()).await?, None);
 
         for path in &old {
             assert!(!path.exists());
@@ -62,5 +73,21 @@ async fn a_rewrite_keeps_everything_even_if_a_crash_leaves_the_old_files() -> an
         assert_eq!(found.state, log.shared.read(|it| it.state.clone()));
         assert_eq!(found.range(&..), log.shared.read(|it| it.range(&..)));
     }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_failed_rewrite_leaves_the_log_usable() -> anyhow::Result<()> {
+    let dir = new_dir();
+    let mut log = open(dir.path(), 1 << 20);
+    let obstacle = dir.path().join(format!("{:020}.tmp", 3));
+    fs::create_dir(&obstacle)?;
+    assert!(log.reader().rewrite().await.is_err());
+    append(&mut log, 1, [0]).await;
+
+    fs::remove_dir(&obstacle)?;
+    log.reader().rewrite().await?;
+    drop(log);
+    assert_eq!(last_index(&reread(dir.path())?), Some(0));
     Ok(())
 }
