@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from harness import eventually
 from raw_client.protocol import ACCEPT, CLOSED, LOST, body, stanza_id
 from raw_client.stream import Stream
@@ -46,7 +48,8 @@ async def test_a_name_whose_holder_is_deaf_goes_to_the_newcomer(cluster):
     assert await holder.error() == "conflict"
 
 
-async def test_a_component_that_hangs_finds_what_it_had_not_read(harness):
+@pytest.mark.parametrize("reconnects", [False, True])
+async def test_a_component_that_hangs_finds_what_it_had_not_read(harness, reconnects):
     timing = '[timing]\nbarrier_timeout = "1s"'
     async with harness.node(component=timing) as node:
         hung, mute, other = (node.bridge(name) for name in ("cb1", "cb2", "cb3"))
@@ -60,6 +63,9 @@ async def test_a_component_that_hangs_finds_what_it_had_not_read(harness):
         sender.send(f"<message from='{other.jid}' to='{hung.jid}'><body>read</body></message>")
         assert body(await first.next()) == "read"
         await eventually(lambda: seen(hung)["queue"]["stanzas"] == 0, "it answers")
+        if reconnects:
+            first.abort()
+            first = await Stream.component(node, hung)
         await first.deafen()
         for bridge in (hung, mute):
             sender.send(f"<message from='{other.jid}' to='{bridge.jid}'><body>waits</body></message>")

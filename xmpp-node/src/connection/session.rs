@@ -336,6 +336,12 @@ impl ServedSession {
                 if mode == Mode::Plain && name.local().is_some() {
                     confirmation = confirmation.with_patience(start.elapsed());
                 }
+                if router
+                    .bridge(name.as_str())
+                    .is_some_and(|it| *it.answers_pings)
+                {
+                    confirmation = confirmation.with_earlier_answer();
+                }
 
                 let (stanzas, bytes) = session.queue_limits(&router.limits());
                 let has_long_queue = stanzas >= LONG_QUEUE.0 && bytes >= LONG_QUEUE.1;

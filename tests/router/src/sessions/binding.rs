@@ -325,3 +325,28 @@ fn a_component_that_answers_no_pings_is_marked_until_it_answers_or_its_stream_en
     cluster.detach(2, 1, a, false);
     assert!(!cluster.session(1).unconfirmed);
 }
+
+#[test]
+fn a_bridge_is_known_to_answer_pings_until_its_last_session_ends() {
+    let answers = |cluster: &Harness| {
+        let copy = restored(&snapshot(&cluster.router)).expect("readable");
+        *copy
+            .bridge("a.example.test")
+            .expect("it exists")
+            .answers_pings
+    };
+    let mut cluster = Harness::new();
+    cluster.raise();
+    let first = cluster.bind(2, 1, "a", false);
+    cluster.send(2, 1, first, &[&message("a", "a", "m1")]);
+    assert!(!answers(&cluster));
+
+    cluster.acknowledge(2, 1, first, 1);
+    cluster.detach(2, 1, first, true);
+    let second = cluster.bind(3, 2, "a", false);
+    assert!(answers(&cluster));
+
+    cluster.detach(3, 2, second, true);
+    cluster.expire(2, 1);
+    assert!(!answers(&cluster));
+}

@@ -49,7 +49,7 @@ pub(crate) struct Barrier {
     unpinged_since: Option<Instant>,
     ping: Option<Ping>,
     pings: u64,
-    /// Whether a ping on this connection was answered.
+    /// Whether a ping on any connection was answered.
     replies: bool,
     trusting: bool,
 }
@@ -143,7 +143,6 @@ impl Barrier {
         self.written = 0;
         self.unpinged_since = None;
         self.ping = None;
-        self.replies = false;
         self.trusting = false;
     }
 
@@ -429,7 +428,13 @@ mod tests {
         barrier.pong(&element("<message/>"));
         assert!(!barrier.check_patience(later + RULES.patience));
         assert!(filled(&mut barrier, later).contains("xc-sidecar-t-2"));
-        assert_eq!(barrier.pong(&pong(2)), Pong::Proves(Some(receipts[4])));
+
+        // After a restart, it is as slow.
+        barrier.connected();
+        filled(&mut barrier, later);
+        filled(&mut barrier, later + RULES.after);
+        assert!(!barrier.check_patience(later + 2 * RULES.patience));
+        assert_eq!(barrier.pong(&pong(3)), Pong::Proves(Some(receipts[4])));
     }
 
     #[test]

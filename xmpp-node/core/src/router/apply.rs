@@ -618,9 +618,17 @@ impl Router {
         };
         let gone = found.queue.confirm(upto);
         let shared = found.shared.is_some();
+        let is_by_ping = !found.managed && !found.unconfirmed;
         self.ledger.delivered += gone.originals;
         self.release(&gone);
 
+        if is_by_ping
+            && let Some(found) = self.sessions.get(&session)
+            && let Some(bridge) = self.bridges.get_mut(found.name.as_str())
+            && let Some(answers) = bridge.answers_pings.get_mut(self.level)
+        {
+            *answers = true;
+        }
         if shared {
             self.forget_confirmed(session);
         }

@@ -12,7 +12,7 @@ use std::cmp::Ordering;
 use serde::{Deserialize, Serialize};
 
 use super::bridges::shared::SharedBridge;
-use super::{ConfigureError, SessionId};
+use super::{Added, ConfigureError, Level, SessionId};
 
 /// The number of secrets that are valid at the same time: the current one, and the previous one
 /// during a rotation.
@@ -59,6 +59,9 @@ pub struct Bridge {
     pub limits: BridgeLimits,
     /// Set for shared bridges only.
     pub(super) shared: Option<SharedBridge>,
+    /// Whether one of its streams has answered a ping. That is forgotten with its last session,
+    /// because another program may serve the name next.
+    pub answers_pings: Added<{ Level::ANSWERING_BRIDGES.0 }, bool>,
 }
 
 impl Bridge {
@@ -91,6 +94,10 @@ impl Bridge {
         } else if let Some(others) = &mut others {
             others.retain(|other| *other != session);
         }
+
+        if self.session.is_none() {
+            self.answers_pings = Added::default();
+        }
     }
 
     /// The part that a snapshot contains.
@@ -100,6 +107,7 @@ impl Bridge {
             session: self.session,
             limits: self.limits,
             shared: self.shared.as_ref().map(SharedBridge::outline),
+            answers_pings: self.answers_pings,
         }
     }
 

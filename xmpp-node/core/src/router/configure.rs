@@ -72,6 +72,7 @@ impl Router {
             session: None,
             limits: BridgeLimits::default(),
             shared: None,
+            answers_pings: Default::default(),
         };
         self.bridges.insert(domain.to_owned(), bridge);
         Ok(())

@@ -91,9 +91,10 @@ impl Router {
                 session,
                 limits,
                 shared,
+                answers_pings,
             } = bridge;
             let others = shared.as_ref().map(|shared| &shared.others);
-            digest.add(&(domain, secrets, session, limits, others));
+            digest.add(&(domain, secrets, session, limits, others, answers_pings));
         }
         digest.add(&sessions.len());
         for (id, session) in digest.part(sessions.len(), sessions.iter()) {

@@ -18,7 +18,7 @@
 //! # Peers that do not answer
 //! | The peer | Its queue |
 //! |---|---|
-//! | has never answered a ping on this stream, and does not for 10 s ([`Confirmation::with_silence`]) | counts as delivered when written, until the peer answers after all (*unconfirmed*) |
+//! | has never answered a ping, and does not for 10 s ([`Confirmation::with_silence`]) | counts as delivered when written, until the peer answers after all (*unconfirmed*) |
 //! | does not read: its socket accepts no more bytes | is kept, and may fill |
 //! | has answered a ping | is kept, whatever else the peer sends: it reads slowly, hangs or is gone. The ping is repeated every 10 s, in case the peer has dropped it |
 //!
@@ -88,6 +88,7 @@ pub struct Confirmation {
     unconfirmed: bool,
     /// Whether the peer has answered a ping.
     answers: bool,
+    answered_earlier: bool,
     silence: Duration,
     interval: Duration,
     debounces: bool,
@@ -118,6 +119,7 @@ impl Confirmation {
             reminded: 0,
             unconfirmed: false,
             answers: false,
+            answered_earlier: false,
             silence: SILENCE,
             interval: QUESTION_INTERVAL,
             debounces: false,
@@ -160,6 +162,16 @@ impl Confirmation {
     /// it has.
     pub fn end_debounce(&mut self) {
         self.debounces = false;
+    }
+
+    /// For a peer that has answered a ping on an earlier stream. Its first ping may follow a long
+    /// backlog.
+    #[must_use]
+    pub fn with_earlier_answer(self) -> Self {
+        Self {
+            answered_earlier: true,
+            ..self
+        }
     }
 
     /// Sets the position at which the counter of the peer began at 0.
@@ -315,7 +327,7 @@ impl Confirmation {
 
         // Such a peer may not have read the ping, so its silence does not show that it ignores
         // pings. The wait begins again.
-        if stalled || self.answers {
+        if stalled || self.answers || self.answered_earlier {
             question.sent = Some(now);
             question.is_overdue = !stalled;
             return Verdict::Fine;

@@ -362,6 +362,8 @@ impl Level {
 
     /// A silent member keeps its sessions until other streams claim them.
     pub const SILENT_MEMBERS: Self = V0_6;
+    /// The next stream of a bridge knows that an earlier one has answered a ping.
+    pub const ANSWERING_BRIDGES: Self = V0_6;
     /// Data is erased by age only up to a time that a majority of the clocks has confirmed.
     pub const CONFIRMED_TIME: Self = V0_6;
     /// After the clock was set back, the ids of new rows have the present time in a new era.
