@@ -178,6 +178,10 @@ class Cluster:
         """How often a node was declared down."""
         return self.logs().count("the node is unreachable; its sessions are detached")
 
+    def silences(self) -> int:
+        """How often a node was declared silent."""
+        return self.logs().count("the node is silent; it keeps its sessions")
+
     def next_bridge(self) -> str:
         """The JID that the next bridge will have."""
         return f"it-{self.bridges + 1:03}.{DOMAIN}"

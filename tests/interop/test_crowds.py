@@ -43,6 +43,8 @@ async def unnoticed(cluster: Cluster, leader: Node, what: str, killed: int = 0) 
     try:
         await eventually(lambda: pair.delays, "they talk")
         before, began = (cluster.downs() + killed, leader.metric("xmpp_raft_term")), time.monotonic()
+        # A killed node is silent first if its closed port is found late.
+        silences = cluster.silences() + killed
         yield
     finally:
         over.set()
@@ -50,6 +52,7 @@ async def unnoticed(cluster: Cluster, leader: Node, what: str, killed: int = 0) 
         memory = max(node.resident(with_program=True) for node in cluster.nodes)
         print(f"\n{what}: {time.monotonic() - began:.1f} s, others waited {max(pair.delays) * 1000:.0f} ms at most, {memory >> 20} MiB")
     assert (cluster.downs(), leader.metric("xmpp_raft_term")) == before, "no living node counted as down"
+    assert cluster.silences() <= silences, "nor as silent"
     assert not pair.ended and max(pair.delays) < PATIENCE and memory < MEMORY
 
 

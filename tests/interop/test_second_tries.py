@@ -41,7 +41,7 @@ async def test_a_stalled_node_of_the_shared_cluster_keeps_its_streams(cluster: C
         await asyncio.sleep(1.8)
 
     await stream.fence(bridge.jid, cluster.domain)
-    assert cluster.downs() == 0
+    assert cluster.downs() == cluster.silences() == 0
 
 
 def test_a_missed_deadline_gets_a_second_try_which_is_recorded() -> None:

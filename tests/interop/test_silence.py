@@ -1,4 +1,4 @@
-"""`timing.silence` is how long a node may pause before it counts as down, also if that is much longer than by default."""
+"""`timing.silence` is how long a node may pause before it counts as silent, also if that is much longer than by default."""
 
 import asyncio
 
@@ -20,14 +20,14 @@ async def test_a_node_that_pauses_for_less_keeps_its_streams(cluster: Cluster, r
     paused = leader if role == "leader" else follower
     sender, recipient = cluster.bridge(), cluster.bridge()
     sending, receiving = await Stream.component(other, sender), await Stream.component(paused, recipient)
-    before = cluster.downs()
+    before = cluster.downs(), cluster.silences()
 
     with paused.frozen():
         sending.send(f"<message from='{sender.jid}' to='{recipient.jid}'><body>meanwhile</body></message>")
         await sending.fence(sender.jid, cluster.domain)
         await asyncio.sleep(PAUSE)
 
-    assert cluster.downs() == before
+    assert (cluster.downs(), cluster.silences()) == before
     assert body(await receiving.next()) == "meanwhile"
     await receiving.fence(recipient.jid, cluster.domain)
 

@@ -137,3 +137,19 @@ fn a_member_loses_its_sessions_after_the_grace_or_once_its_port_is_closed() {
         assert_eq!(sessions(&trial, leader, id), late, "{fault:?}");
     }
 }
+
+#[test]
+fn a_leader_that_stalls_often_still_detaches_the_sessions_of_a_dead_member() {
+    let mut trial = cluster(Setup::default());
+    let leader = trial.leader();
+    let follower = trial.follower();
+    let id = id(&trial, follower);
+
+    trial.cause(Fault::PowerCut, follower, 20_000);
+    for _ in 0..4 {
+        trial.cause(Fault::Paused, leader, 310);
+        trial.pass(2500);
+    }
+
+    assert!(sessions(&trial, leader, id).is_empty());
+}

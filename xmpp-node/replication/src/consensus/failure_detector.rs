@@ -35,8 +35,10 @@ const TIMEOUT: Duration = Duration::from_millis(100);
 /// See the module documentation.
 #[derive(Debug, Default)]
 pub(super) struct FailureDetector {
-    /// The first look. Before it, this node did not lead, or was paused or cut off itself.
+    /// The first look since the last interruption. Before it, this node did not lead, or was
+    /// paused or cut off itself.
     started: Option<Instant>,
+    last_look: Option<Instant>,
     lost: HashMap<u64, Lost>,
     undecided: bool,
     vacated: Vacated,
@@ -124,6 +126,23 @@ impl FailureDetector {
         self.undecided
     }
 
+    /// This node cannot tell who is silent until its next look.
+    pub(super) fn interrupt(&mut self) {
+        self.started = None;
+        self.undecided = false;
+    }
+
+    /// Extends each grace by the length of an interruption. If they began anew, a leader that
+    /// stalls every few seconds would never detach the sessions of a dead member.
+    fn resume(&mut self, consensus: &Consensus, now: Instant) {
+        let blind = now - self.last_look.unwrap_or(now);
+        self.lost.retain(|id, lost| {
+            lost.grace_end += blind;
+            let silence = consensus.peers.last_heard(*id);
+            silence.is_none_or(|it| it >= now - lost.noticed)
+        });
+    }
+
     /// The runs that are lost to this leader, and still have sessions, or answer the lookups of
     /// routes.
     pub(super) fn suspects(
@@ -131,7 +150,12 @@ impl FailureDetector {
         consensus: &Consensus,
         now: Instant,
     ) -> Vec<(NodeRun, Verdict)> {
+        if self.started.is_none() {
+            self.resume(consensus, now);
+        }
+        self.last_look = Some(now);
         let started = *self.started.get_or_insert(now);
+
         let members = consensus.members().into_iter().map(|(id, _)| id);
         let lost = members.filter(|id| *id != consensus.local.id && !consensus.hears(*id));
         let entry = |id| {

@@ -98,7 +98,11 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             timers = Timers::default();
         }
         if !consensus.leads_in(term) || paused || !consensus.contact.is_open() {
-            timers = Timers::default();
+            timers.detector.interrupt();
+            timers = Timers {
+                detector: timers.detector,
+                ..Timers::default()
+            };
             continue;
         }
 

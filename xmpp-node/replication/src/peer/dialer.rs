@@ -81,7 +81,7 @@ impl Dialer {
                     }
                     return Ok(opened);
                 }
-                Err(error) if failed.refusal().is_none() => failed = error,
+                Err(error) if says_more(&error, &failed) => failed = error,
                 Err(_) => {}
             }
         }
@@ -261,6 +261,13 @@ impl Pause {
     }
 }
 
+/// Whether the error of an address replaces that of an earlier one. A paused peer may listen on
+/// only one of its addresses, so a closed port must not hide a timeout.
+fn says_more(error: &DialError, earlier: &DialError) -> bool {
+    let hides_timeout = error.is_port_closed() && matches!(earlier, DialError::Timeout);
+    earlier.refusal().is_none() && !hides_timeout
+}
+
 fn cause(error: &DialError) -> Option<String> {
     std::error::Error::source(error).map(ToString::to_string)
 }
@@ -297,6 +304,16 @@ const STABLE_AFTER: Duration = Duration::from_millis(100);
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_port_is_not_closed_while_one_of_its_addresses_times_out() {
+        let closed = DialError::Connect {
+            address: ([127, 0, 0, 1], 7222).into(),
+            source: std::io::ErrorKind::ConnectionRefused.into(),
+        };
+        assert!(!says_more(&closed, &DialError::Timeout));
+        assert!(says_more(&DialError::Timeout, &closed));
+    }
 
     #[test]
     fn pauses_double_up_to_the_most_and_differ_by_at_most_half() {

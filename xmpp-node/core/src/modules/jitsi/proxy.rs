@@ -97,6 +97,6 @@ fn focus(router: &Router, site: &Site) -> Option<Jid> {
         .values()
         .filter_map(|id| router.session(*id));
     sessions
-        .max_by_key(|it| (it.attached.is_some(), it.since))
+        .max_by_key(|it| (router.is_reachable(it), it.since))
         .map(|it| it.name.clone())
 }

@@ -121,10 +121,10 @@ pub(super) fn fetch(cx: &mut Effects<'_>, user: BareJid<'_>, recipient: SessionI
     let Some(query) = backlog(cx, user).query() else {
         return;
     };
-    let is_attached = |id: &SessionId| cx.session(*id).is_some_and(|it| it.attached.is_some());
+    let is_reachable = |id: &SessionId| cx.session(*id).is_some_and(|it| cx.is_reachable(it));
     // Only the node of an attached session answers its lookups.
     let mut sessions = cx.sessions_of(user);
-    sessions.retain(is_attached);
+    sessions.retain(is_reachable);
     let session = sessions.first().copied().unwrap_or(recipient);
     if !cx.is_half_full(recipient)
         && !is_fetching(cx, session)

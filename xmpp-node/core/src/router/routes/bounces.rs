@@ -23,7 +23,7 @@ impl Router {
         }
         let ids = self.sessions_of(user.entity()?).into_iter();
         let clients = ids.filter_map(|id| Some((id, self.sessions.get(&id)?)));
-        let (id, client) = clients.max_by_key(|(_, it)| (it.attached.is_some(), it.since))?;
+        let (id, client) = clients.max_by_key(|(_, it)| (self.is_reachable(it), it.since))?;
         Some((id, error.with(Some(client.name.as_str()), "")))
     }
 

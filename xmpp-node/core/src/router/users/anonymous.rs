@@ -234,7 +234,8 @@ impl Router {
         self.emit(Event::Authorized(id, claims), context);
     }
 
-    /// The session of an anonymous user from this origin that has waited longest for a stream.
+    /// The session of an anonymous user from this origin that has waited longest for a stream, or
+    /// else one on a silent node.
     fn longest_waiting(&self, origin: u64) -> Option<SessionId> {
         // Every refused client causes this search, so it must not look at the sessions of all.
         let names = self.users.origins.each.get(&origin)?.iter();
@@ -242,7 +243,8 @@ impl Router {
         let sessions = users.flat_map(|user| user.sessions.values());
         let waiting = sessions.filter_map(|id| {
             let session = self.sessions.get(id)?;
-            session.attached.is_none().then_some((session.since, *id))
+            let order = (session.attached.is_some(), session.since);
+            (!self.is_reachable(session)).then_some((order, *id))
         });
         waiting.min().map(|(_, id)| id)
     }
