@@ -125,6 +125,9 @@ fn status(world: &mut World, host: usize) -> (Vec<String>, Option<HoldCause>) {
     let node = Arc::clone(world.hosts[host].node().expect("it runs"));
     let status = world.hosts[host].within(world.now, |runtime| {
         let _its_time = runtime.enter();
+        // Tokens and invitations expire by this time.
+        let is_alone = node.consensus.members().len() == 1;
+        assert!(is_alone || node.streams.applied.now().abs_diff(EPOCH + world.now) < 1000);
         node.consensus.clock_status()
     });
 

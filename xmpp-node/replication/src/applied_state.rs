@@ -16,10 +16,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use tokio::sync::{oneshot, watch};
+use tokio::time::Instant;
 use xmpp_base::observability::metrics::Metrics;
 use xmpp_base::observability::refusals::Refusals;
 use xmpp_base::observability::trace::{self, Step};
-use xmpp_base::system::{HashMap, thread_cpu_time};
+use xmpp_base::system::{self, HashMap, thread_cpu_time};
 use xmpp_core::modules::store;
 use xmpp_core::router::{
     ApplyEvent, ConfigureError, NodeRun, Observer, Router, SessionId, Unreadable, stamp_of,
@@ -56,6 +57,8 @@ pub struct AppliedState {
     requests: Mutex<HashMap<u64, oneshot::Sender<Result<(), ConfigureError>>>>,
     last_request: AtomicU64,
     stamp: AtomicU64,
+    /// The cluster's time and when it was read, while this node's clock is wrong.
+    correction: Mutex<Option<(u64, Instant)>>,
     commit_interest: CommitInterest,
     meter: Meter,
     guard: Arc<Guard>,
@@ -80,6 +83,7 @@ impl AppliedState {
             requests: Mutex::default(),
             last_request: AtomicU64::new(0),
             stamp: AtomicU64::new(0),
+            correction: Mutex::default(),
             commit_interest: CommitInterest::default(),
             meter: Meter::default(),
             guard: Arc::default(),
@@ -196,6 +200,20 @@ impl AppliedState {
     #[must_use]
     pub fn last_request(&self) -> u64 {
         self.last_request.load(Ordering::Acquire)
+    }
+
+    /// The time with which the times in the state are compared, in milliseconds since 1970: that of
+    /// this node's clock, unless the other members show it to be wrong.
+    pub fn now(&self) -> u64 {
+        match *self.correction.lock() {
+            Some((time, at)) => time.saturating_add(at.elapsed().as_millis() as u64),
+            None => system::now().unix_ms(),
+        }
+    }
+
+    /// Sets the present time for [`Self::now`], or returns to this node's clock.
+    pub(crate) fn correct_clock(&self, time: Option<u64>) {
+        *self.correction.lock() = time.map(|it| (it, Instant::now()));
     }
 
     /// The timestamp of the last entry that was applied, in milliseconds since 1970; 0 before the

@@ -56,7 +56,7 @@ impl StreamContext {
             return Err(Refusal::Throttled(wait.as_secs() + 1));
         }
 
-        let found = invitations::find(&self.applied.router(), hash, system::now().unix_ms());
+        let found = invitations::find(&self.applied.router(), hash, self.applied.now());
         found.ok_or_else(|| self.count_failure(source, hash, ConfigureError::Unknown))
     }
 
@@ -90,7 +90,7 @@ impl StreamContext {
         // `apply` decides. This check only saves the derivation.
         let (checked, most) = {
             let router = self.applied.router();
-            let now = system::now().unix_ms();
+            let now = self.applied.now();
             let checked = invitations::check_user(&router, invitation, bare, now);
             (checked, self.domains.max_users(&router))
         };

@@ -184,3 +184,16 @@ fn the_daily_quota_is_renewed_after_a_day_in_the_future() {
     }
     assert_eq!(chat.all("ann").bodies.len(), 2);
 }
+
+#[test]
+fn a_clock_that_is_behind_before_the_first_agreement_erases_nothing() {
+    let mut chat = Chat::new();
+    for time in [NOW, BEHIND] {
+        chat.harness.set_clocks(time, false);
+        chat.note("note");
+    }
+
+    chat.set(true, Some(2));
+    chat.harness.set_clocks(NOW, true);
+    assert_eq!(chat.notes(&[]).len(), 2);
+}

@@ -272,7 +272,11 @@ fn files_outlive_a_wrong_clock_and_new_ones_get_the_present_day() {
     // The quota of that day has no space for both files.
     files.fixture.harness.set_clocks(NOW - 24, true);
     files.fixture.harness.run_hours(24);
-    assert_eq!(files.upload("ann", 3).time, NOW * 3_600_000);
+    files.upload("ann", 3);
+    assert_eq!(
+        files.fixture.harness.router.expiry(),
+        Some((NOW + 72) * 3_600_000)
+    );
 }
 
 #[test]

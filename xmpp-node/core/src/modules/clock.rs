@@ -96,7 +96,6 @@ impl State {
             if is_agreed {
                 self.confirmed = Some(time);
                 self.last = time;
-                self.running = time;
             }
             return;
         }
@@ -147,9 +146,8 @@ pub(super) fn creation_time(cx: &Effects<'_>) -> u64 {
 
 /// A time that never goes back, and that neither jumps nor downtime advance by more than minutes.
 /// Only its differences have a meaning.
-pub(super) fn running_time(router: &Router, now: u64) -> u64 {
-    let state = state(router);
-    state.confirmed.map_or(now, |_| state.running)
+pub(super) fn running_time(router: &Router) -> u64 {
+    RUNNING_START.saturating_add(state(router).running)
 }
 
 impl Stored for State {
@@ -188,6 +186,8 @@ impl Module for Clock {
 
 const HOUR: u64 = 3_600_000;
 const DAY: u64 = 24 * HOUR;
+/// So large that any age can be subtracted from a running time.
+const RUNNING_START: u64 = 1 << 48;
 /// For so many milliseconds after a jump, nothing is erased by age.
 pub const HOLD: u64 = DAY;
 /// The milliseconds between the readings of an idle cluster.

@@ -35,8 +35,8 @@ pub(super) use self::access::{
 pub(super) use self::deferred::defer;
 pub use self::deferred::{Completion, Deferred, Rows, outline};
 use self::disabled_chat::Selection;
-pub(super) use self::eras::{admit, advance, era, era_of, time_of_day_at};
-pub use self::eras::{first_kept, id_time, time_of_day};
+pub(super) use self::eras::{admit, advance, era_of, time_of_day_at};
+pub use self::eras::{era, first_kept, id_time, time_of_day};
 pub(super) use self::loads::{load, loads};
 pub use self::model::Model;
 pub use self::owners::Owners;
@@ -189,6 +189,12 @@ impl Journal {
     #[must_use]
     pub fn erased_at(&self) -> u64 {
         self.erased_at
+    }
+
+    /// The time of day of the last id, in milliseconds since 1970.
+    #[must_use]
+    pub const fn last_time(&self) -> u64 {
+        time_of_day(self.time)
     }
 
     /// The records after a cursor that the journal still has.

@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio::time::timeout;
-use xmpp_base::system;
 use xmpp_core::jid::BareJid;
 use xmpp_core::modules::erasure::Target;
 use xmpp_core::modules::store::{self, Collection, Content, Query};
@@ -30,7 +29,7 @@ impl Node {
         let targets = self.targets(&scope.targets)?.into_iter().collect();
         let ((mut size, archives), cursor) = {
             let router = self.streams.applied.router();
-            let now = system::now().unix_ms();
+            let now = self.streams.applied.now();
             let found = survey(&router, &targets, &scope.rooms, now);
             (found, store::journal(&router).last())
         };

@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 use xmpp_base::runtime::managed;
-use xmpp_base::system;
 use xmpp_core::modules::applications::{self, Application, Scope};
 use xmpp_core::modules::events::{Batch, Command, feeds};
-use xmpp_core::modules::store::{Failure, RowId};
+use xmpp_core::modules::store::{Failure, RowId, time_of_day};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, EventPage, MAX_EVENTS};
 
@@ -74,16 +73,18 @@ impl Node {
         let feed = feeds(&router).get(name).filter(|it| it.settings.is_some());
         let last = feed.ok_or_else(|| no_events(name))?.last;
 
-        // A reader with such an ID would wait for ever.
-        let latest = last.time.max(system::now().unix_ms()) + MAX_SKEW;
-        match after.parse::<RowId>() {
-            Ok(id) if id.time > latest => Err(AdminError::new(
-                ErrorCode::Invalid,
-                "after: no event has had this ID; use the `next` of a page, `start` or `now`",
-            )),
-            Ok(id) => Ok(Some(id)),
-            Err(()) => Ok((after == "now").then_some(last)),
-        }
+        let Ok(id) = after.parse::<RowId>() else {
+            return Ok((after == "now").then_some(last));
+        };
+
+        cursor_of(id, last, self.streams.applied.now())
+            .map(Some)
+            .ok_or_else(|| {
+                AdminError::new(
+                    ErrorCode::Invalid,
+                    "after: no event has had this ID; use the `next` of a page, `start` or `now`",
+                )
+            })
     }
 
     async fn wait_for_event(
@@ -161,4 +162,44 @@ fn unreadable(_: Failure) -> AdminError {
         "the store of the events is unavailable",
     )
     .with_fix("repeat the request, if possible on another node")
+}
+
+/// Where a reader with this ID continues in a feed; `None` if it would wait for ever.
+fn cursor_of(id: RowId, last: RowId, now: u64) -> Option<RowId> {
+    let era_start = last.time - time_of_day(last.time);
+    let time = era_start + time_of_day(id.time);
+    if id.time > last.time && time > last.time.max(era_start + now) + MAX_SKEW {
+        return None;
+    }
+
+    // A restore can take the feed back to an earlier era than the reader has seen.
+    Some(RowId {
+        time: id.time.min(time),
+        ..id
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_core::modules::store::id_time;
+
+    use super::*;
+
+    #[test]
+    fn only_an_id_that_the_feed_will_not_reach_is_refused() {
+        let id = |era, time| RowId {
+            time: id_time(era, time),
+            tag: 1,
+        };
+        let far = 2 * MAX_SKEW;
+
+        for (given, expected) in [
+            (id(0, far), Some(id(0, far))),
+            (id(1, 20), Some(id(1, 20))),
+            (id(1, far), None),
+            (id(2, 5), Some(id(1, 5))),
+        ] {
+            assert_eq!(cursor_of(given, id(1, 10), 20), expected);
+        }
+    }
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 use xmpp_base::security::sealing::{self, SealingKey};
-use xmpp_base::system::{self, spawn_blocking};
+use xmpp_base::system::spawn_blocking;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::store::{self, Failure, PAGE_ROWS, Query};
 use xmpp_core::modules::transfer::{self, Command, Message, Part, Progress};
@@ -21,6 +21,7 @@ use xmpp_core::router::{self, ConfigureError, Level, Router};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::transfer::{Import, Imported, LeftOut, Record};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::wire_text;
 use xmpp_replication::consensus::ConsensusError;
 use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
@@ -138,7 +139,7 @@ impl Node {
             &self.streams.applied.router(),
             records,
             Box::new(passwords),
-            system::now(),
+            Timestamp::from_unix_ms(self.streams.applied.now()),
             max_users,
         ))
     }

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use xmpp_base::security::sealing::{self, SealingError};
-use xmpp_base::system;
 use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::hashed_token::Mechanism;
 use xmpp_core::jid::Jid;
@@ -121,7 +120,7 @@ impl Connection {
             .map(|it| KnownToken {
                 nonce: it.nonce,
                 secret: secret(&self.context, &user, device, it.nonce),
-                is_expired: it.expires <= system::now().unix_ms(),
+                is_expired: it.expires <= self.context.applied.now(),
             });
 
         let answer = Answer::Tokens(generation, known.collect());

@@ -14,7 +14,6 @@ use hyper::header::{self, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, Response, StatusCode};
 use tokio::sync::mpsc;
-use xmpp_base::system;
 use xmpp_core::modules::upload::{FileId, Head, Keys, PART_BYTES, is_hidden};
 
 use super::headers::{self, Wanted};
@@ -57,7 +56,7 @@ impl Files {
         if is_hidden(
             &self.context.applied.router(),
             file,
-            system::now().unix_ms(),
+            self.context.applied.now(),
         ) {
             return Err(NOT_FOUND);
         }

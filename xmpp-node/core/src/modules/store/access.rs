@@ -64,12 +64,17 @@ pub(in crate::modules) fn last_row<'a>(
     cx: &'a Effects<'_>,
     collection: Collection,
 ) -> Option<&'a Row> {
+    let now = match cx.level() >= Level::ERAS {
+        true => eras::next(cx),
+        false => cx.now(),
+    };
+
     let mut rows = journal(cx)
         .records
         .iter()
         .rev()
         .map_while(|it| match &it.change {
-            Change::Put(of, row) => (row.id.time >= cx.now()).then_some((*of, row)),
+            Change::Put(of, row) => (row.id.time >= now).then_some((*of, row)),
             Change::Erase(..) | Change::EraseAll(_) | Change::Expire(..) | Change::Replace(..) => {
                 None
             }

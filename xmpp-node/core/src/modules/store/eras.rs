@@ -47,7 +47,8 @@ pub(in crate::modules) const fn era_of(id_time: u64) -> u64 {
 }
 
 /// The era of the last row.
-pub(in crate::modules) fn era(router: &Router) -> u64 {
+#[must_use]
+pub fn era(router: &Router) -> u64 {
     journal(router).era_ends.len() as u64
 }
 
@@ -59,7 +60,7 @@ pub fn first_kept(router: &Router, now: u64, retention: u64) -> u64 {
         return time;
     }
 
-    let running = clock::running_time(router, now);
+    let running = clock::running_time(router);
     let ends = journal(router).era_ends.iter();
     let expired = ends.take_while(|end| running.saturating_sub(**end) > retention);
     id_time(expired.count() as u64, time)
@@ -139,7 +140,7 @@ fn prolong(cx: &mut Effects<'_>, era: u64, age: u64) {
 
 /// The running time lags by up to one period, and correcting the clock can add two.
 fn running_bound(cx: &Effects<'_>) -> u64 {
-    clock::running_time(cx, cx.now()).saturating_add(3 * clock::PERIOD)
+    clock::running_time(cx).saturating_add(3 * clock::PERIOD)
 }
 
 impl Query {

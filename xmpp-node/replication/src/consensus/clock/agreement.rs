@@ -31,7 +31,7 @@ pub(super) struct View {
     pub(super) voters: BTreeSet<u64>,
     /// Whether the level guarantees that all members tell their time.
     pub(super) all_tell: bool,
-    /// The confirmed time of the replicated state, or 0.
+    /// The confirmed time of the replicated state, or else that of its last row.
     pub(super) confirmed: u64,
     /// The time by its own clock.
     pub(super) own: u64,
@@ -116,6 +116,15 @@ impl Clocks {
     /// Whether no time was agreed yet, and fewer than a majority of the clocks are known.
     pub(super) fn lacks_time(&self, view: &View) -> bool {
         self.agreed.is_none() && !self.hears_majority(view)
+    }
+
+    /// Whether a minority of wrong clocks could have put this reading ahead of the right time.
+    pub(super) fn may_be_ahead(&self, time: u64, view: &View) -> bool {
+        let (times, majority) = self.votes(view);
+        let later = times
+            .iter()
+            .filter(|it| **it >= time.saturating_sub(TOLERANCE));
+        self.agreed.is_none() && later.count() < majority
     }
 
     pub(super) fn hears_majority(&self, view: &View) -> bool {
@@ -210,9 +219,11 @@ mod tests {
     fn the_first_entry_waits_for_another_clock_but_not_for_ever() {
         let (mut clocks, mut view) = node(3, &[AHEAD]);
         assert_eq!(clocks.stamp(&view), None);
+        assert!(clocks.may_be_ahead(AHEAD, &view));
 
         clocks.note(1, Some(RIGHT), view.now);
         assert_eq!(clocks.stamp(&view), Some(RIGHT));
+        assert!(!clocks.may_be_ahead(RIGHT, &view));
 
         clocks.forget(1);
         view.now += PATIENCE;

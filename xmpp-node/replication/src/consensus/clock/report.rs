@@ -48,6 +48,9 @@ impl Warnings {
                 "the clock has jumped by more than a day, or the cluster was down for that long; \
                  no data is erased by age for 24 hours. If the time is wrong, correct it before then"
             );
+            if !view.all_tell {
+                warn!("until the cluster's level rises, that can also delay pushes and timeouts");
+            }
         }
 
         if status.hold.is_none() && (self.is_disputed || self.jump.is_some()) {

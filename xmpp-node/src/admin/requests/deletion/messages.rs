@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::abuse::Object;
 use xmpp_core::modules::archive::FoundMessage;
-use xmpp_core::modules::store::{Collection, Query, RowId, time_of_day};
+use xmpp_core::modules::store::{Collection, Query, RowId, era, time_of_day};
 use xmpp_core::modules::{retraction, transfer};
 use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch, MessageSummary};
 use xmpp_node_api::time::Timestamp;
@@ -93,7 +93,7 @@ impl Node {
                     "specify a complete address from `xmpp user list` or `xmpp room list`",
                 ));
             };
-            let query = query(&router, search, &jid, is_room)?;
+            let query = query(&router, search, &jid, is_room)?.in_eras(era(&router));
             let history = FoundMessage::in_history(&router, owner, &query);
             (query, transfer::archive_of(&router, owner), history)
         };
@@ -168,7 +168,7 @@ impl Node {
             let at = history.iter().position(|it| it.stored.id == *id);
             let at = at.ok_or_else(|| no_message(field, &search.owner, id))?;
             let time = history[at].time;
-            let first = *query.times.start();
+            let first = query.spans().map(|it| *it.start()).min().unwrap_or(0);
             let last = *query.times.end();
             if is_start {
                 history.drain(..=at);

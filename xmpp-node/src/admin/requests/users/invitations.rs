@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 
 use xmpp_base::security::sealing;
-use xmpp_base::system;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::invitations::{
     self, Command, DEFAULT_SECONDS, Invitation, Kind, OF_ADMINISTRATORS, TokenHash,
@@ -178,7 +177,7 @@ impl Node {
     ) -> Result<UserInvitations, AdminError> {
         let owner = name.map(|it| self.user_address(it)).transpose()?;
         let router = self.streams.applied.router();
-        let now = system::now().unix_ms();
+        let now = self.streams.applied.now();
         let table = invitations::table(&router);
         let valid = table.hashes().filter_map(|hash| {
             let found = invitations::find(&router, hash, now)?;
