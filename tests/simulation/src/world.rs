@@ -439,6 +439,7 @@ impl World {
     }
 }
 
+#[expect(clippy::disallowed_methods, reason = "no node sees the result")]
 fn has_room(path: &str) -> bool {
     let found = rustix::fs::statvfs(path);
     found.is_ok_and(|found| found.f_bavail * found.f_frsize >= ROOM)
