@@ -121,10 +121,11 @@ pub(super) fn fetch(cx: &mut Effects<'_>, user: BareJid<'_>, recipient: SessionI
     let Some(query) = backlog(cx, user).query() else {
         return;
     };
-    let is_reachable = |id: &SessionId| cx.session(*id).is_some_and(|it| cx.is_reachable(it));
-    // Only the node of an attached session answers its lookups.
+    let is_attached = |id: &SessionId| cx.session(*id).is_some_and(|it| it.attached.is_some());
+    // Only the node of an attached session answers its lookups, and a silent one does so late.
     let mut sessions = cx.sessions_of(user);
-    sessions.retain(is_reachable);
+    sessions.retain(is_attached);
+    sessions.sort_by_key(|id| cx.session(*id).is_none_or(|it| !cx.is_reachable(it)));
     let session = sessions.first().copied().unwrap_or(recipient);
     if !cx.is_half_full(recipient)
         && !is_fetching(cx, session)
