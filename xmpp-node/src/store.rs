@@ -7,7 +7,7 @@
 //! - [`gap`] goes on without records that are lost, and [`full`] makes space in a store that cannot
 //!   write.
 //! - [`lookups`] answers the lookups of this node's sessions, by [`reading`], and keeps their
-//!   [`pages`]. [`remote`] asks and answers other members.
+//!   [`pages`]. [`backlogs`] confirms offline messages. [`remote`] asks and answers other members.
 //! - On the leader, [`returning`] and [`retracting`] read the rows that `apply` needs and no
 //!   session waits for.
 //! - [`trimming`] lets the leader drop what the members' stores have synced. [`space`] reports the
@@ -24,6 +24,7 @@
 //! Bounds: one thread writes, and those of [`Lanes`] read.
 
 pub(crate) mod backend;
+mod backlogs;
 pub(crate) mod backup;
 mod checking;
 mod comparing;
@@ -113,6 +114,8 @@ struct Shared {
     obstacle: Option<(StoreState, String)>,
     /// What was found to be damaged. The store is used until its successor is complete.
     damage: Option<String>,
+    /// Whether the damage has changed the cursor, so that the file must take no more records.
+    has_false_cursor: bool,
     rebuilding: rebuilding::Rebuilding,
     /// When members last left a request for an excerpt unanswered.
     silent: BTreeMap<u64, Instant>,

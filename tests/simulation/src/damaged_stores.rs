@@ -9,7 +9,7 @@ use xmpp_core::modules::store::{Change, Record, journal};
 use xmpp_node::admin::Control as _;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::{StoreCheck, StorePass, StoreState, StoreStatus};
-use xmpp_store::{Database as _, Sqlite};
+use xmpp_store::{Batch, Database as _, Sqlite};
 
 use super::client::add_user;
 use super::host::{DOMAIN, Host, Setup};
@@ -30,25 +30,29 @@ fn cluster(seed: u64, members: usize) -> (World, Vec<Record>) {
         world.hosts.iter().all(|it| checks(it).passes == 1)
     });
 
+    send(&mut world, &format!("ann@{DOMAIN}/1"), "");
+    let rows = rows(&world.hosts[0]);
+    assert_eq!(rows.len(), MESSAGES);
+    (world, rows)
+}
+
+/// Sends the messages, and waits until they have left the journal.
+fn send(world: &mut World, to: &str, padding: &str) {
     let mut visitor = Visitor::new(&world.hosts, 0, "ann", 1);
     let mut texts = 0..MESSAGES;
-    while status(&world.hosts[0]).is_none_or(|it| it.cursor < MESSAGES as u64) || !texts.is_empty()
-    {
+    for _ in 0..2500 {
         assert_eq!(visitor.step(), None);
         if visitor.is_in()
+            && world.now.is_multiple_of(8)
             && let Some(number) = texts.next()
         {
             visitor.client.send(&format!(
-                "<message type='chat' to='ann@{DOMAIN}/1'><body>text {number}.</body></message>"
+                "<message type='chat' to='{to}'><body>text {number}.{padding}</body></message>"
             ));
         }
         world.step(false);
     }
-
-    settle(&mut world);
-    let rows = rows(&world.hosts[0]);
-    assert_eq!(rows.len(), MESSAGES);
-    (world, rows)
+    settle(world);
 }
 
 fn request(host: &Host, request: Request) {
@@ -267,4 +271,48 @@ fn a_pass_and_its_result_survive_frequent_kills() {
         kills > 2 && last.records >= MESSAGES as u64,
         "{kills}: {last:?}"
     );
+}
+
+#[test]
+fn a_raised_cursor_loses_no_new_message() {
+    let (mut world, _) = cluster(1, 1);
+    world.hosts[0].kill();
+    let database = Sqlite::open(&world.hosts[0].dir.join(STORE), "simulated").expect("opened");
+    let leap = Batch {
+        through: 1 << 20,
+        ..Batch::default()
+    };
+    database.write(&leap).expect("written");
+    drop(database);
+
+    // The successor cannot be written while the messages arrive.
+    world.hosts[0].store.is_full = world.now + 6000;
+    world.start(0);
+    world.until("it is ready", WITHIN, |it| it.hosts[0].is_ready());
+    send(&mut world, &format!("ann@{DOMAIN}/1"), "");
+    assert_eq!(rows(&world.hosts[0]).len(), 2 * MESSAGES);
+}
+
+#[test]
+fn offline_messages_that_one_index_omits_are_delivered() {
+    let (mut world, _) = cluster(1, 2);
+    add_user(&mut world, 0, "bob");
+    // So many bytes leave memory at once.
+    send(&mut world, &format!("bob@{DOMAIN}"), &"x".repeat(1000));
+    edit(&world.hosts[0].dir, |bytes| {
+        let leaves = bytes.chunks_mut(PAGE).filter(|it| it[0] == 10 && it[4] > 9);
+        leaves.for_each(hide_two_rows);
+    });
+
+    let mut bob = Visitor::new(&world.hosts, 0, "bob", 2);
+    while !bob.is_in() {
+        assert_eq!(bob.step(), None);
+        world.step(false);
+    }
+    bob.client.send("<presence/>");
+    for _ in 0..3000 {
+        bob.client.read();
+        world.step(false);
+    }
+    assert_eq!(bob.client.bodies.len(), MESSAGES);
 }

@@ -31,7 +31,7 @@ use xmpp_store::Batch;
 pub(crate) use self::loading::Destination;
 pub(crate) use self::position::Position;
 use super::Store;
-use super::copying::{Copying, lost_row};
+use super::copying::{Copying, IN_DOUBT, lost_row};
 use super::writer::RETRY;
 
 /// A batch ends soon after [`xmpp_store::BATCH_BYTES`], but its last row can be as large as a
@@ -91,7 +91,7 @@ impl Store {
                     out.flush()?;
                     cursor = batch.through;
                 }
-                Part::Lost(number) => return Err(io::Error::other(lost_row(number))),
+                Part::Incomplete(error) => return Err(error),
                 Part::State(mut router, applied) => {
                     router.set_store_backend(Vec::new());
                     out.write_all(&0u32.to_le_bytes())?;
@@ -120,14 +120,19 @@ impl Store {
                 // An empty batch for each step keeps the reader waiting.
                 None if copying.is_pending() => {
                     copying.verify(self).await;
-                    return match copying.lost.first() {
-                        Some(row) => Part::Lost(row.number),
-                        None => Part::Rows(Batch {
-                            after: cursor,
-                            through: cursor,
-                            records: Vec::new(),
-                        }),
-                    };
+                    if let Some(row) = copying.lost.pop()
+                        && !copying.has_read(self, row.number).await
+                    {
+                        return Part::Incomplete(io::Error::other(lost_row(row.number)));
+                    }
+                    if copying.is_in_doubt {
+                        return Part::Incomplete(io::Error::other(IN_DOUBT));
+                    }
+                    return Part::Rows(Batch {
+                        after: cursor,
+                        through: cursor,
+                        records: Vec::new(),
+                    });
                 }
                 // The store that was read may be further than this node.
                 None => {
@@ -145,7 +150,6 @@ impl Store {
 
 enum Part {
     Rows(Batch),
-    /// The backup lacks the row with this number.
-    Lost(u64),
+    Incomplete(io::Error),
     State(Box<Router>, u64),
 }

@@ -45,7 +45,6 @@ struct Requests {
 
 struct Checker<'a> {
     store: &'a Store,
-    is_cursor_checked: bool,
     /// How many steps in a row had no conclusive result.
     inconclusive: u32,
     save_at: Instant,
@@ -84,7 +83,6 @@ impl<'a> Checker<'a> {
 
         let mut checker = Self {
             store,
-            is_cursor_checked: false,
             inconclusive: 0,
             save_at: Instant::now(),
             save_period: RETRY,
@@ -104,10 +102,6 @@ impl<'a> Checker<'a> {
         let store = self.store;
         let checks = &store.checks;
         store.shared.lock().database.as_ref()?;
-        if !self.is_cursor_checked {
-            self.check_cursor().await?;
-            self.is_cursor_checked = true;
-        }
         // A new member checks what it has copied once it has all of it.
         if store.plan().present.is_some() || store.is_filling() {
             return None;
@@ -147,27 +141,6 @@ impl<'a> Checker<'a> {
             self.save_period = (self.save_period * 2).min(SAVE_PERIOD);
         }
         Some((work * factor).min(LONGEST_REST))
-    }
-
-    /// With a cursor that is too high, the writer would skip all new records.
-    async fn check_cursor(&self) -> Option<()> {
-        let store = self.store;
-        let written = *store.written.borrow();
-        let last = || journal(&store.applied.router()).last();
-        if written > last() {
-            timeout(ATTEMPT, store.contact.caught_up()).await.ok()?;
-        }
-
-        let last = last();
-        if written > last {
-            let beyond = store.excerpt_here(last, written).await?.batch;
-            if beyond.records.is_empty() && beyond.through == written {
-                store.note_damage(&Error::Damaged(
-                    "its cursor is beyond the journal".to_owned(),
-                ));
-            }
-        }
-        Some(())
     }
 
     async fn check_records(&mut self, mut pass: Pass, is_alone: bool) -> Option<Duration> {
@@ -305,9 +278,13 @@ impl Store {
         failed.filter(|_| has_all).map(|it| *it.0)
     }
 
+    pub(super) fn has_unverified_copy(&self) -> bool {
+        self.checks.change(|it| it.has_unverified_copy) == Some(true)
+    }
+
     fn is_filling(&self) -> bool {
         let is_full = self.shared.lock().is_full();
-        !is_full && self.lacks() > 0
+        !is_full && (self.lacks() > 0 || self.has_unverified_copy())
     }
 
     /// Records the result of the running pass, unless a new one is requested.

@@ -95,7 +95,9 @@ impl Store {
         let own_work = began.elapsed();
 
         let is_readable = own.as_ref().map(Excerpt::is_readable);
-        let mut intact = usize::from(is_readable == Some(true) && !self.is_damaged());
+        let mut intact = usize::from(
+            is_readable == Some(true) && !self.is_damaged() && !self.has_unverified_copy(),
+        );
         let mut sources = Vec::from_iter(own.is_some().then_some(self.consensus.local.id));
         let mut excerpts = Vec::from_iter(own);
         for other in self.others() {
@@ -114,8 +116,12 @@ impl Store {
                 .excerpt_elsewhere(other.id, after, through, known)
                 .await
             {
-                let has_failed = matches!(other.store.state, StoreState::Failed | StoreState::Gap);
-                intact += usize::from(excerpt.is_readable() && !has_failed);
+                // One that is filling may have copied these records from another source just now.
+                let is_in_doubt = matches!(
+                    other.store.state,
+                    StoreState::Failed | StoreState::Gap | StoreState::Filling
+                );
+                intact += usize::from(excerpt.is_readable() && !is_in_doubt);
                 sources.push(other.id);
                 excerpts.push(excerpt);
             }
@@ -127,10 +133,13 @@ impl Store {
         if is_readable.is_some() && excerpts[0].batch != merged.batch {
             let records = &mut merged.batch.records;
             missing.extend(records.iter().filter(|it| !excerpts[0].has(it)).cloned());
-            // Erased text must not get into a backup only because a member lags.
             let obsolete = self.obsolete(missing.clone()).await.unwrap_or_default();
             missing.retain(|it| !obsolete.contains(&it.number));
-            records.retain(|it| !obsolete.contains(&it.number));
+            // Erased text must not get into a backup only because a member lags. But the erasures
+            // of a damaged file may be wrong.
+            if !self.is_damaged() {
+                records.retain(|it| !obsolete.contains(&it.number));
+            }
         }
         if asked == Asked::Enough && is_readable == Some(true) && !missing.is_empty() {
             self.checks.suspect(after, merged.batch.through);
@@ -148,7 +157,8 @@ impl Store {
 
     /// What the embedded store has of this range, if it has reached it.
     pub(super) async fn excerpt_here(&self, after: u64, through: u64) -> Option<Excerpt> {
-        if *self.written.borrow() <= after {
+        let through = through.min(*self.written.borrow());
+        if through <= after {
             return None;
         }
 

@@ -29,6 +29,10 @@ pub(super) struct Copying {
     failures: u32,
     /// What the sources have lost, until the caller has looked for it in the copy.
     pub(super) lost: Vec<Record>,
+    /// Whether a source could not search all of its index.
+    pub(super) is_in_doubt: bool,
+    /// The members that were sources of all batches with holes.
+    constant: Option<Vec<u64>>,
     /// A copy is verified once, or a busy store would always have new holes.
     is_verified: bool,
 }
@@ -74,10 +78,28 @@ impl Copying {
         }
 
         if !found.is_confirmed && !self.is_verified && Arc::make_mut(&mut self.holes).add(&batch) {
+            let constant = self.constant.get_or_insert_with(|| found.sources.clone());
+            constant.retain(|it| found.sources.contains(it));
             self.sources.extend(found.sources);
         }
         self.through = batch.through;
         batch
+    }
+
+    /// Whether another source has provided this lost row, for a copy that cannot be queried.
+    pub(super) async fn has_read(&self, store: &Store, number: u64) -> bool {
+        let after = number.saturating_sub(1);
+        for source in self.constant.clone().unwrap_or_default() {
+            let found = if source == store.consensus.local.id {
+                store.excerpt_here(after, number).await
+            } else {
+                store.excerpt_elsewhere(source, after, number, None).await
+            };
+            if found.is_some_and(|it| !it.batch.records.is_empty()) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Whether [`Self::verify`] has work.
@@ -113,6 +135,7 @@ impl Copying {
                 self.search = found.next.map(|it| (source, it));
                 self.failures = 0;
                 self.lost = found.rows;
+                self.is_in_doubt |= found.is_cut_short;
             }
             None if self.failures < ATTEMPTS => {
                 self.failures += 1;
@@ -123,6 +146,8 @@ impl Copying {
                     "cannot verify that the copy of the store is complete, because one of its sources does not answer"
                 );
                 self.search = None;
+                // After a resumption, it may never have been a source.
+                self.is_in_doubt |= self.constant.is_some();
             }
         }
         true
@@ -153,28 +178,21 @@ pub(super) fn lost_row(number: u64) -> Error {
 }
 
 impl Store {
-    /// A step of the search in the embedded store. Damage in the index ends the search.
+    /// A step of the search in the embedded store.
     pub(super) async fn lost_here(&self, holes: Arc<Holes>, after: IndexPosition) -> Option<Lost> {
-        let read = self.read(
-            None,
-            &self.lanes.scans,
-            move |it| Ok(it.lost(&holes, after)),
-        );
-        match timeout(ATTEMPT, read).await.ok()?? {
-            Ok(found) => {
-                if let Some(first) = found.rows.first() {
-                    self.note_damage(&lost_row(first.number));
-                }
-                Some(found)
-            }
-            Err(error @ Error::Damaged(_)) => {
-                self.note_damage(&error);
-                Some(Lost::default())
-            }
-            Err(_) => None,
+        let read = self.read(None, &self.lanes.scans, move |it| it.lost(&holes, after));
+        let found = timeout(ATTEMPT, read).await.ok()??;
+
+        if let Some(first) = found.rows.first() {
+            self.note_damage(&lost_row(first.number));
+        } else if found.is_cut_short {
+            self.note_damage(&Error::Damaged("its index is unreadable".to_owned()));
         }
+        Some(found)
     }
 }
 
+/// What [`Copying::is_in_doubt`] means.
+pub(super) const IN_DOUBT: &str = "cannot verify that all rows were copied, because a member's store is damaged or does not answer";
 /// How often a source that does not answer is asked again.
 const ATTEMPTS: u32 = 8;

@@ -57,17 +57,19 @@ impl Embedded {
         open(&self.dir, cluster)
     }
 
-    /// Opens the successor of a damaged store. It begins one only if all of it will fit.
+    /// Opens the successor of a damaged store. It begins one only if there is space for the damaged
+    /// file, and for the `expected` bytes.
     pub(super) fn open_successor(
         &self,
         cluster: &str,
         snapshot: u64,
+        expected: u64,
     ) -> Result<Arc<dyn Database>, Error> {
         let dir = self.dir.join(SUCCESSOR);
         if !dir.exists() {
             let (free, reserve) = self.space(snapshot)?;
             let bytes = fs::metadata(self.dir.join(Sqlite::FILE)).map_or(0, |it| it.len());
-            self.require(free, reserve.saturating_add(bytes))?;
+            self.require(free, reserve.saturating_add(bytes.max(expected)))?;
             create(&dir)?;
         }
         open(&dir, cluster)

@@ -16,7 +16,7 @@ use xmpp_core::modules::store::{Change, Command, journal};
 use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Error, Found};
 
-use super::copying::{Copying, first_absent};
+use super::copying::{Copying, IN_DOUBT, first_absent};
 use super::external::{External, Plan, WAITS};
 use super::gap::Gap;
 use super::writer::indexing::Indexing;
@@ -221,6 +221,14 @@ impl Feeder<'_> {
     /// Does a step of verifying the target, since the members delete their stores after the move.
     /// Returns false if nothing was left to do.
     async fn verify(&mut self) -> Result<bool, Error> {
+        let failed = |cause: &str| {
+            Error::Failed(format!(
+                "{cause}; cancel the move, and repeat it when the stores are complete"
+            ))
+        };
+        if self.copying.is_in_doubt {
+            return Err(failed(IN_DOUBT));
+        }
         if !self.copying.verify(self.store).await {
             return Ok(false);
         }
@@ -231,8 +239,8 @@ impl Feeder<'_> {
             .work(move |it| first_absent(it, &lost))
             .await?
         {
-            return Err(Error::Failed(format!(
-                "row {number} was not copied, because the current store is damaged; cancel the move, and repeat it when the store is complete"
+            return Err(failed(&format!(
+                "row {number} was not copied, because the current store is damaged"
             )));
         }
         self.copying.lost.clear();

@@ -45,6 +45,17 @@ impl Writer<'_> {
         Ok(())
     }
 
+    /// Saves whether a verification is pending, so that a restart does not skip it.
+    pub(super) async fn note_unverified(&self) {
+        let is_pending = self.copying.is_pending();
+        if self.store.has_unverified_copy() != is_pending {
+            self.store
+                .checks
+                .change(|it| it.has_unverified_copy = is_pending);
+            self.store.save_progress().await;
+        }
+    }
+
     /// Does a step of verifying what was fetched. Returns false if nothing was left to do.
     pub(super) async fn verify(&mut self) -> Result<bool, Error> {
         if !self.copying.verify(self.store).await {
@@ -86,6 +97,7 @@ impl Writer<'_> {
             && let Some(batch) = self.copying.next(store, after, trimmed).await
         {
             self.stuck_since = None;
+            self.note_unverified().await;
             let is_written = self.write(batch).await?;
             if is_written {
                 store.set_obstacle(Some((

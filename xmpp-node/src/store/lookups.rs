@@ -142,7 +142,8 @@ async fn round(store: &Store, share: &Share, session: SessionId) -> SessionId {
             let slot = share.slots[usize::from(!query.words.is_empty() || query.limit == 0)]
                 .acquire()
                 .await;
-            (slot, store.query_until(cursor, &query, until).await)
+            let answer = store.query_until(cursor, &query, until).await;
+            (slot, store.confirmed(session, cursor, &query, answer).await)
         });
         let (slot, answer) = match timeout(TURN, &mut asking).await {
             Ok(done) => done,

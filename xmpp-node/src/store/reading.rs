@@ -91,7 +91,8 @@ impl Store {
 
     async fn query_local(&self, cursor: u64, query: &Query, accepts_slow: bool) -> Option<Answer> {
         // A damaged store may omit rows without an error, so it answers only as a last resort.
-        let is_intact = |it: &Other| it.store.state == StoreState::Complete;
+        let is_intact =
+            |it: &Other| matches!(it.store.state, StoreState::Complete | StoreState::Slow);
         if self.is_damaged() && self.plan().present.is_none() && self.others().iter().any(is_intact)
         {
             return None;

@@ -83,13 +83,16 @@ pub(super) async fn run(store: &Store) {
             }
             Err(Stop::Failed(error)) => {
                 let waited = failing_since.get_or_insert_with(Instant::now).elapsed();
+                let mut pause = RETRY;
                 if waited >= KEPT || !matches!(error, Error::Failed(_)) {
+                    // A disk that is too small must not be filled again and again without rest.
+                    pause += Duration::from_millis(rebuild.cursor).min(KEPT);
                     rebuild.discard().await;
                 }
                 if waited >= GAP_AFTER || matches!(error, Error::Full(_)) {
                     rebuild.report(StoreState::Failed, error.to_string()).await;
                 }
-                sleep(RETRY).await;
+                sleep(pause).await;
             }
         }
     }
@@ -168,8 +171,10 @@ impl<'a> Rebuild<'a> {
         let embedded = store.embedded.clone();
         blocking(move || embedded.adopt_successor()).await?;
 
+        store.checks.change(|it| it.has_unverified_copy = false);
         let mut shared = store.shared.lock();
         shared.damage = None;
+        shared.has_false_cursor = false;
         shared.bad_rows.clear();
         shared.rebuilding = Rebuilding::default();
         Ok(())
@@ -188,8 +193,9 @@ impl<'a> Rebuild<'a> {
         let snapshot = store.consensus.snapshot_bytes();
         let cluster = store.applied.router().cluster().to_owned();
         let has_index = store.applied.router().level() >= Level::ARCHIVE_INDEX;
+        let expected = store.others().first().map_or(0, |it| it.store.bytes);
         let opened = blocking(move || {
-            let successor = embedded.open_successor(&cluster, snapshot)?;
+            let successor = embedded.open_successor(&cluster, snapshot, expected)?;
             // This upgrades the schema. The writer builds the search index later.
             if has_index {
                 successor.index()?;

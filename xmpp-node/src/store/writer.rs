@@ -94,11 +94,18 @@ impl<'a> Writer<'a> {
         });
         let (written, bytes, database) = opened.await?;
 
-        let mut shared = store.shared.lock();
-        shared.database = Some(Arc::clone(&database));
-        shared.synced = written;
-        shared.bytes = bytes;
+        store.shared.lock().database = Some(Arc::clone(&database));
+        store.shared.lock().bytes = bytes;
         store.written.send_replace(written);
+        store.check_cursor(written).await?;
+        store.shared.lock().synced = written;
+
+        let mut copying = Copying::default();
+        if store.has_unverified_copy() {
+            copying.resume(store, written);
+            let cause = "verifying the copied records".to_owned();
+            store.set_obstacle(Some((StoreState::Filling, cause)));
+        }
 
         let now = Instant::now();
         Ok(Self {
@@ -109,7 +116,7 @@ impl<'a> Writer<'a> {
             purge_at: Some(now),
             purged_at: now,
             indexing: Indexing::new(),
-            copying: Copying::default(),
+            copying,
             has_aside: true,
             stuck_since: None,
         })
@@ -185,6 +192,7 @@ impl<'a> Writer<'a> {
             .records
             .iter()
             .any(|it| !matches!(it.change, Change::Put(..)));
+        let through = batch.through;
         let database = Arc::clone(&self.database);
         let embedded = self.store.embedded.clone();
         let snapshot = self.store.consensus.snapshot_bytes();
@@ -193,7 +201,11 @@ impl<'a> Writer<'a> {
             database.write(&batch)
         });
         match written.await {
-            Ok(written) => self.written = written,
+            Ok(written) if written == through => self.written = written,
+            Ok(_) | Err(Error::Gap(_)) => {
+                self.store.shared.lock().has_false_cursor = true;
+                return Err(Error::Damaged("its cursor has changed".to_owned()));
+            }
             Err(error @ Error::Full(_)) => {
                 self.store
                     .set_obstacle(Some((StoreState::Full, error.to_string())));
@@ -213,6 +225,7 @@ impl<'a> Writer<'a> {
     }
 
     async fn note_complete(&mut self) -> Result<(), Error> {
+        self.note_unverified().await;
         self.stuck_since = None;
         self.store.shared.lock().waived = 0;
         if self.store.shared.lock().obstacle.is_some() {
@@ -234,6 +247,7 @@ impl<'a> Writer<'a> {
             .store
             .work(move || Ok((database.sync()?, database.bytes()?)))
             .await?;
+        let synced = synced.min(self.written);
         self.synced = (synced, began);
         let mut shared = self.store.shared.lock();
         shared.synced = synced;
@@ -338,6 +352,30 @@ impl Store {
             batch.records.push(record.clone());
         }
         Ok((batch, false))
+    }
+
+    /// Fails if damage has raised the cursor. The journal would drop new records as synced.
+    async fn check_cursor(&self, cursor: u64) -> Result<(), Error> {
+        let last = || journal(&self.applied.router()).last();
+        if cursor > last() && self.has_no_records(cursor - 1, cursor).await {
+            // Usually this node has only not applied those records yet.
+            self.contact.caught_up().await;
+            if self.has_no_records(last(), cursor).await {
+                self.shared.lock().has_false_cursor = true;
+            }
+        }
+
+        if self.shared.lock().has_false_cursor {
+            let trimmed = journal(&self.applied.router()).trimmed();
+            self.written.send_replace(trimmed.min(cursor));
+            return Err(Error::Damaged("its cursor is wrong".to_owned()));
+        }
+        Ok(())
+    }
+
+    async fn has_no_records(&self, after: u64, through: u64) -> bool {
+        let found = self.excerpt_here(after, through).await;
+        found.is_some_and(|it| it.batch.records.is_empty() && it.batch.through == through)
     }
 
     /// Does work of the writer on a thread, and notes how long it takes.

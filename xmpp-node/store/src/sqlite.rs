@@ -258,7 +258,7 @@ impl Database for Sqlite {
     }
 
     fn lost(&self, holes: &Holes, after: IndexPosition) -> Result<Lost, Error> {
-        self.reading(|connection| checking::lost(connection, holes, after))
+        self.reading(|connection| checking::lost(connection, holes, after, self.query_time / 4))
     }
 
     fn purge(&self) -> Result<bool, Error> {

@@ -19,6 +19,8 @@ pub(in crate::store) struct Progress {
     pub(in crate::store) pass: Option<Pass>,
     /// The result so far. Repairs between two passes count towards the second.
     pub(in crate::store) tally: StorePass,
+    /// Whether the store was filled with records that it has yet to verify.
+    pub(in crate::store) has_unverified_copy: bool,
     /// The damage that was known when this was saved.
     pub(super) damage: Option<String>,
     pub(super) bad_rows: Vec<u64>,

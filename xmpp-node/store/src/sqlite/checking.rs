@@ -8,6 +8,8 @@
 
 mod search;
 
+use std::time::{Duration, Instant};
+
 use rusqlite::{Connection, OptionalExtension as _};
 use serde::{Deserialize, Serialize};
 use xmpp_core::modules::store::{Change, Data, Record, Row, RowId};
@@ -40,6 +42,8 @@ pub struct Lost {
     pub rows: Vec<Record>,
     /// Where the next step continues, unless this was the last.
     pub next: Option<IndexPosition>,
+    /// Whether damage in the index has ended the search early.
+    pub is_cut_short: bool,
 }
 
 pub(super) fn step(
@@ -78,28 +82,29 @@ pub(super) fn lost(
     connection: &Connection,
     holes: &Holes,
     after: IndexPosition,
+    time: Duration,
 ) -> Result<Lost, Error> {
     let mut rows = Vec::new();
-    let mut entries = 0;
-    let mut lookups = 0;
+    let end = Instant::now() + time;
     let next = walk(connection, after, |position, tag| {
         let IndexPosition(key, time, number) = position;
-        entries += 1;
         if holes.contains(number.cast_unsigned()) {
-            lookups += 1;
             match require_row(connection, position, tag) {
                 Err(Error::Damaged(_)) if Hidden::of(connection, key)?.hides((time, number)) => {}
                 Err(Error::Damaged(_)) => rows.push(empty_row(position, tag)?),
                 other => other?,
             }
         }
-        Ok(entries < STEP_ENTRIES && lookups < STEP_ROWS)
+        Ok((rows.len() as u64) < STEP_ROWS && Instant::now() < end)
     });
 
-    match next {
-        Err(Error::Damaged(_)) if !rows.is_empty() => Ok(Lost { rows, next: None }),
-        next => Ok(Lost { rows, next: next? }),
-    }
+    let is_cut_short = matches!(next, Err(Error::Damaged(_)));
+    let next = if is_cut_short { None } else { next? };
+    Ok(Lost {
+        rows,
+        next,
+        is_cut_short,
+    })
 }
 
 /// Visits the entries after a position with their tags, until `visit` returns false. Returns the
@@ -185,7 +190,5 @@ fn check_bookkeeping(connection: &Connection) -> Result<(), Error> {
 }
 
 const END: IndexPosition = IndexPosition(i64::MAX, 0, 0);
-/// The rows that one step looks up.
+/// The rows that one step checks, or reports as lost.
 const STEP_ROWS: u64 = 1024;
-/// The entries that one step reads without their rows.
-const STEP_ENTRIES: u64 = 1 << 16;

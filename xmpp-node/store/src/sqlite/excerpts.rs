@@ -267,7 +267,11 @@ impl<'a> Scan<'a> {
             }
             (number, Note::Replacement(of, id)) => {
                 let hidden = self.verified(Hidden::of(connection, key(of)))?;
-                let found = position(connection, key(of), id, &hidden.unwrap_or_default())?;
+                let found = position(connection, key(of), id, &hidden.unwrap_or_default());
+                let found = match self.verified(found)? {
+                    Some(found) => found,
+                    None => Some(recent_position(connection, key(of), id, number)?),
+                };
                 let Some((_, replaced)) = found.filter(|it| it.1 < number) else {
                     return Ok(None);
                 };
@@ -318,6 +322,21 @@ impl<'a> Scan<'a> {
         }
         Ok(false)
     }
+}
+
+/// Finds a row shortly before a number without the index, and fails if it is not there.
+fn recent_position(
+    connection: &Connection,
+    key: i64,
+    id: RowId,
+    before: i64,
+) -> rusqlite::Result<RowPosition> {
+    let mut statement = connection.prepare_cached(
+        "SELECT time, number FROM rows NOT INDEXED WHERE number < ?1 AND number > ?1 - ?2
+         AND collection = ?3 AND time = ?4 AND tag = ?5 ORDER BY number DESC",
+    )?;
+    let values = [before, RECENT, key, signed(id.time), tag_key(id.tag)];
+    statement.query_row(values, |it| it.try_into())
 }
 
 /// The first row of each collection in a range of keys, for at most [`SAMPLE`] of them.
@@ -373,6 +392,8 @@ pub(super) fn damaged(what: &str) -> Error {
 const NOTE_COLUMNS: &str = "kind, number, collection, time, first, last";
 /// The rows that one batch looks at, hidden ones included.
 const BATCH_ROWS: usize = 8192;
+/// The numbers that [`recent_position`] searches. Most messages are retracted soon.
+const RECENT: i64 = 100_000;
 /// The collections against which an expiry is verified. There is one expiry per hour, so visiting
 /// all collections for each would take too long.
 const SAMPLE: usize = 64;
