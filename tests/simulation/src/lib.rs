@@ -13,6 +13,8 @@
 //! | `world` | the cluster, and how it comes to rest at the end |
 //! | `faults` | short faults in quick succession |
 //! | `silent`, `scenarios` | long faults that close no socket: as a seed chooses them, and one case of each kind |
+//! | `hardware` | wrong clocks and damaged disks on a minority, while members pause, crash and are replaced |
+//! | `replay` | one seed in two processes |
 //! | `pauses` | members that pause, and when silent ones lose their sessions |
 //! | `elections` | several candidates at a distance |
 //! | `histories` | two histories that part in one term |
@@ -36,7 +38,7 @@
 //! rise too early. And faults that break a rule of `liveness`: nodes that say "ready" and serve
 //! nobody, a majority that does not serve, streams of healthy nodes that end. The simulation rarely
 //! reaches one case: a member skips a snapshot because it has all entries in memory, while its disk
-//! still lacks some of them. It does not simulate TLS failures, damaged disks, or several old
+//! still lacks some of them. It does not simulate TLS failures, or several old
 //! copies at the same time. Computing takes no simulated time, so a flood of log-ins tests their
 //! way through the cluster, and not what their handshakes and passwords cost.
 //!
@@ -61,10 +63,13 @@
 //! | nodes say "ready" although a hanging disk lets nothing commit | `nobody_says_ready…` |
 //!
 //! # What a seed repeats
-//! The seed decides which faults happen and when, how long bytes and syncs take, and what bridges
-//! send. It does not decide the nodes' election timeouts, the order in which `tokio::select!` and
-//! hash maps look at things, the threads that write snapshots, or TLS. So a failure may need
-//! several runs of its seed to come back.
+//! With the same source, a seed gives the same run in every process: each packet has the same time
+//! and length, and the nodes reach the same state. Nodes get what would vary from
+//! [`xmpp_base::system`], and `.cargo/config.toml` lets the seed decide for `tokio::select!`. Only
+//! the keys of TLS and the names of temporary directories differ. Code that calls a node from
+//! outside must enter its runtime first, or the node reads the real clock.
+//!
+//! If two runs differ, compare their output with `XMPP_SIM_LOG=xmpp_simulation=trace,debug`.
 //!
 //! `XMPP_SIM_SEEDS=n` runs n seeds, beginning with `XMPP_SIM_SEED` (by default 1), which is also
 //! the seed of the scenarios. `XMPP_SIM_LOG=info` prints what the nodes log, with the simulated
