@@ -100,29 +100,21 @@ impl Store {
         );
         let mut sources = Vec::from_iter(own.is_some().then_some(self.consensus.local.id));
         let mut excerpts = Vec::from_iter(own);
-        for other in self.others() {
+        for (member, is_in_doubt) in self.partners() {
             let is_unanimous = excerpts.windows(2).all(|it| it[0].batch == it[1].batch);
             if asked == Asked::Enough && intact >= 2 && is_unanimous {
                 break;
             }
             // A disk that hangs must not delay each batch of a backup.
-            if intact > 0 && self.is_silent(other.id) {
+            if intact > 0 && self.is_silent(member) {
                 continue;
             }
 
             let known = excerpts.last();
             through = known.map_or(through, |it| it.batch.through);
-            if let Some(excerpt) = self
-                .excerpt_elsewhere(other.id, after, through, known)
-                .await
-            {
-                // One that is filling may have copied these records from another source just now.
-                let is_in_doubt = matches!(
-                    other.store.state,
-                    StoreState::Failed | StoreState::Gap | StoreState::Filling
-                );
+            if let Some(excerpt) = self.excerpt_elsewhere(member, after, through, known).await {
                 intact += usize::from(excerpt.is_readable() && !is_in_doubt);
-                sources.push(other.id);
+                sources.push(member);
                 excerpts.push(excerpt);
             }
         }
@@ -153,6 +145,31 @@ impl Store {
             is_readable,
             missing,
         })
+    }
+
+    /// The connected members, best first, and whether their agreement proves nothing. One that is
+    /// filling may have copied the records from another source just now.
+    fn partners(&self) -> Vec<(u64, bool)> {
+        let is_in_doubt = |it| {
+            matches!(
+                it,
+                StoreState::Failed | StoreState::Gap | StoreState::Filling
+            )
+        };
+        let others = self.others().into_iter();
+        let mut partners: Vec<_> = others
+            .map(|it| (it.id, is_in_doubt(it.store.state)))
+            .collect();
+
+        // After a start, the members have not reported their state yet.
+        for (id, _) in self.consensus.members() {
+            let is_connected = self.peers.link(id).is_some_and(|it| it.is_connected());
+            if is_connected && id != self.consensus.local.id && partners.iter().all(|it| it.0 != id)
+            {
+                partners.push((id, true));
+            }
+        }
+        partners
     }
 
     /// What the embedded store has of this range, if it has reached it.
