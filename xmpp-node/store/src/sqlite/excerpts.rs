@@ -26,7 +26,7 @@ struct Scan<'a> {
     quality: Quality,
     faults: Vec<Error>,
     /// The first row of some collections of each content.
-    oldest: BTreeMap<Content, Vec<(i64, RowPosition)>>,
+    oldest: BTreeMap<Content, Vec<RowPosition>>,
 }
 
 /// A row of the table `erasures`.
@@ -289,7 +289,7 @@ impl<'a> Scan<'a> {
 
     fn covers_visible_row(&mut self, number: i64, erasure: &Change) -> rusqlite::Result<bool> {
         let connection = self.connection;
-        let mut covered = match *erasure {
+        let covered = match *erasure {
             Change::Erase(of, id, last) => {
                 let sql = "SELECT 1 FROM rows INDEXED BY places WHERE collection = ? AND time = ? AND number < ? AND tag BETWEEN ? AND ?";
                 let values = [
@@ -308,19 +308,13 @@ impl<'a> Scan<'a> {
                     let first = content_key(content);
                     *oldest = first_rows(connection, first, first + (1 << NUMBER_BITS) - 1)?;
                 }
-                let expired = oldest.iter().filter(|(_, it)| it.0 < signed(time));
+                let expired = oldest.iter().filter(|it| it.0 < signed(time));
                 expired.copied().collect()
             }
             Change::Put(..) | Change::Replace(..) => Vec::new(),
         };
 
-        covered.retain(|(_, it)| it.1 < number);
-        for (key, position) in covered {
-            if !Hidden::of(connection, key)?.hides(position) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+        Ok(covered.iter().any(|it| it.1 < number))
     }
 }
 
@@ -339,22 +333,29 @@ fn recent_position(
     statement.query_row(values, |it| it.try_into())
 }
 
-/// The first row of each collection in a range of keys, for at most [`SAMPLE`] of them.
+/// The first visible row of each collection in a range of keys, for at most [`SAMPLE`] of them.
 fn first_rows(
     connection: &Connection,
     mut first: i64,
     last: i64,
-) -> rusqlite::Result<Vec<(i64, RowPosition)>> {
-    let mut statement = connection.prepare_cached(
-        "SELECT collection, time, number FROM rows INDEXED BY places WHERE collection BETWEEN ? AND ? ORDER BY collection, time LIMIT 1",
+) -> rusqlite::Result<Vec<RowPosition>> {
+    let mut next_key = connection.prepare_cached(
+        "SELECT collection FROM rows INDEXED BY places WHERE collection BETWEEN ? AND ? ORDER BY collection LIMIT 1",
     )?;
+    let mut first_row = connection.prepare_cached(
+        "SELECT time, number FROM rows INDEXED BY places WHERE collection = ? AND time >= ? ORDER BY time, number LIMIT 1",
+    )?;
+
     let mut rows = Vec::new();
-    while rows.len() < SAMPLE {
-        let found = statement.query_row([first, last], |it| <(i64, i64, i64)>::try_from(it));
-        let Some((key, time, number)) = found.optional()? else {
+    for _ in 0..SAMPLE {
+        let found = next_key.query_row([first, last], |it| it.get::<_, i64>(0));
+        let Some(key) = found.optional()? else {
             break;
         };
-        rows.push((key, (time, number)));
+
+        let visible = Hidden::of(connection, key)?.end();
+        let found = first_row.query_row([key, visible], |it| RowPosition::try_from(it));
+        rows.extend(found.optional()?);
         first = key.saturating_add(1);
     }
     Ok(rows)
