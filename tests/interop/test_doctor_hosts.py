@@ -58,13 +58,11 @@ def test_a_clock_that_is_off_is_found_from_every_host(hosts, seconds):
         assert report.has("clock_skew") and not report.has("certificate_not_yet_valid"), report.findings
         if seconds == 3600:
             assert report.codes() == {"clock_skew"} and " ahead of " in finding["what"]
-            for host in hosts.nodes:
-                wait_until(lambda host=host: host.metric(f'xmpp_clock_wrong{{member="{wrong.name}"}}'), "the clock is named")
-                assert host.metric("xmpp_clock_wrong") == 1 and host.metric("xmpp_expiry_held") == 0
-                assert f"Wrong clock           : {wrong.name} is " in host.printed("status")
+            row = f"Wrong clock           : {wrong.name} is "
+            wait_until(lambda: all(row in host.printed("status") for host in hosts.nodes), "each member names the clock")
     finally:
         wrong.machine()
-    wait_until(lambda: not any(host.metric("xmpp_clock_wrong") for host in hosts.nodes), "all members have seen the correction")
+    wait_until(lambda: not any("Wrong clock" in host.printed("status") for host in hosts.nodes), "all members have seen the correction")
     well(hosts)
 
 

@@ -22,7 +22,7 @@ pub(super) fn rows(status: &NodeStatus) -> impl Iterator<Item = (&'static str, S
         .chain(hold.map(|it| ("Erasure by age", hold_text(it))))
 }
 
-fn members(status: &NodeStatus) -> impl Iterator<Item = &MemberClock> {
+pub(super) fn members(status: &NodeStatus) -> impl Iterator<Item = &MemberClock> {
     status.clocks.iter().flat_map(|it| &it.members)
 }
 
@@ -98,7 +98,7 @@ fn hold_text(hold: ExpiryHold) -> String {
 
 #[cfg(test)]
 mod tests {
-    use xmpp_node_api::status::ClockStatus;
+    use xmpp_node_api::status::{ClockStatus, StoreCheck, StoreStatus};
     use xmpp_node_api::testing::{NOW, sample};
 
     use super::*;
@@ -119,6 +119,15 @@ mod tests {
                 wrong,
             };
             let mut status = sample(asked);
+            // The wrong clock also makes its member's last pass seem old.
+            let check = Some(StoreCheck {
+                overdue: asked == 3,
+                ..StoreCheck::default()
+            });
+            status.store = Some(StoreStatus {
+                check,
+                ..StoreStatus::default()
+            });
             status.clocks = Some(ClockStatus {
                 members: vec![clock("xmpp1", 40, false), clock("xmpp3", offset_ms, true)],
                 hold: None,
@@ -128,7 +137,7 @@ mod tests {
             let named: Vec<_> = found.iter().map(|it| (&*it.code, &*it.object)).collect();
             assert_eq!(named, [("clock_skew", "node xmpp3")]);
             assert_eq!(
-                crate::status::rows(&status),
+                crate::status::rows(&status)[1..],
                 [("Wrong clock", text.to_owned())]
             );
         }

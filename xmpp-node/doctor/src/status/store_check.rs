@@ -53,11 +53,13 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     for (name, store) in status.stores() {
         let Some(check) = &store.check else { continue };
         let last = check.last.unwrap_or_default();
+        // A member measures the age of its last pass by its own clock.
+        let has_wrong_clock = super::clocks::members(status).any(|it| it.wrong && it.name == name);
 
         let all = [
             (last.damaged > 0).then(|| damaged(name)),
             (last.repaired > 0 || last.rebuilds > 0).then(|| repaired(name)),
-            check.overdue.then(|| overdue(name)),
+            (check.overdue && !has_wrong_clock).then(|| overdue(name)),
         ];
         found.extend(
             all.into_iter()

@@ -2,6 +2,9 @@
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
+use xmpp_base::observability::metrics::Metrics;
+use xmpp_node_api::config::{Clients, Limits};
+use xmpp_node_api::status::{ClockStatus, ExpiryHold, HoldCause, MemberClock};
 
 use super::*;
 
@@ -49,4 +52,35 @@ async fn health_is_told_without_tls() {
     assert!(get("/v1/status").await.starts_with("HTTP/1.1 404 "));
     stop.cancel();
     task.await.expect("it ends by itself");
+}
+
+#[test]
+fn metrics_name_a_wrong_clock_until_its_member_is_gone() {
+    let metrics = Metrics::new(&Limits::default(), &Clients::default());
+    let mut status = crate::admin::test_control::status();
+    let clocks = ClockStatus {
+        members: vec![MemberClock {
+            name: "xmpp1".to_owned(),
+            offset_ms: -90_500,
+            wrong: true,
+        }],
+        hold: Some(ExpiryHold {
+            cause: HoldCause::NoMajority,
+            remaining_seconds: None,
+        }),
+    };
+
+    for (clocks, is_shown) in [(clocks, true), (ClockStatus::default(), false)] {
+        status.clocks = Some(clocks);
+        metrics.observe(&status);
+
+        let text = metrics.encode();
+        for line in [
+            r#"xmpp_clock_offset_seconds{member="xmpp1"} -90.5"#,
+            r#"xmpp_clock_wrong{member="xmpp1"} 1"#,
+            "xmpp_expiry_held 1",
+        ] {
+            assert_eq!(text.lines().any(|it| it == line), is_shown, "{line}");
+        }
+    }
 }
