@@ -56,6 +56,7 @@ pub(super) fn read(
             Quality::Partial,
             damaged("two records have the same number"),
         )?;
+        records.dedup();
     }
 
     let mut bytes = 0;
@@ -144,6 +145,7 @@ impl<'a> Scan<'a> {
         let mut found = statement.query([self.after.saturating_add(1)])?;
         let mut sought = self.after;
         let mut last = self.after;
+        let mut intact = self.after;
         let mut skipped = 0;
         let mut bytes = 0;
         let mut seen = 0;
@@ -156,9 +158,13 @@ impl<'a> Scan<'a> {
                 Err(error) => {
                     self.note(Quality::Partial, error.into())?;
                     // The steps grow, since a page can cover billions of unused numbers.
-                    let step = if last > sought { 0 } else { 1 + skipped / 256 };
+                    let step = if intact > sought {
+                        0
+                    } else {
+                        1 + skipped / 256
+                    };
                     skipped += step;
-                    sought = last.max(sought).saturating_add(step).min(self.through);
+                    sought = intact.max(sought).saturating_add(step).min(self.through);
                     last = sought;
                     drop(found);
                     found = statement.query([sought.saturating_add(1)])?;
@@ -175,12 +181,16 @@ impl<'a> Scan<'a> {
                 self.note(Quality::Partial, damaged("records are out of order"))?;
             }
             last = number;
-            skipped = 0;
-            if number <= self.after || number > self.through {
+            if number <= sought || number > self.through {
                 continue;
             }
 
-            match change(self, columns) {
+            let change = change(self, columns);
+            if change.is_ok() {
+                intact = intact.max(number);
+                skipped = 0;
+            }
+            match change {
                 Ok(Some(change)) => {
                     let number = number.cast_unsigned();
                     let record = Record { number, change };

@@ -105,7 +105,8 @@ fn random_damage_is_detected_or_has_no_effect_and_never_reaches_a_copy() -> Resu
     let expected = answers(&intact);
     let records = intact.read(0, u64::MAX);
 
-    for seed in seeds(100) {
+    // Seed 626 raises the number of rows in a page, so SQLite returns garbage and then fails.
+    for seed in seeds(100).chain([626]) {
         let mut random = Rng::with_seed(seed);
         let mut bytes = original.clone();
         let page = random.choice(bytes.chunks_mut(PAGE)).expect("pages");
