@@ -4,12 +4,14 @@
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
+use std::time::Duration;
 
+use tokio::time::timeout;
 use xmpp_backup::age::Lock;
 use xmpp_backup::chain::Parent;
 use xmpp_backup::{Writer, Written};
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use super::space::Unwritten;
 use super::usable::unusable;
@@ -20,6 +22,7 @@ use crate::backup::location::Location;
 use crate::backup::progress::Meter;
 use crate::backup::{Shown, Warning, blocking, ca};
 
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 const REPAIR: &str =
     "run `xmpp backup verify` on the directory or bucket, and replace or delete the damaged files";
 
@@ -92,8 +95,22 @@ impl<'a> Job<'a> {
             writer.write_all(piece).map_err(unwritten)
         };
         let _watch = self.meter.watch("writing the backup", None);
-        self.client.backup(after, take).await?;
+        if let Err(error) = self.client.backup(after, take).await {
+            return Err(self.explained(error).await);
+        }
         Ok(writer.finish().map_err(unwritten)?.0)
+    }
+
+    /// A node that finds damage during a backup can only close the connection.
+    async fn explained(&self, error: Unwritten) -> Unwritten {
+        if let Failure::Client(ClientError::Unreachable { .. }) = *error.failure
+            && let Ok(Ok(status)) = timeout(STATUS_TIMEOUT, self.client.status()).await
+            && let Some(fault) = status.store.as_ref().and_then(|it| it.fault())
+        {
+            let text = format!("the node has aborted the backup; its store {fault}");
+            return Failure::Local(text).into();
+        }
+        error
     }
 
     /// Writes a backup into an empty file, and syncs it.
