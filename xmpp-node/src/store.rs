@@ -316,6 +316,10 @@ impl Store {
                 external.hurry.notify_one();
             }
             None => {
+                if let Some(number) = self.row_without_copy() {
+                    self.note_damage(&Error::Row(number));
+                }
+
                 let mut shared = self.shared.lock();
                 shared.waived = trimmed;
                 shared.rebuilding.is_waived = shared.damage.is_some();

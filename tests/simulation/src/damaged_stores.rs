@@ -227,6 +227,22 @@ fn a_single_node_repairs_its_indexes_and_gives_up_rows_only_on_request() {
 }
 
 #[test]
+fn a_row_that_has_changed_on_all_members_can_be_given_up() {
+    let (mut world, _) = cluster(1, 2);
+    for host in &world.hosts {
+        edit_page(host, 60, |page| page[PAGE - 1] ^= 1);
+    }
+    start_check(&world.hosts[0]);
+    world.until("the repair fails", WITHIN, |world| {
+        status(&world.hosts[0]).is_some_and(|it| it.state == StoreState::Failed)
+    });
+
+    request(&world.hosts[0], Request::AcceptStoreGap {});
+    settle(&mut world);
+    assert!(world.hosts.iter().all(|it| rows(it).len() == MESSAGES - 1));
+}
+
+#[test]
 fn a_new_member_notices_that_its_only_source_has_lost_rows() {
     let (mut world, _) = cluster(1, 1);
     purge_log(&mut world);

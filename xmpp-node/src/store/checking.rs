@@ -271,7 +271,7 @@ impl Store {
     }
 
     /// A damaged row that the writer could not replace, although all members are reachable.
-    fn row_without_copy(&self) -> Option<u64> {
+    pub(crate) fn row_without_copy(&self) -> Option<u64> {
         let has_all = self.others().len() + 1 >= self.consensus.members().len();
         let shared = self.shared.lock();
         let failed = shared.bad_rows.iter().find(|(_, has_failed)| **has_failed);

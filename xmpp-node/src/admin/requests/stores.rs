@@ -27,8 +27,10 @@ impl Node {
                 && it.state == StoreState::Failed
                 && it.moving.is_some()
         };
+        let has_gap =
+            |it: &StoreStatus| it.state == StoreState::Gap || store.row_without_copy().is_some();
         let status = store.status();
-        let Some(status) = status.filter(|it| it.state == StoreState::Gap || is_left(it)) else {
+        let Some(status) = status.filter(|it| has_gap(it) || is_left(it)) else {
             return Err(AdminError::new(
                 ErrorCode::Conflict,
                 "the store of this node is not missing any records",
