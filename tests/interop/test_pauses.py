@@ -5,7 +5,6 @@ import asyncio
 import pytest
 
 from harness import CEILING, Cluster, Stream
-from raw_client.protocol import body
 from test_bosh import session
 from test_websocket import logged_in
 
@@ -19,6 +18,10 @@ PAUSE = 4
 
 def message(to: str, text: str, attributes: str = "xmlns='jabber:client'") -> str:
     return f"<message {attributes} to='{to}'><body>{text}</body></message>"
+
+
+async def next_body(stream: Stream) -> str | None:
+    return (await stream.next()).findtext("{*}body")
 
 
 @pytest.mark.parametrize("role", ["leader", "follower"])
@@ -46,8 +49,8 @@ async def test_a_pause_only_delays_each_kind_of_peer(cluster: Cluster, role: str
         login = asyncio.create_task(logging_in.authenticate())
         await asyncio.sleep(PAUSE)
 
-    assert {body(await witness.next()) for _ in range(2)} == {"client", "bridge"}
-    assert [body(await it.next()) for it in (client, component)] == ["meanwhile"] * 2
+    assert {await next_body(witness) for _ in range(2)} == {"client", "bridge"}
+    assert [await next_body(it) for it in (client, component)] == ["meanwhile"] * 2
     assert (await moved).said == ["moved"]
     assert "<success" in (await login).text
 
