@@ -68,6 +68,9 @@ pub async fn recover<T>(
     witnesses: Vec<u64>,
     prepare: impl FnOnce(&mut Router) -> T,
 ) -> anyhow::Result<T> {
+    #[cfg(feature = "simulation")]
+    super::simulated::log_closed().await;
+
     let options = LogOptions {
         must_exist: true,
         ..LogOptions::default()
@@ -114,6 +117,8 @@ pub async fn recover<T>(
         anyhow::bail!("this node has no data to recover");
     };
     drop(log);
+    #[cfg(feature = "simulation")]
+    super::simulated::log_closed().await;
 
     let first = LogId::new(
         *last.committed_leader_id(),

@@ -67,3 +67,11 @@ impl Consensus {
         }
     }
 }
+
+/// Waits until a dropped log has released its directory. A simulated writer is a task, which `drop`
+/// cannot join.
+pub(super) async fn log_closed() {
+    if crate::simulation::machine().is_some() {
+        tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+    }
+}

@@ -14,7 +14,8 @@ async fn any_changed_byte_cut_or_missing_segment_is_found() -> anyhow::Result<()
     append(&mut log, 1, [1]).await;
     let extent = *log.shared.extent.lock();
 
-    for (path, number) in segments(dir.path()).iter().zip(1..) {
+    // The active segment comes first, before a sync writes a zero behind its content.
+    for (path, number) in segments(dir.path()).iter().rev().zip([2, 1]) {
         let good = fs::read(path)?;
         for at in 0..good.len() {
             let mut bad = good.clone();

@@ -203,7 +203,8 @@ async fn a_failed_write_calls_the_hook_and_is_never_acknowledged() {
     .expect("opens");
     append(&mut log, 1, 0..1).await;
     // The next group needs a new segment, which cannot be created.
-    fs::remove_dir_all(dir.path()).expect("deletes");
+    let next = log.shared.extent.lock().active + 1;
+    fs::create_dir(dir.path().join(format!("{next:020}.tmp"))).expect("creates");
     log.blocking_append([batch(1, 1, 1)])
         .await
         .expect_err("is not written");
