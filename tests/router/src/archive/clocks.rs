@@ -90,9 +90,10 @@ fn a_jump_suspends_erasure_for_a_day_and_an_idle_cluster_has_none() {
 #[test]
 fn a_backup_that_is_restored_under_a_wrong_clock_keeps_its_messages() {
     let mut chat = Chat::with_retention();
-    let index = chat.harness.index;
-    chat.harness.router.restore("new", index, AHEAD * 3_600_000);
-    chat.harness.requests.clear();
+    let index = chat.harness.index + 1000;
+    let mut router = chat.harness.router.clone();
+    router.restore("new", index, AHEAD * 3_600_000);
+    chat.harness.continue_with(router, index);
 
     chat.harness.set_clocks(AHEAD, true);
     assert!(chat.is_archived("first"));

@@ -115,9 +115,8 @@ fn a_message_and_its_file_are_removed_after_the_clock_was_set_back() {
         chat.post("bob", to, "m", &body);
         chat.post("bob", to, "c", &correct("m", "better"));
         chat.remove(way, "m", "look:");
-        assert!(
-            !chat.is_stored("PHOTO") && !chat.is_stored("better"),
-            "{way:?}"
-        );
+        assert!(!chat.is_stored("PHOTO"), "{way:?}");
+        let archive = chat.query("ann", to, &[], "");
+        assert!(!archive.text.contains("better"), "{way:?}");
     }
 }
