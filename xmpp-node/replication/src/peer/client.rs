@@ -131,8 +131,11 @@ impl ClientSide {
             && sent == id
         {
             let now = Instant::now();
-            let was_paused = !pauses.total(now).is_zero();
-            let hurries = was_paused || self.heard.probes().add(now - at);
+            let hurries = if pauses.total(now).is_zero() {
+                self.heard.probes().add(now - at)
+            } else {
+                self.heard.probes().add_paused(at, now)
+            };
             self.probe = Probe::Due(if hurries { at } else { at + PROBE_PERIOD });
         }
         // If the id is unknown, the caller has given up. The caller of this one may have, too.

@@ -4,7 +4,7 @@
 //! takes the same way as all other frames, so it also measures proxies, queues and the load of both
 //! nodes, of which TCP's own estimate knows nothing. One slow probe changes nothing, since a peer
 //! may have paused once; two among the last [`SAMPLES`] do. A probe during which this node was
-//! paused does not count.
+//! paused does not count, unless such pauses keep coming.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -18,6 +18,8 @@ use crate::pauses::{MAX_SAMPLE_GAP, Pauses};
 pub(super) const PROBE: u8 = 0;
 /// Time between two probes.
 pub(super) const PROBE_PERIOD: Duration = Duration::from_millis(500);
+/// Pauses that follow each other within this time are load.
+const RECURRING: Duration = Duration::from_secs(1);
 /// So many probes count.
 const SAMPLES: usize = 8;
 /// A smaller growth of the round trip is within what all timeouts allow for anyway.
@@ -34,25 +36,38 @@ pub struct RoundTrip {
 
 /// The times of the last probes.
 #[derive(Debug, Default)]
-pub(super) struct Samples(VecDeque<Duration>);
+pub(super) struct Samples {
+    times: VecDeque<Duration>,
+    /// The end of the last probe during which this node was paused.
+    last_pause: Option<Instant>,
+}
 
 impl Samples {
     /// Adds the time of a probe. Returns whether it is far above the estimate, so that another
     /// probe should follow soon.
     pub(super) fn add(&mut self, took: Duration) -> bool {
-        if self.0.len() == SAMPLES {
-            self.0.pop_front();
+        if self.times.len() == SAMPLES {
+            self.times.pop_front();
         }
-        self.0.push_back(took);
+        self.times.push_back(took);
         self.estimate()
             .is_some_and(|known| took > 2 * known.long + NEGLIGIBLE)
     }
 
+    /// Like [`Self::add`], for a probe during which this node was paused. It counts only if the
+    /// pauses keep coming: a node that is starved of CPU time needs longer timeouts, like its
+    /// peers.
+    pub(super) fn add_paused(&mut self, sent: Instant, now: Instant) -> bool {
+        let previous = self.last_pause.replace(now);
+        let is_load = previous.is_some_and(|end| sent < end + RECURRING);
+        !is_load || self.add(now - sent)
+    }
+
     /// `None` before the first probe.
     pub(super) fn estimate(&self) -> Option<RoundTrip> {
-        let last = self.0.len().checked_sub(1)?;
+        let last = self.times.len().checked_sub(1)?;
         let mut sorted = [Duration::MAX; SAMPLES];
-        for (slot, took) in sorted.iter_mut().zip(&self.0) {
+        for (slot, took) in sorted.iter_mut().zip(&self.times) {
             *slot = *took;
         }
         sorted.sort_unstable();
@@ -88,6 +103,19 @@ mod tests {
         let second = Duration::from_secs(1);
         assert_eq!(timed(tokio::time::sleep(second)).await.1, Some(second));
         assert_eq!(timed(tokio::time::advance(second)).await.1, None);
+    }
+
+    #[test]
+    fn own_pauses_count_only_in_quick_succession() {
+        let ms = Duration::from_millis;
+        for (period, expected) in [(2000, None), (700, Some(ms(600)))] {
+            let mut samples = Samples::default();
+            let start = Instant::now();
+            for sent in [0, period, 2 * period].map(|it| start + ms(it)) {
+                samples.add_paused(sent, sent + ms(600));
+            }
+            assert_eq!(samples.estimate().map(|it| it.long), expected);
+        }
     }
 
     #[test]
