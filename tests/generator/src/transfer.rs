@@ -6,6 +6,7 @@ use std::path::Path;
 use xmpp_core::framer::Limits;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::erasure;
+use xmpp_core::modules::store::time_of_day;
 use xmpp_core::modules::transfer::{self, Command, Text};
 use xmpp_core::router::Level;
 use xmpp_core::scram::Credentials;
@@ -55,7 +56,9 @@ pub(crate) fn check(world: &World, began: Level) {
         remarks.left_out
     );
     let mut copy = World::new(Level::NEWEST, Limits::default());
-    copy.now = world.now;
+    // An import refuses messages from the future, which exist after the clock was set back.
+    let times = world.store.rows.values().map(|it| time_of_day(it.id.time));
+    copy.now = times.fold(world.now, u64::max);
     let left_out = import(&mut copy, records);
     assert!(left_out.is_empty(), "the import leaves out {left_out:?}");
     let after = BTreeSet::from_iter(inventory(&exported(&copy)));
