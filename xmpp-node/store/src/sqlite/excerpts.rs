@@ -26,7 +26,7 @@ struct Scan<'a> {
     quality: Quality,
     faults: Vec<Error>,
     /// The first row of some collections of each content.
-    oldest: BTreeMap<Content, Vec<RowPosition>>,
+    oldest: BTreeMap<Content, Vec<(i64, RowPosition)>>,
 }
 
 /// A row of the table `erasures`.
@@ -269,7 +269,7 @@ impl<'a> Scan<'a> {
         let connection = self.connection;
         match note(columns)? {
             (number, Note::Erasure(erasure)) => {
-                let has_remains = self.covers_visible_row(number, &erasure);
+                let has_remains = self.has_missed_row(number, &erasure);
                 if self.verified(has_remains)? == Some(true) {
                     return Err(damaged("an erasure covers a row that still exists"));
                 }
@@ -297,9 +297,9 @@ impl<'a> Scan<'a> {
         }
     }
 
-    fn covers_visible_row(&mut self, number: i64, erasure: &Change) -> rusqlite::Result<bool> {
+    fn has_missed_row(&mut self, number: i64, erasure: &Change) -> rusqlite::Result<bool> {
         let connection = self.connection;
-        let covered = match *erasure {
+        let mut covered = match *erasure {
             Change::Erase(of, id, last) => {
                 let sql = "SELECT 1 FROM rows INDEXED BY places WHERE collection = ? AND time = ? AND number < ? AND tag BETWEEN ? AND ?";
                 let values = [
@@ -318,13 +318,24 @@ impl<'a> Scan<'a> {
                     let first = content_key(content);
                     *oldest = first_rows(connection, first, first + (1 << NUMBER_BITS) - 1)?;
                 }
-                let expired = oldest.iter().filter(|it| it.0 < signed(time));
+                let expired = oldest.iter().filter(|(_, it)| it.0 < signed(time));
                 expired.copied().collect()
             }
             Change::Put(..) | Change::Replace(..) => Vec::new(),
         };
 
-        Ok(covered.iter().any(|it| it.1 < number))
+        // While such a row remains, a pending erasure must hide all that this one covers.
+        let last_time = match *erasure {
+            Change::Expire(_, time) => signed(time) - 1,
+            _ => i64::MAX - 1,
+        };
+        covered.retain(|(_, it)| it.1 < number);
+        for (key, _) in covered {
+            if !Hidden::of(connection, key)?.hides((last_time, number - 1)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
 
@@ -343,29 +354,22 @@ fn recent_position(
     statement.query_row(values, |it| it.try_into())
 }
 
-/// The first visible row of each collection in a range of keys, for at most [`SAMPLE`] of them.
+/// The first row of each collection in a range of keys, for at most [`SAMPLE`] of them.
 fn first_rows(
     connection: &Connection,
     mut first: i64,
     last: i64,
-) -> rusqlite::Result<Vec<RowPosition>> {
-    let mut next_key = connection.prepare_cached(
-        "SELECT collection FROM rows INDEXED BY places WHERE collection BETWEEN ? AND ? ORDER BY collection LIMIT 1",
+) -> rusqlite::Result<Vec<(i64, RowPosition)>> {
+    let mut statement = connection.prepare_cached(
+        "SELECT collection, time, number FROM rows INDEXED BY places WHERE collection BETWEEN ? AND ? ORDER BY collection, time LIMIT 1",
     )?;
-    let mut first_row = connection.prepare_cached(
-        "SELECT time, number FROM rows INDEXED BY places WHERE collection = ? AND time >= ? ORDER BY time, number LIMIT 1",
-    )?;
-
     let mut rows = Vec::new();
-    for _ in 0..SAMPLE {
-        let found = next_key.query_row([first, last], |it| it.get::<_, i64>(0));
-        let Some(key) = found.optional()? else {
+    while rows.len() < SAMPLE {
+        let found = statement.query_row([first, last], |it| <(i64, i64, i64)>::try_from(it));
+        let Some((key, time, number)) = found.optional()? else {
             break;
         };
-
-        let visible = Hidden::of(connection, key)?.end();
-        let found = first_row.query_row([key, visible], |it| RowPosition::try_from(it));
-        rows.extend(found.optional()?);
+        rows.push((key, (time, number)));
         first = key.saturating_add(1);
     }
     Ok(rows)

@@ -30,11 +30,6 @@ impl Hidden {
         found.collect::<Result<_, _>>().map(Self)
     }
 
-    /// The time from which on no row is hidden.
-    pub(super) fn end(&self) -> i64 {
-        self.0.iter().map(|it| it.0).max().unwrap_or(0)
-    }
-
     pub(super) fn hides(&self, (time, number): RowPosition) -> bool {
         self.0
             .iter()

@@ -226,8 +226,10 @@ fn one_file_notices_changed_erasures_and_blocks() -> Result<(), Error> {
         "UPDATE erasures SET collection = 0 WHERE kind = 1",
         "DELETE FROM pending_collections",
         "DELETE FROM pending_times",
+        "UPDATE pending_collections SET number = number / 2",
+        "UPDATE pending_times SET time = time - 1",
         "UPDATE blocks SET document = 3 - document",
-        "DELETE FROM terms_idx WHERE length(term) > 0",
+        "INSERT INTO terms_idx VALUES (1, CAST('00z0h' AS BLOB), 4)",
         "UPDATE store SET cursor = cursor - 8",
     ] {
         let (_directory, database) = open(&original)?;
