@@ -107,6 +107,11 @@ impl Copying {
         self.search.is_some() || !self.sources.is_empty() || !self.lost.is_empty()
     }
 
+    /// Whether the search has ended in doubt. Returns true only once.
+    pub(super) fn take_doubt(&mut self) -> bool {
+        !self.is_pending() && std::mem::take(&mut self.is_in_doubt)
+    }
+
     /// Does a step of the final search, which adds to [`Self::lost`]. Returns false if nothing was
     /// left to do.
     pub(super) async fn verify(&mut self, store: &Store) -> bool {
@@ -196,3 +201,22 @@ impl Store {
 pub(super) const IN_DOUBT: &str = "cannot verify that all rows were copied, because a member's store is damaged or does not answer";
 /// How often a source that does not answer is asked again.
 const ATTEMPTS: u32 = 8;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn doubt_is_reported_once_after_the_last_source() {
+        let mut copying = Copying {
+            sources: BTreeSet::from([1]),
+            is_in_doubt: true,
+            ..Copying::default()
+        };
+        assert!(!copying.take_doubt());
+
+        copying.sources.clear();
+        assert!(copying.take_doubt());
+        assert!(!copying.take_doubt());
+    }
+}

@@ -14,7 +14,7 @@ use xmpp_node_api::status::StoreState;
 use xmpp_store::Error;
 
 use super::comparing::Asked;
-use super::copying::{first_absent, lost_row};
+use super::copying::{IN_DOUBT, first_absent, lost_row};
 use super::gap::Gap;
 use super::writer::{RETRY, Writer};
 
@@ -70,6 +70,12 @@ impl Writer<'_> {
             .await?
         {
             self.store.note_damage(&lost_row(number));
+        }
+
+        // The source may never recover, so the member does not wait for it.
+        if self.copying.take_doubt() {
+            warn!("{IN_DOUBT}; starting a check of the store");
+            self.store.start_check();
         }
         Ok(true)
     }

@@ -164,6 +164,9 @@ impl Store {
             .send(member, &Request::Lost(holes.clone(), after))
             .await?;
         if answer.is_empty() {
+            tracing::warn!(
+                "cannot verify that all rows were copied, because a source runs an earlier release"
+            );
             return Some(Lost::default());
         }
         postcard::from_bytes(&answer).ok()?
