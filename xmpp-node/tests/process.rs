@@ -6,6 +6,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, SystemTime};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair, SanType};
+use xmpp_base::security::tls::authorities::{Authorities, NodeKey, renew};
 
 fn node(arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_xmpp-node"));
@@ -155,6 +156,33 @@ fn a_node_waits_for_the_right_time() {
     while !line().contains("name=\"xmpp1\"") {}
     node.kill().expect("it is ours");
     node.wait().expect("it is ours");
+}
+
+#[test]
+fn a_certificate_from_a_clock_that_was_ahead_does_not_delay_the_start() -> anyhow::Result<()> {
+    let dir = good();
+    listen_anywhere(&dir);
+    let config = std::fs::read_to_string(path(&dir))?.replace("\"component.", "\"domain-node.");
+    write(
+        dir.path(),
+        "node.toml",
+        &(config + "[cluster]\nca_dir = \".\"\n"),
+    );
+
+    let key = NodeKey::generate()?;
+    let authorities = Authorities::create("example.test")?;
+    let certificate = authorities.sign("xmpp1", &key.request()?)?;
+    authorities.install(dir.path(), "example.test", &key, &certificate)?;
+    let ahead = SystemTime::now() + Duration::from_secs(400 * 86_400);
+    assert!(renew(dir.path(), "example.test", ahead.try_into()?)?);
+
+    let (mut node, mut line) = start(&["--config", &path(&dir)]);
+    let is_decisive = |it: &String| it.contains("for the clock") || it.contains("name=\"xmpp1\"");
+    let outcome = std::iter::repeat_with(&mut line).find(is_decisive);
+    node.kill()?;
+    node.wait()?;
+    assert!(outcome.is_some_and(|it| it.contains("name=")));
+    Ok(())
 }
 
 #[test]

@@ -114,40 +114,46 @@ fn main() -> ExitCode {
     let mut told = false;
     let mut renewed = false;
     let settings = loop {
-        match Settings::load(&arguments.config) {
+        let error = match Settings::load(&arguments.config) {
             Ok(settings) => break settings,
-            Err(error) if arguments.detailed_exit_codes && is_invalid(&arguments.config) => {
-                return fail_with(EX_CONFIG, &error);
-            }
-            // Some hosts start with a wrong clock, and get the time from the network a little
-            // later.
-            Err(error)
-                if waits_for_clock && error.passes() && started.elapsed() < CLOCK_TIMEOUT =>
-            {
-                if !told {
-                    let now = Timestamp::now();
-                    let _ = writeln!(
-                        std::io::stderr(),
-                        "{error}\nthe system time is {now}: waiting for the clock to be corrected"
-                    );
-                    told = true;
-                }
-                std::thread::sleep(CLOCK_PERIOD);
-            }
-            Err(error) if arguments.check || renewed => return fail(&error),
-            Err(error) => match renew_before_start(&arguments.config) {
+            Err(error) => error,
+        };
+        if arguments.detailed_exit_codes && is_invalid(&arguments.config) {
+            return fail_with(EX_CONFIG, &error);
+        }
+        let waits = waits_for_clock && error.passes() && started.elapsed() < CLOCK_TIMEOUT;
+
+        // This precedes the wait, because a clock that was ahead may have issued the certificate.
+        if !arguments.check && !renewed {
+            match renew_before_start(&arguments.config) {
                 Ok(true) => {
                     let _ = writeln!(std::io::stderr(), "the certificate for clients was renewed");
                     renewed = true;
+                    continue;
                 }
-                Ok(false) => return fail(&error),
-                Err(cause) => {
+                Err(cause) if !waits => {
                     return fail(&format!(
                         "{error}\nthe certificate for clients cannot be renewed: {cause:#}"
                     ));
                 }
-            },
+                Ok(false) | Err(_) => {}
+            }
         }
+        if !waits {
+            return fail(&error);
+        }
+
+        // Some hosts start with a wrong clock, and get the time from the network a little later.
+        if !told {
+            let now = Timestamp::now();
+            let _ = writeln!(
+                std::io::stderr(),
+                "{error}\nthe system time is {now}: waiting for the clock to be corrected"
+            );
+            told = true;
+        }
+        std::thread::sleep(CLOCK_PERIOD);
+        renewed = false;
     };
 
     if arguments.check {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tracing::{info, warn};
 use xmpp_base::runtime::ticks;
 use xmpp_base::security::tls::authorities::shared;
-use xmpp_base::system::{self, spawn_blocking};
+use xmpp_base::system::spawn_blocking;
 use xmpp_core::modules::shared_certificate::{self, Command};
 
 use super::Node;
@@ -41,9 +41,11 @@ impl Node {
             return Ok(());
         };
 
+        // A leader with a wrong clock must not replace the certificate of all members.
+        let now = jiff::Timestamp::from_millisecond(self.streams.applied.now().cast_signed())?;
         let dir = dir.to_owned();
         let domain = self.settings.domain.clone();
-        let renew = move || shared::renewed(&dir, &present, &domain, &sealing, system::jiff_now());
+        let renew = move || shared::renewed(&dir, &present, &domain, &sealing, now);
         if let Some(next) = spawn_blocking(renew).await?? {
             self.consensus.configure(&Command::Put(next).into()).await?;
             info!("the shared certificate was renewed");
