@@ -5,7 +5,7 @@
 //! changed, and any other damage leads to [`super::rebuilding`]. PostgreSQL has no second copy to
 //! compare with, and is not checked.
 //!
-//! Bounds: a pass works for less than 4 % of the time, or half of it on request. That includes the
+//! Bounds: a pass works for less than 5 % of the time, or half of it on request. That includes the
 //! work that it causes on other members, so it also holds if all members check at once.
 
 mod progress;
@@ -47,6 +47,8 @@ struct Checker<'a> {
     store: &'a Store,
     /// How many steps in a row had no conclusive result.
     inconclusive: u32,
+    /// The numbers that the next step covers. It grows where most records are erased.
+    span: u64,
     save_at: Instant,
     /// It begins short, so that a process that is often killed still gets ahead.
     save_period: Duration,
@@ -84,6 +86,7 @@ impl<'a> Checker<'a> {
         let mut checker = Self {
             store,
             inconclusive: 0,
+            span: STEP_RECORDS,
             save_at: Instant::now(),
             save_period: RETRY,
         };
@@ -145,7 +148,8 @@ impl<'a> Checker<'a> {
 
     async fn check_records(&mut self, mut pass: Pass, is_alone: bool) -> Option<Duration> {
         let store = self.store;
-        let found = store.compare(pass.after, pass.end, Asked::All).await?;
+        let through = pass.end.min(pass.after.saturating_add(self.span));
+        let found = store.compare(pass.after, through, Asked::All).await?;
         let is_readable = found.is_readable?;
         let is_compared = found.sources.len() > 1 && self.judge(&found).await.is_some();
         if store.is_damaged() {
@@ -161,6 +165,9 @@ impl<'a> Checker<'a> {
         }
 
         let records = found.merged.batch.records.len() as u64;
+        let covered = found.merged.batch.through.saturating_sub(pass.after);
+        self.span = (covered.saturating_mul(STEP_RECORDS) / records.max(1)).max(STEP_RECORDS);
+
         pass.after = found.merged.batch.through;
         store.checks.change(|it| {
             it.tally.records += records;
@@ -347,7 +354,9 @@ impl Store {
 }
 
 /// A background pass rests for so many times as long as it has worked.
-const REST: u32 = 27;
+const REST: u32 = 20;
+/// The records of a step. Comparing them delays the stanzas on the same thread.
+const STEP_RECORDS: u64 = 256;
 /// A step that would need a longer rest has waited for a stalled disk or machine.
 const LONGEST_REST: Duration = Duration::from_secs(20);
 const LONGEST_SLEEP: Duration = Duration::from_secs(600);

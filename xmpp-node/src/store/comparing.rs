@@ -138,7 +138,8 @@ impl Store {
         }
 
         Some(Comparison {
-            work: own_work * sources.len() as u32 + began.elapsed(),
+            // Digests and requests cost each source about half as much as reading.
+            work: own_work * sources.len() as u32 * 3 / 2 + began.elapsed(),
             merged,
             sources,
             is_confirmed: intact >= 2,

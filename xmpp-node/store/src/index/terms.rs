@@ -33,6 +33,10 @@ impl Term {
         Self((kind as u16) << BITS | (hash >> (64 - BITS)) as u16)
     }
 
+    fn letters(self) -> [u8; 4] {
+        [12, 8, 4, 0].map(|shift| b'g' + (self.0 >> shift & 15) as u8)
+    }
+
     pub(crate) const fn of_tag(tag: u64) -> Self {
         Self::new(Kind::Tag, mix(0, tag))
     }
@@ -78,8 +82,19 @@ impl Prefix {
     /// A term as the full-text index has it: letters and digits, which no tokenizer splits.
     pub(crate) fn token(&self, term: Term) -> String {
         let mut token = self.0.clone();
-        token.extend([12, 8, 4, 0].map(|shift| char::from(b'g' + (term.0 >> shift & 15) as u8)));
+        token.extend(term.letters().map(char::from));
         token
+    }
+
+    /// Computes the CRC-32 of tokens without building them.
+    pub(crate) fn checksums(&self) -> impl Fn(Term) -> u32 + use<> {
+        let mut prefix = crc32fast::Hasher::new();
+        prefix.update(self.0.as_bytes());
+        move |term| {
+            let mut token = prefix.clone();
+            token.update(&term.letters());
+            token.finalize()
+        }
     }
 
     /// The bounds of its tokens, between which there are no others.

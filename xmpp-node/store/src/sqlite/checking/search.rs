@@ -120,9 +120,9 @@ impl Shard {
             }
         }
 
-        let prefix = Prefix::new(self.key, self.number);
+        let checksum = Prefix::new(self.key, self.number).checksums();
         let hashes = document.terms().flat_map(|(term, offsets)| {
-            let token = crc32fast::hash(prefix.token(term).as_bytes());
+            let token = checksum(term);
             offsets.map(move |it| hash(token, it))
         });
         Ok(Some(hashes.fold(0, u64::wrapping_add)))
@@ -149,7 +149,9 @@ impl Shard {
                     require_postings(connection, &token, seen - before_token)?;
                 }
 
-                token = it.get(2)?;
+                str::from_utf8(next)
+                    .map_err(|_| mismatch())?
+                    .clone_into(&mut token);
                 checksum = crc32fast::hash(next);
                 before_token = seen;
                 if seen >= STEP_POSTINGS {
