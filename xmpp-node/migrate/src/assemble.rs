@@ -153,10 +153,8 @@ impl Assembler<'_> {
                 .notes
                 .add(Remark::DuplicateMessage, &self.owner);
         }
-        // An archive is in the order of its milliseconds, and Prosody knows only seconds. The ids
-        // of this server begin with their times.
-        let is_fixed =
-            given < *last_given || id.len() == 28 && id.starts_with(&format!("{given:012x}"));
+        // An archive is in the order of its milliseconds, and Prosody knows only seconds.
+        let is_fixed = given < *last_given || time_of_own_id(&id) == Some(given);
         let time = if is_fixed {
             given
         } else {
@@ -368,4 +366,10 @@ impl Head {
         };
         self.contacts.insert(merged.jid.clone(), merged);
     }
+}
+
+/// The time in an id of this server. Its first 48 bits are an era, and 42 bits of milliseconds.
+fn time_of_own_id(id: &str) -> Option<u64> {
+    let start = id.get(..12).filter(|_| id.len() == 28)?;
+    Some(u64::from_str_radix(start, 16).ok()? % (1 << 42))
 }

@@ -68,6 +68,19 @@ fn xep_0227_is_read_through_includes_and_names_what_is_unknown() {
 }
 
 #[test]
+fn messages_of_this_server_keep_their_time_in_any_era() {
+    let time = "2020-01-01T00:00:01.001Z";
+    for era in [0_u64, 1, 62] {
+        let id = |tag: u64| format!("{:012x}{tag:016x}", (era << 42) + 1_577_836_801_001);
+        let results = archived(&id(1), time) + &archived(&id(2), time);
+        let read = read_text(document(&format!(
+            "<user name='ann'><archive xmlns='urn:xmpp:pie:0#mam'>{results}</archive></user>"
+        )));
+        assert_eq!(read.expect("read").of(ANN)[1]["archive"][1]["time"], time);
+    }
+}
+
+#[test]
 fn an_archive_is_sorted_and_keeps_the_order_within_a_second() {
     let ids: Vec<_> = (0..200).map(|it| format!("{}", it * 7919 % 1000)).collect();
     let results: String = ids
