@@ -77,6 +77,7 @@ async def test_a_deleted_message_leaves_archive_queue_and_disks(cluster: Cluster
     page = abuse(cluster, "find-messages", bob, "--with", "eve", "--limit", "1")
     assert page["more"] and [it["text"] for it in page["messages"]] == ["more spam"]
     assert abuse(cluster, "find-messages", bob, "--until", found["time"])["messages"] == [found]
+    assert abuse(cluster, "find-messages", bob, "--before", page["messages"][0]["id"])["messages"][0] == found
 
     def is_on_disk() -> bool:
         files = contents(*(node.directory / "data" for node in cluster.nodes))

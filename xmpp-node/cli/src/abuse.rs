@@ -33,6 +33,9 @@ pub(super) enum AbuseCommand {
         /// Show only messages up to this time, such as 2026-03-01T12:00:00Z.
         #[arg(long, value_name = "TIME")]
         until: Option<Timestamp>,
+        /// Show only messages that arrived before the one with this ID.
+        #[arg(long, value_name = "ID", allow_hyphen_values = true)]
+        before: Option<String>,
         /// Number of messages to show, up to 100 [default: 20].
         #[arg(long, value_name = "NUMBER")]
         limit: Option<u32>,
@@ -112,6 +115,7 @@ impl AbuseCommand {
                 with,
                 text,
                 until,
+                before,
                 limit,
             } => {
                 let text = text.map(Secret::new);
@@ -122,6 +126,7 @@ impl AbuseCommand {
                         with,
                         text,
                         until,
+                        before,
                         limit,
                         ..MessageSearch::default()
                     },

@@ -23,7 +23,9 @@ pub(super) fn consumers(all: &[TopConsumers]) -> String {
 pub(super) fn messages(page: &MessagePage) -> String {
     let mut text = match page.messages.first() {
         None => "No matching messages\n".to_owned(),
-        Some(oldest) if page.more => format!("For older messages, add --until {}\n", oldest.time),
+        Some(oldest) if page.more => {
+            format!("For older messages, add --before {}\n", inline(&oldest.id))
+        }
         Some(_) => String::new(),
     };
     for message in &page.messages {
