@@ -25,7 +25,8 @@ fn only_resumable_sessions_of_a_failed_node_wait_for_ten_minutes() {
     ];
     drop(bound(&mut world, LIVES, "dropped", RESUMABLE));
     world.hosts[DIES].lose_power();
-    romeo.listen(&mut world, 60);
+    // For the first 20 seconds, the node may only be paused.
+    romeo.listen(&mut world, 20 + 60);
     assert_eq!(sessions(&world), ["late", "never"]);
     // The node comes back as a new run, and then all nodes start from their disks and elect a
     // leader.
@@ -74,7 +75,8 @@ fn a_time_that_was_set_also_holds_after_a_node_has_failed() {
     let (mut world, mut romeo) = cluster(Some(Duration::from_secs(30)));
     let _phone = bound(&mut world, DIES, "phone", RESUMABLE);
     world.hosts[DIES].lose_power();
-    romeo.listen(&mut world, 25);
+    // The time begins after the 20 seconds in which the node may only be paused.
+    romeo.listen(&mut world, 20 + 25);
     assert_eq!(sessions(&world), ["phone"]);
     romeo.listen(&mut world, 35);
     assert_eq!(sessions(&world), [""; 0]);
