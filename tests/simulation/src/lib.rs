@@ -47,9 +47,12 @@
 //! | Fault | Found by |
 //! |---|---|
 //! | `membership_check` ignores later runs and longer logs, so a restored disk votes | seed 1 |
-//! | `membership_check` ignores only longer logs, so a copy of a running node votes | seed 8 |
 //! | `address_change` keeps the address with which a member joined | seed 5 |
 //! | `levels` raises the level although a member does not support it | seed 8 |
+//! | `failure_detector` takes a silent member for down at once | hardware seed 5 |
+//! | `clock` agrees on a time without a majority, and ticks without readings | hardware seed 1 |
+//! | a snapshot is sent without verifying its checksum | `a_returning_member_gets_an_intact_snapshot…` |
+//! | a pass of the store ignores missing rows and the indexes | `a_pass_repairs_any_damage…` |
 //! | `lagging` keeps the log for a slow member without a bound | `slow` |
 //!
 //! With the nodes of release 0.2.0 (bd8e0ee) it finds these faults. "Silent" seeds are those of
@@ -127,7 +130,7 @@ const SEEDS: u64 = 8;
 /// The same for silent faults, whose seeds take longer.
 const SILENT_SEEDS: u64 = 3;
 /// The same for wrong clocks and damaged disks.
-const HARDWARE_SEEDS: u64 = 4;
+const HARDWARE_SEEDS: u64 = 5;
 /// The right time at the start of each simulation, in milliseconds since 1970.
 const EPOCH: u64 = 1_800_000_000_000;
 
