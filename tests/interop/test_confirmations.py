@@ -12,6 +12,7 @@ from test_capacity import NoNames
 from test_domain_commands import xmpp
 from test_upload_bucket import node_with_clock, set_clock
 from uploads import PASSWORD, Web, person
+from waiting import eventually
 
 DAY = 86_400
 
@@ -49,6 +50,7 @@ async def test_each_command_says_how_much_it_erases_and_changes_nothing_without_
         while (await ann.next()).get("id") != "last":
             pass
         set_clock(node, 3 * DAY)
+        await eventually(lambda: node.metric("xmpp_expiry_held") == 1, "the node notices the jump")
         call(node, "schedule_erasure", targets=[{"archive": {"days": 2}}], grace_seconds=DAY)
 
         def everything() -> object:
