@@ -16,11 +16,13 @@ use kube::runtime::events::{Recorder, Reporter};
 use kube::{Api, Client, Resource as _};
 use serde_json::{Value, json};
 
-use crate::crd::{XmppCluster, XmppClusterStatus};
+use crate::crd::released::{RELEASES, Schema};
+use crate::crd::{Tolerant, XmppCluster, XmppClusterStatus};
 use crate::metrics::Metrics;
 use crate::model::names::MANAGER;
 
 mod bridges;
+mod clusters;
 mod drift;
 mod error;
 mod events;
@@ -28,7 +30,7 @@ mod object;
 mod pods;
 mod rights;
 
-pub use self::bridges::BridgeCache;
+pub use self::bridges::{BridgeCache, BridgeScope};
 pub use self::drift::{Path, covers, difference, hash};
 pub use self::error::ApiError;
 use self::error::failed;
@@ -263,15 +265,23 @@ impl Access {
         status: &XmppClusterStatus,
     ) -> Result<(), ApiError> {
         self.right("xmppcluster.dev", "xmppclusters/status", "patch");
-        let api: Api<XmppCluster> = Api::namespaced(self.client.clone(), namespace);
-        let patch = json!({
+        let api: Api<Tolerant<XmppCluster>> = Api::namespaced(self.client.clone(), namespace);
+        let mut patch = json!({
             "apiVersion": XmppCluster::api_version(&()),
             "kind": XmppCluster::kind(&()),
             "status": status,
         });
         let params = PatchParams::apply(&format!("{MANAGER}-status")).force();
         self.metrics.written();
-        let patched = api.patch_status(name, &params, &Patch::Apply(&patch)).await;
+        let mut patched = api.patch_status(name, &params, &Patch::Apply(&patch)).await;
+
+        // Under an older CRD, a newer field fails the whole request. The conditions must arrive.
+        for release in RELEASES {
+            if patched.as_ref().is_err_and(error::is_undeclared_field) {
+                Schema::of(release).fit("XmppCluster", "status", &mut patch["status"]);
+                patched = api.patch_status(name, &params, &Patch::Apply(&patch)).await;
+            }
+        }
         patched.map_err(failed("patch", "XmppCluster", name))?;
         Ok(())
     }

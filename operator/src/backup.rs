@@ -6,7 +6,10 @@
 //! | [`objects`], `pod`, `template` | *pure*: the CronJobs that make and verify backups, the Job that restores one, and the claim for them |
 //! | `history`, [`stuck`] | *pure*: what became of these Jobs, and which of them must be stopped |
 //! | `schedule`, `conditions` | *pure*: when a success is overdue; conditions and status |
+//! | [`listing`] | *pure*: the Jobs of `kubectl xmpp backup list`, and what the names of backups say |
 //! | [`restoring`] | *pure*: how a new cluster begins with a backup |
+//! | `drill` | *pure*: whether a restore is a drill, and of which cluster |
+//! | [`going_back`] | *pure*: how a cluster with data is emptied for a backup, after a confirmation |
 //! | [`recovery`] | how a cluster goes on that has lost a majority for good |
 //!
 //! The Jobs run `xmpp backup` and `xmpp restore` of the members' image. They ask the members with a
@@ -15,7 +18,10 @@
 //! case.
 
 mod conditions;
+pub(crate) mod drill;
+pub mod going_back;
 mod history;
+pub mod listing;
 pub mod objects;
 mod pod;
 pub mod recovery;

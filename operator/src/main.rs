@@ -10,9 +10,10 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 use tracing_subscriber::EnvFilter;
-use xmpp_operator::api::Access;
+use xmpp_operator::api::{Access, BridgeScope};
 use xmpp_operator::controller::domain::cluster_domain;
-use xmpp_operator::controller::{self, BridgeWatch};
+use xmpp_operator::controller::{self, BridgeRole, BridgeWatch};
+use xmpp_operator::crd::PeerSelector;
 use xmpp_operator::lease::Election;
 use xmpp_operator::metrics::{self, Metrics};
 use xmpp_operator::model::cluster::Settings;
@@ -43,6 +44,21 @@ struct Arguments {
         env = "XMPP_OPERATOR_BRIDGE_NAMESPACES"
     )]
     bridge_namespaces: Vec<String>,
+    /// Label selector, as JSON, for further namespaces whose XmppBridges are served.
+    #[arg(
+        long,
+        value_name = "SELECTOR",
+        value_parser = |text: &str| serde_json::from_str::<PeerSelector>(text),
+        requires = "bridge_role",
+        env = "XMPP_OPERATOR_BRIDGE_NAMESPACE_SELECTOR"
+    )]
+    bridge_namespace_selector: Option<PeerSelector>,
+    /// ClusterRole that the operator binds to its ServiceAccount in the selected namespaces.
+    #[arg(long, value_name = "NAME", env = "XMPP_OPERATOR_BRIDGE_ROLE")]
+    bridge_role: Option<String>,
+    /// Name of that ServiceAccount.
+    #[arg(long, value_name = "NAME", env = "XMPP_OPERATOR_SERVICE_ACCOUNT", default_value = "xmpp-operator")]
+    service_account: String,
     /// Namespace in which the operator runs and keeps its leader election Lease.
     #[arg(long, value_name = "NAMESPACE", env = "POD_NAMESPACE")]
     namespace: Option<String>,
@@ -166,7 +182,19 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         tracing::warn!(%error, "cannot query DNS");
         Dns::default()
     });
-    let claims = BridgeWatch::start(&client, &arguments.bridge_namespaces);
+
+    let listed = arguments.bridge_namespaces;
+    let scope = arguments.bridge_namespace_selector.map(|selector| BridgeScope {
+        listed: listed.clone(),
+        selector,
+    });
+    let role = arguments.bridge_role.map(|name| BridgeRole {
+        name,
+        account: arguments.service_account,
+        namespace: settings.namespace.clone(),
+    });
+    let claims = BridgeWatch::start(&client, &access, &metrics, &listed, scope.clone().zip(role));
+
     let controllers = spaces.iter().map(|namespace| {
         let mut reconciler = Reconciler::new(
             access.clone(),
@@ -175,6 +203,8 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
             update_lock.clone(),
         );
         reconciler.bridges = claims.cache.clone();
+        reconciler.bridge_scope.clone_from(&scope);
+        reconciler.namespaces.clone_from(&spaces);
         controller::run(
             client.clone(),
             namespace.as_deref(),

@@ -11,7 +11,9 @@
 //! | 2 | create | `create` | *writes* the cluster's id, CAs and bridges' secrets, if they are missing; the reconciliation then ends | `Observed` | |
 //! | 3 | ask | [`crate::members`], [`crate::backup`] | *reads* the status of each member, the Jobs of backups, and what survivors have | `Observed` | `Answers` |
 //! | 4 | judge | [`crate::members::view`] | *pure*: the state of each member and its pod | `Observed`, `Answers` | [`View`] |
+//! | | decide | `drills` | *writes* whether a restore is a drill; the reconciliation then ends | `View`, other clusters | |
 //! | 5 | plan | [`crate::plan`] | *pure*: the one next step | `View` | [`Plan`] |
+//! | | fill | `restored` | *writes* lost Secrets with the values of a restored backup; the reconciliation then ends | `View` | |
 //! | | label | `disruption` | *writes* the label that assigns each pod to a PodDisruptionBudget | `View` | |
 //! | 6 | build | `build` | *pure*: all objects that there should be | `Observed`, `Plan` | objects |
 //! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
@@ -23,10 +25,10 @@
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`](crate::report::Findings) |
 //! | 14 | report | `report` | *writes* status and events | `Findings` | |
 //!
-//! Before *build*, `timeline` rewinds the operator's records if the state has gone back in time;
+//! Before *build*, `timeline` imports or rewinds the operator's records if they do not fit the data;
 //! the reconciliation then ends. Only *apply* writes a StatefulSet, except that *retain* corrects
 //! its owners. While `spec.paused` is true, only certificates are renewed, and that label and the
-//! status are written.
+//! status are written. `gaps` pauses a cluster whose spec is unreadable or was pruned.
 //!
 //! A reconciliation may end after any write, and the next one goes on from what it then finds. At
 //! most one step that cannot be undone is taken, and none in a reconciliation that has just changed
@@ -38,7 +40,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use xmpp_node_api::status::NodeStatus;
 
-use crate::api::{Access, BridgeCache};
+use crate::api::{Access, BridgeCache, BridgeScope};
 use crate::backup::{self, BackupJobs, recovery, restoring};
 use crate::crd::XmppCluster;
 use crate::keyring::Keyring;
@@ -48,7 +50,7 @@ use crate::metrics::Metrics;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
 use crate::model::{Plan, Record, Step};
-use crate::observe::{Observed, observe};
+use crate::observe::Observed;
 use crate::plan::origin::origin;
 use crate::plan::plan;
 use crate::plan::update::Update;
@@ -60,13 +62,17 @@ mod bridges;
 mod build;
 mod conclude;
 mod conflicts;
+mod contact;
 mod copies;
 mod create;
 mod disruption;
 mod done;
+mod drills;
 mod erasure;
 mod error;
 mod fingerprint;
+mod gaps;
+mod going_back;
 mod integrations;
 mod memory;
 mod memory_limit;
@@ -76,6 +82,7 @@ mod proxy;
 mod report;
 mod requests;
 mod requeue;
+mod restored;
 mod retention;
 mod route;
 mod settings;
@@ -112,6 +119,10 @@ pub struct Reconciler {
     pub metrics: Metrics,
     /// The `XmppBridge`s that the operator watches; at first none.
     pub bridges: BridgeCache,
+    /// Which of their namespaces it serves; `None` stands for all.
+    pub bridge_scope: Option<BridgeScope>,
+    /// The namespaces in which to look for the original of a backup; `None` stands for all.
+    pub namespaces: Vec<Option<String>>,
     dns: Dns,
     memory: Memory,
     update_lock: UpdateLock,
@@ -124,9 +135,12 @@ struct ReconcileContext<'a> {
     cluster: &'a Cluster,
     observed: Observed,
     backup_jobs: BackupJobs,
+    going_back: backup::going_back::Progress,
     keyring: Keyring,
     members: Members,
     view: View,
+    /// The only field that a step sets: `timeline`, before all steps that use the records.
+    records: timeline::RecordState,
     now: Timestamp,
 }
 
@@ -188,7 +202,9 @@ impl Reconciler {
             access,
             metrics,
             bridges: BridgeCache(Vec::new()),
+            bridge_scope: None,
             dns,
+            namespaces: Vec::new(),
             memory: Memory::new(),
             update_lock,
         }
@@ -199,6 +215,8 @@ impl Reconciler {
         self.update_lock.keep_only(namespace, uids);
         self.memory.keep_only(uids);
         self.metrics.backups.keep_only(namespace, uids);
+        self.metrics.certificates.keep_only(namespace, uids);
+        self.metrics.conditions.refresh(namespace, uids, &self.bridges.all());
     }
 
     /// Runs one reconciliation. If it fails, the resource's status says so.
@@ -216,8 +234,11 @@ impl Reconciler {
     }
 
     async fn try_run(&self, resource: &XmppCluster, cluster: &Cluster) -> Result<Outcome> {
+        self.forget_pruned(resource, cluster).await?;
+
         let now = Timestamp::now();
-        let observed = observe(&self.access, cluster).await?;
+        let (cluster, observed) = Box::pin(self.observe_pinned(cluster)).await?;
+        let cluster = &cluster;
         if let Some(message) = observed.domain_mismatch(cluster) {
             return Err(ReconcileError::DomainMismatch(message));
         }
@@ -238,35 +259,52 @@ impl Reconciler {
             return Err(ReconcileError::Paused);
         }
 
-        let keyring = Keyring::load(cluster, &observed.secrets)?;
-        let members = Members::new(keyring.caller(now)?, observed.addresses());
+        let mut keyring = Keyring::load(cluster, &observed.secrets)?;
+        let members = self.contact(cluster, &observed, &keyring, now).await?;
         let answers = members.statuses().await;
 
         let mut view = judge(cluster, &observed, &answers, now);
+        contact::explain_silence(&mut view, &keyring);
+        keyring.fleet = contact::fleet(&view, &members);
         let backup_jobs = backup::observe(&self.access, cluster).await?;
         let secrets = &observed.secrets;
         view.restoring = restoring::progress(cluster, &backup_jobs, secrets, &view.record, now);
         view.surviving = recovery::ask(cluster, &members, &view).await;
         view.copy_waits = crate::plan::copies::obstacle(cluster, &observed);
         view.failures = self.memory.of(cluster, |memory| memory.failures.clone());
+        if self.decide_drill(cluster, &observed, &backup_jobs, &mut view).await? {
+            return Ok(Outcome::incomplete());
+        }
+
+        let going_back = self.judge_going_back(cluster, &observed, &backup_jobs, &view).await?;
+        view.going_back.clone_from(&going_back.next);
+        view.is_replaced = going_back.stops_pods;
 
         let plan = plan(&cluster.names, &view);
-        let ctx = ReconcileContext {
+        let mut ctx = ReconcileContext {
             resource,
             cluster,
             observed,
             backup_jobs,
+            going_back,
             keyring,
             members,
             view,
+            records: timeline::RecordState::Unchecked,
             now,
         };
 
-        if !cluster.spec.paused && done.note(self.rewind(&ctx, &plan).await)? == Some(true) {
+        if !cluster.spec.paused && self.align_records(&mut ctx, &plan, &mut done).await? {
             return Ok(Outcome::incomplete());
         }
 
+        if Box::pin(self.fill_secrets(&ctx, &plan, &mut done)).await? {
+            return Ok(Outcome::incomplete());
+        }
+
+        let plan = restored::hold(&ctx, plan);
         let plan = self.write(&ctx, plan, &mut done).await?;
+        done.note(self.publish_trust(&ctx).await)?;
 
         let changed = done.changed();
         let dns = if !changed && plan.step == Step::Rest {
@@ -294,10 +332,18 @@ impl Reconciler {
         let secrets = &ctx.observed.secrets;
         let mut secrets = ctx.keyring.renewed(cluster, secrets, ctx.now)?;
         crate::build::metadata::decorate(cluster, &mut secrets);
+        if let Some(gap) = &cluster.spec.gap {
+            return self.hold(ctx, gap, &secrets, plan, done).await;
+        }
         if cluster.spec.paused {
             self.update_lock.release(cluster);
             done.note(self.renew_certificates(ctx, &secrets).await)?;
             done.note(self.correct_trust(ctx).await)?;
+            return Ok(plan);
+        }
+
+        if ctx.awaits_decision() {
+            done.note(self.end_jobs(ctx).await)?;
             return Ok(plan);
         }
 
@@ -371,11 +417,11 @@ impl ReconcileContext<'_> {
         status.and_then(|it| it.observed_generation) == Some(self.cluster.generation)
     }
 
-    /// The leader's status, once the cluster has been started: only then does it accept bridges and
-    /// users.
+    /// The leader's status, once the cluster has been started and the operator's records fit its
+    /// data: only then may bridges and settings change.
     fn started_leader(&self) -> Option<&NodeStatus> {
         let started = matches!(self.view.record, Record::Started(_));
-        self.view.leader().filter(|_| started)
+        self.view.leader().filter(|_| started && !self.awaits_records())
     }
 }
 

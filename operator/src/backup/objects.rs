@@ -1,5 +1,5 @@
-//! Builds the CronJobs that make and verify backups, the Job that restores one, and the claim of a
-//! volume for them. Pure.
+//! Builds the CronJobs that make and verify backups, the Jobs that inspect and restore one, and the
+//! claim of a volume for them. Pure.
 //!
 //! A Job has no deadline, since its time grows with the data. The command ends by itself when it
 //! makes no progress, and [`super::stuck`] ends a Job that hangs for another reason.
@@ -30,6 +30,9 @@ pub const VERIFY: &str = "verify";
 pub const BACKUP: &str = "backup";
 /// Component in the labels of Jobs that restore a backup.
 pub const RESTORE: &str = "restore";
+/// Component in the labels of Jobs that read which cluster made a backup. Their pods have
+/// [`RESTORE`], because policies must give them the same access.
+pub const INSPECT: &str = "inspect";
 
 /// Further attempts after a failed one. Kubernetes waits 10 s before the first of them, and then
 /// twice as long each time.
@@ -46,18 +49,31 @@ const DATABASE_CA_DIR: &str = "/etc/xmpp/database-ca";
 /// # Errors
 /// A recipient or `spec.jobTemplate` is refused. The message names the field.
 pub fn schedule(cluster: &Cluster, backup: &BackupSpec) -> anyhow::Result<Object> {
+    let names = &cluster.names;
+    let pod = writing(cluster, backup, &names.service_host())?;
+    cron_job(cluster, &names.backup(), BACKUP, &backup.schedule, pod)
+}
+
+/// The pod that makes a backup of the members at `host`.
+pub(super) fn writing<'a>(
+    cluster: &'a Cluster,
+    backup: &BackupSpec,
+    host: &str,
+) -> anyhow::Result<PodBuilder<'a>> {
     for (index, recipient) in backup.recipients.iter().enumerate() {
         if let Err(problem) = recipient.parse::<Recipient>() {
             bail!("spec.backup.recipients[{index}] {problem}");
         }
     }
 
-    let mut pod = PodBuilder::connecting_to(cluster, &cluster.names.service_host());
+    let mut pod = PodBuilder::connecting_to(cluster, host);
     // The operator knows the schedule, so it judges the age, and the members need not.
     pod.variable("XMPP_BACKUP_MAX_AGE", "off");
     pod.args(["backup"]);
     pod.location(backup.s3.as_ref(), backup_claim(cluster, backup), None);
-    pod.args(["--keep", &backup.keep.unwrap_or(14).to_string()]);
+    if backup.keep != Some(BackupSpec::KEEP_ALL) {
+        pod.args(["--keep", &backup.keep.unwrap_or(14).to_string()]);
+    }
     if backup.incremental == Some(true) {
         pod.variable("XMPP_BACKUP_INCREMENTAL", "true");
     }
@@ -74,13 +90,7 @@ pub fn schedule(cluster: &Cluster, backup: &BackupSpec) -> anyhow::Result<Object
         pod.authority();
     }
 
-    cron_job(
-        cluster,
-        &cluster.names.backup(),
-        BACKUP,
-        &backup.schedule,
-        pod,
-    )
+    Ok(pod)
 }
 
 /// *Pure.* The CronJob that verifies the newest backup of the cluster with this `id`.
@@ -158,7 +168,7 @@ fn cron_job(
     Ok(Object::new(&cron_job))
 }
 
-fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<ObjectMeta> {
+pub(super) fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<ObjectMeta> {
     let mut metadata = cluster.owned_meta(name);
     metadata.labels = Some(cluster.names.backup_labels(component));
     add_metadata(&cluster.spec, &mut metadata)?;
@@ -174,17 +184,10 @@ pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Re
     let names = &cluster.names;
     let mut pod = PodBuilder::connecting_to(cluster, &names.host(&names.pod(0)));
     pod.args(["restore"]);
-    let claim = restore.volume.as_ref().map(|volume| &*volume.claim_name);
-    let claim = claim.map(|claim| (claim.to_owned(), true));
-    pod.location(restore.s3.as_ref(), claim, restore.name.as_deref());
+    add_source(&mut pod, restore);
     pod.args(["--id", id]);
-
-    if let Some(given) = &restore.identity_ref {
-        pod.encryption_option("--identity", Named::secret("", given));
-    }
-    if let Some(given) = &restore.passphrase_ref {
-        pod.encryption_option("--passphrase-file", Named::secret("", given));
-    }
+    pod.variable("XMPP_RESTORE_BY_OPERATOR", "true");
+    add_key(&mut pod, restore);
 
     if let Some((url, ca)) = cluster.spec.postgresql().map(PostgresqlSpec::named) {
         let file = pod.file("database", url, DATABASE_DIR);
@@ -195,10 +198,52 @@ pub fn restore(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Re
         }
     }
 
+    single_job(cluster, &names.restore(), RESTORE, pod)
+}
+
+/// *Pure.* The Job that reports which cluster made the backup that the cluster of this `id` is
+/// about to restore. It only reads, and has no access to members.
+///
+/// # Errors
+/// `spec.jobTemplate` is refused.
+pub fn inspection(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow::Result<Object> {
+    let mut pod = PodBuilder::new(cluster);
+    pod.args(["backup", "verify"]);
+    pod.variable("XMPP_BACKUP_VERIFY_NEWEST", "true");
+    pod.variable("XMPP_BACKUP_IDENTIFY", "true");
+    // It gives the Job of a later restore another name.
+    pod.variable("XMPP_RESTORE_ID", id);
+    add_source(&mut pod, restore);
+    add_key(&mut pod, restore);
+
+    single_job(cluster, &cluster.names.inspect(), INSPECT, pod)
+}
+
+pub(super) fn add_source(pod: &mut PodBuilder<'_>, restore: &RestoreSpec) {
+    let claim = restore.volume.as_ref().map(|volume| &*volume.claim_name);
+    let claim = claim.map(|claim| (claim.to_owned(), true));
+    pod.location(restore.s3.as_ref(), claim, restore.name.as_deref());
+}
+
+pub(super) fn add_key(pod: &mut PodBuilder<'_>, restore: &RestoreSpec) {
+    if let Some(given) = &restore.identity_ref {
+        pod.encryption_option("--identity", Named::secret("", given));
+    }
+    if let Some(given) = &restore.passphrase_ref {
+        pod.encryption_option("--passphrase-file", Named::secret("", given));
+    }
+}
+
+fn single_job(
+    cluster: &Cluster,
+    prefix: &str,
+    component: &str,
+    pod: PodBuilder<'_>,
+) -> anyhow::Result<Object> {
     let template = pod.template(RESTORE)?;
-    let name = format!("{}-{}", names.restore(), &hash(&template)[..8]);
+    let name = format!("{prefix}-{}", &hash(&template)[..8]);
     let mut job = Object::new(&Job {
-        metadata: metadata(cluster, &name, RESTORE)?,
+        metadata: metadata(cluster, &name, component)?,
         spec: Some(JobSpec {
             backoff_limit: Some(RETRIES),
             ttl_seconds_after_finished: Some(FORGET_SECONDS),

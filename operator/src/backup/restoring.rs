@@ -7,12 +7,12 @@
 
 use jiff::Timestamp;
 
-use super::history::{end, failure_message, has_component, termination_message};
-use super::objects::{self, RESTORE};
+use super::history::{end, exit, failure_message, has_component, termination_message};
+use super::objects::{self, INSPECT, RESTORE};
 use super::stuck::obstacle;
-use super::{BackupJobs, missing};
+use super::{BackupJobs, drill, missing};
 use crate::api::Object;
-use crate::crd::PostgresqlSpec;
+use crate::crd::{PostgresqlSpec, RestoreSpec};
 use crate::keyring::Secrets;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
@@ -24,6 +24,9 @@ pub const RESTORED: &str = "restored";
 /// The message of the condition `Restored` has the report of the Job between these two.
 const BEGAN: &str = "the cluster was initialized from a backup";
 const NO_EFFECT: &str = "; spec.restoreFrom has no further effect";
+
+/// What the Job of [`objects::inspection`] does, after its name.
+pub(crate) const INSPECTING: &str = "is checking whether the backup belongs to a running cluster";
 
 /// *Pure.* How far the restoration is, if the spec asks for one and the cluster has no data.
 #[must_use]
@@ -57,18 +60,21 @@ pub fn progress(
     let Some(job) = jobs.find(|job| wanted.name() == job.name()) else {
         return Some(Restoring::Due);
     };
+    Some(state(job, found, now))
+}
 
+fn state(job: &Object, found: &BackupJobs, now: Timestamp) -> Restoring {
     let name = job.name();
     if let Some(obstacle) = obstacle(job, found, now) {
         let message = format!("Job {name} has not started: {}", obstacle.cause);
-        return Some(if obstacle.is_problem {
+        return if obstacle.is_problem {
             Restoring::Failed(format!("spec.restoreFrom: {message}"))
         } else {
             Restoring::Running(message)
-        });
+        };
     }
 
-    Some(match end(job) {
+    match end(job) {
         None => {
             let failed = job
                 .job_status()
@@ -81,7 +87,12 @@ pub fn progress(
                     failure_message(job, &found.pods, now)
                 ),
             };
-            Restoring::Running(format!("Job {name} is restoring the backup{last}"))
+            let work = if has_component(job, INSPECT) {
+                INSPECTING
+            } else {
+                "is restoring the backup"
+            };
+            Restoring::Running(format!("Job {name} {work}{last}"))
         }
         Some(end) if end.succeeded => {
             Restoring::Running(format!("Job {name} has restored the backup"))
@@ -94,7 +105,49 @@ pub fn progress(
                  spec changes"
             ))
         }
+    }
+}
+
+/// *Pure.* The cluster id that the inspecting Job `name` has found in the backup, or else its
+/// progress.
+pub(crate) fn inspection(
+    restore: &RestoreSpec,
+    name: &str,
+    found: &BackupJobs,
+    secrets: &Secrets,
+    now: Timestamp,
+) -> Result<String, Restoring> {
+    if let Some((_, message)) = missing(restore.named(), secrets) {
+        return Err(Restoring::Failed(message));
+    }
+    let mut jobs = found.jobs.iter();
+    let job = jobs.find(|it| it.name() == name).ok_or(Restoring::Due)?;
+    if !end(job).is_some_and(|it| it.succeeded) {
+        return Err(state(job, found, now));
+    }
+
+    let report = termination_message(job, &found.pods).unwrap_or_default();
+    drill::maker(&report).map(str::to_owned).ok_or_else(|| {
+        Restoring::Failed(format!(
+            "spec.restoreFrom: another XmppCluster serves this domain, and Job {name} has not \
+             reported which cluster made the backup: set spec.restoreFrom.name to a file name with \
+             the cluster ID, or spec.image to release 0.6.0 or later"
+        ))
     })
+}
+
+/// *Pure.* Whether a Job may have given a member data, or may still do so. Its pod outlasts a
+/// deleted Job for a moment.
+pub(crate) fn is_under_way(cluster: &Cluster, found: &BackupJobs) -> bool {
+    let prefix = format!("{}-", cluster.names.restore());
+    let mut jobs = found.jobs.iter().filter(|it| has_component(it, RESTORE));
+    let mut pods = found.pods.iter().filter(|it| {
+        let phase = it.status.as_ref().and_then(|it| it.phase.as_deref());
+        phase == Some("Running") && exit(it).is_none()
+    });
+
+    jobs.any(|it| end(it).is_none_or(|it| it.succeeded))
+        || pods.any(|it| it.metadata.name.iter().any(|it| it.starts_with(&prefix)))
 }
 
 /// *Pure.* Jobs that restore something else than what the spec names now, or that are no longer
@@ -102,14 +155,17 @@ pub fn progress(
 pub fn outdated<'a>(cluster: &Cluster, found: &'a BackupJobs, record: &Record) -> Vec<&'a Object> {
     let restore = cluster.spec.restore_from.as_ref();
     let wanted = restore.zip(record.id());
-    let wanted = wanted.map(|(restore, id)| objects::restore(cluster, restore, id));
+    let wanted = wanted.into_iter().flat_map(|(restore, id)| {
+        [objects::restore(cluster, restore, id), objects::inspection(cluster, restore, id)]
+    });
     // A mistake in the template must not end a restore that is running.
-    let Ok(wanted) = wanted.transpose() else {
+    let Ok(wanted) = wanted.collect::<anyhow::Result<Vec<_>>>() else {
         return Vec::new();
     };
-    let wanted = wanted.as_ref().map(Object::name);
-    let jobs = found.jobs.iter().filter(|job| has_component(job, RESTORE));
-    jobs.filter(|job| wanted.is_none_or(|wanted| wanted != job.name()))
+
+    let jobs = found.jobs.iter();
+    jobs.filter(|job| has_component(job, RESTORE) || has_component(job, INSPECT))
+        .filter(|job| wanted.iter().all(|it| it.name() != job.name()))
         .collect()
 }
 
@@ -152,8 +208,7 @@ pub fn condition(
             Some(false),
             "HasData",
             format!(
-                "spec.restoreFrom has no effect: cluster {id} has data, and a restore never overwrites data; \
-                 restore the backup into an XmppCluster with a different name"
+                "spec.restoreFrom has no effect: cluster {id} has data, and a restore never overwrites data"
             ),
         ),
         (Record::New(_) | Record::Lost, _) => (None, "Waiting", why.to_owned()),

@@ -198,6 +198,9 @@ fn service(cluster: &Cluster) -> anyhow::Result<Object> {
     let given = cluster.spec.service_template.as_ref();
     let given = given.and_then(|template| template.metadata.as_ref());
     template::merge_metadata(&mut meta, given, "spec.serviceTemplate")?;
+    if let Some(annotations) = &mut meta.annotations {
+        annotations.retain(|key, _| !cluster.withholds_annotation(key));
+    }
 
     let spec = ServiceSpec {
         selector: Some(cluster.names.proxy_selector()),

@@ -65,6 +65,9 @@ pub const START_EMPTY: &str = "xmppcluster.dev/start-empty";
 /// Annotation of an `XmppCluster`: an administrator who accepts that a majority is lost for good
 /// writes here with which member the cluster goes on, see [`crate::backup::recovery`].
 pub const RECOVER: &str = "xmppcluster.dev/recover";
+/// Annotation of an `XmppCluster`: the owner names here the backup that is to replace the data, see
+/// [`crate::backup::going_back`].
+pub const GO_BACK: &str = "xmppcluster.dev/go-back";
 /// Annotation of an `XmppCluster`: the owner writes the id of an
 /// [`Update`](crate::plan::update::Update) here to let the operator make it.
 pub const UPDATE: &str = "xmppcluster.dev/update";
@@ -106,6 +109,9 @@ pub const XMPP_BRIDGE: &str = "xmppcluster.dev/xmpp-bridge";
 /// Annotation of the Secret of a bridge or an application: `true` asks the operator to discard the
 /// secret at once.
 pub const REVOKE: &str = "xmppcluster.dev/revoke";
+/// Annotation of an `XmppCluster` whose backup lacks the operator's records: whether the operator
+/// owns what the manifest names.
+pub const ADOPT: &str = "xmppcluster.dev/adopt";
 /// Largest number of members in a cluster.
 ///
 /// The operator writes certificates and configuration files for all seven from the beginning,
@@ -184,6 +190,12 @@ impl Names {
     #[must_use]
     pub fn public_ca(&self) -> String {
         format!("{}-public-ca", self.cluster)
+    }
+
+    /// The Secret that tracks how generated Secrets are filled from a restore.
+    #[must_use]
+    pub fn restored_secrets(&self) -> String {
+        format!("{}-restored-secrets", self.cluster)
     }
 
     /// The Secret of the members' internal certificates.
@@ -280,6 +292,12 @@ impl Names {
     #[must_use]
     pub fn restore(&self) -> String {
         format!("{}-restore", self.cluster)
+    }
+
+    /// The prefix of the Jobs that read which cluster made a backup.
+    #[must_use]
+    pub fn inspect(&self) -> String {
+        format!("{}-inspect", self.cluster)
     }
 
     /// A member's pod.

@@ -3,13 +3,17 @@
 use super::Verdict;
 use super::cluster::Cluster;
 use super::names::{Names, TAKE_OVER};
-use crate::crd::{Expose, ExposeSpec};
+use crate::crd::{Expose, ExposeSpec, XmppClusterSpec};
 
-/// The origin of a cluster whose objects or volumes were restored under another namespace or name.
+/// The origin of a cluster whose objects or volumes were restored under another namespace or name,
+/// or of a drill.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {
-    /// The original `XmppCluster`, as `<namespace>/<name>`.
+    /// The original `XmppCluster`, as `<namespace>/<name>`. If the operator cannot see it, this is
+    /// the drill's first cluster id, which no annotation in a copied manifest can name.
     pub original: String,
+    /// The data comes from a backup, so the cluster has its own id, volumes and database.
+    pub is_drill: bool,
     /// The owner has confirmed that the original is gone.
     pub has_taken_over: bool,
 }
@@ -19,11 +23,24 @@ impl Origin {
     /// the original do not start with them.
     #[must_use]
     pub fn arguments(&self) -> Vec<String> {
-        let mut arguments = vec![format!("{COPY_OPTION}={}", self.original)];
+        let mut arguments = Vec::new();
+        if !self.is_drill {
+            arguments.push(format!("{COPY_OPTION}={}", self.original));
+        }
         if !self.has_taken_over {
-            arguments.push("--isolated".to_owned());
+            arguments.push(ISOLATED_OPTION.to_owned());
         }
         arguments
+    }
+
+    /// The original in a sentence.
+    #[must_use]
+    pub fn described(&self) -> String {
+        if self.original.contains('/') {
+            format!("XmppCluster {}", self.original)
+        } else {
+            "the original cluster".to_owned()
+        }
     }
 
     /// The sentence that says how the isolation ends.
@@ -31,8 +48,9 @@ impl Origin {
     pub fn advice(&self, names: &Names) -> String {
         let original = &self.original;
         format!(
-            "If {original} is permanently gone, take its place with `kubectl annotate xmc {} -n {} \
+            "If {} is permanently gone, take its place with `kubectl annotate xmc {} -n {} \
              --overwrite {TAKE_OVER}={original}:{}`",
+            self.described(),
             names.cluster,
             names.namespace,
             names.resource()
@@ -42,19 +60,30 @@ impl Origin {
     /// The condition `Isolated`.
     #[must_use]
     pub fn verdict(&self, names: &Names) -> Verdict {
-        let original = &self.original;
+        let original = self.described();
         let (reason, message) = if self.has_taken_over {
             (
                 "TakenOver",
-                format!("this cluster has taken the place of XmppCluster {original}"),
+                format!("this cluster has taken the place of {original}"),
+            )
+        } else if self.is_drill {
+            (
+                "Drill",
+                format!(
+                    "this cluster is a drill with a backup of {original}, so it makes no backups \
+                     to a bucket or a named claim, has no Ingress, HTTPRoute, load balancer, fixed \
+                     NodePort, DNS record or certificate from cert-manager, and connects to no \
+                     webhook, bucket for files or remote server. {}",
+                    self.advice(names)
+                ),
             )
         } else {
             (
                 "RestoredCopy",
                 format!(
-                    "this cluster is a copy of XmppCluster {original}, so it makes no backups to a \
+                    "this cluster is a copy of {original}, so it makes no backups to a \
                      bucket or a named claim, has no Ingress, HTTPRoute, load balancer, fixed \
-                     NodePort or DNS record, and connects to no database, bucket or remote \
+                     NodePort or DNS record, and connects to no database, webhook, bucket or remote \
                      server. {}",
                     self.advice(names)
                 ),
@@ -77,6 +106,13 @@ impl Cluster {
         self.origin.as_ref().is_some_and(|it| !it.has_taken_over)
     }
 
+    /// The original, if this is an isolated drill.
+    #[must_use]
+    pub fn drill_of(&self) -> Option<&str> {
+        let origin = self.origin.as_ref()?;
+        (origin.is_drill && !origin.has_taken_over).then_some(origin.original.as_str())
+    }
+
     /// The cluster with its origin. An isolated copy has the id of its original, so it would prune
     /// the original's backups anywhere but on a volume that the operator has created.
     #[must_use]
@@ -89,6 +125,9 @@ impl Cluster {
             let backup = &mut cluster.spec.backup;
             backup.take_if(|it| it.volume.as_ref().is_none_or(|it| it.claim_name.is_some()));
             cluster.spec.expose.iter_mut().for_each(free_addresses);
+        }
+        if cluster.drill_of().is_some() {
+            use_local_services(&mut cluster.spec);
         }
         cluster
     }
@@ -103,6 +142,19 @@ impl Cluster {
     #[must_use]
     pub fn withholds_annotation(&self, key: &str) -> bool {
         self.is_isolated() && key.starts_with("external-dns.")
+    }
+}
+
+/// Lets a drill run without the original's issuer and bucket. cert-manager would order a
+/// certificate for the original's names, and publish challenges under them.
+fn use_local_services(spec: &mut XmppClusterSpec) {
+    spec.tls.take_if(|it| it.issuer_ref.is_some());
+
+    if let Some(upload) = spec.chat.as_mut().and_then(|it| it.upload.as_mut())
+        && upload.s3.take().is_some()
+    {
+        // The quota of a bucket may exceed the volumes.
+        upload.total_size = None;
     }
 }
 
@@ -125,3 +177,7 @@ fn free_addresses(expose: &mut ExposeSpec) {
 
 /// The option of `xmpp-node` that names the original.
 pub const COPY_OPTION: &str = "--copy-of";
+/// The option of `xmpp-node` that keeps it away from the original's external services.
+pub const ISOLATED_OPTION: &str = "--isolated";
+/// The variable of `xmpp-node` with [`Cluster::drill_of`]. Release 0.5.0 would refuse an option.
+pub const DRILL_VARIABLE: &str = "XMPP_NODE_DRILL_OF";

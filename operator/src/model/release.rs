@@ -35,6 +35,10 @@ impl Release {
     pub const FEDERATION: Self = Self::new(0, 4, 0);
     /// The first release that can run as a copy without contacting its original.
     pub const COPIES: Self = Self::new(0, 5, 0);
+    /// The first release that presents a separate certificate for the name of the Service.
+    pub const SERVICE_CERTIFICATE: Self = Self::new(0, 6, 0);
+    /// The first release that can use its own database in a drill.
+    pub const DRILLS: Self = Self::new(0, 6, 0);
 
     const fn new(major: u32, minor: u32, patch: u32) -> Self {
         Self {

@@ -5,17 +5,21 @@ use xmpp_node_api::wire_text::MANAGED_BY_PREFIX;
 
 use super::update;
 use crate::api::Object;
-use crate::model::Waiting;
 use crate::model::cluster::Cluster;
 use crate::model::names::MANAGED_BY_VARIABLE;
-use crate::model::origin::{COPY_OPTION, Origin};
+use crate::model::origin::{COPY_OPTION, DRILL_VARIABLE, ISOLATED_OPTION, Origin};
 use crate::model::release::Release;
+use crate::model::{Record, Waiting};
 use crate::observe::{self, Observed};
 
 /// *Pure.* What holds the members of a copy back, with an explanation.
 #[must_use]
 pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, String)> {
     let origin = cluster.origin.as_ref()?;
+    if origin.is_drill {
+        return drill_obstacle(cluster, origin, observed);
+    }
+
     let original = &origin.original;
     let here = cluster.names.resource();
     let is_copied = |pod: Option<&PodSpec>| made_for(pod).is_some_and(|it| it != here);
@@ -53,9 +57,48 @@ pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, Stri
 /// *Pure.* The `XmppCluster` for which a pod or a template was built, as `<namespace>/<name>`.
 #[must_use]
 pub fn made_for(pod: Option<&PodSpec>) -> Option<&str> {
+    variable(pod, MANAGED_BY_VARIABLE)?.strip_prefix(MANAGED_BY_PREFIX)
+}
+
+/// *Pure.* A variable of the node in a pod or a template.
+pub(super) fn variable<'a>(pod: Option<&'a PodSpec>, name: &str) -> Option<&'a str> {
     let mut variables = update::container(pod)?.env.iter().flatten();
-    let manager = variables.find(|it| it.name == MANAGED_BY_VARIABLE)?;
-    manager.value.as_ref()?.strip_prefix(MANAGED_BY_PREFIX)
+    variables.find(|it| it.name == name)?.value.as_deref()
+}
+
+/// Holds the restore of a drill back until only isolated members can receive the backup.
+fn drill_obstacle(
+    cluster: &Cluster,
+    origin: &Origin,
+    observed: &Observed,
+) -> Option<(Waiting, String)> {
+    if origin.has_taken_over || !matches!(observed.record(cluster), Some(Record::New(_))) {
+        return None;
+    }
+
+    let image = cluster.image();
+    let needed = match cluster.spec.postgresql() {
+        Some(_) => Release::DRILLS,
+        None => Release::COPIES,
+    };
+    let too_old = format!(
+        "members with the image {image} cannot run this drill in isolation: set spec.image to \
+         release {needed} or later. {}",
+        origin.advice(&cluster.names)
+    );
+    if Release::of_image(image).is_some_and(|it| it < needed) {
+        return Some((Waiting::Copy, too_old));
+    }
+    if observed.pods.iter().any(|it| refuses_option(it, image)) {
+        return Some((Waiting::RestoreFailed, too_old));
+    }
+
+    let pods = observed.pods.iter().map(|it| it.spec.as_ref());
+    let mut specs = pods.chain(observed.stateful_set(cluster).map(Object::pod_spec));
+    let why = "replacing the pods with isolated ones before the backup is restored";
+    specs
+        .any(|it| variable(it, DRILL_VARIABLE).is_none())
+        .then(|| (Waiting::Separation, why.to_owned()))
 }
 
 /// What the owner has to do before the copy can start.
@@ -105,9 +148,9 @@ fn is_initializing(pod: &Pod) -> bool {
         && !conditions.any(|it| it.type_ == "Initialized" && it.status == "True")
 }
 
-/// Whether the pod has this image, whose node does not know [`COPY_OPTION`].
+/// Whether the pod has this image, whose node does not know the options for copies.
 fn refuses_option(pod: &Pod, image: &str) -> bool {
     let last = observe::container(pod).and_then(|it| it.last_state.as_ref());
     let output = last.and_then(|it| it.terminated.as_ref()?.message.as_ref());
-    output.is_some_and(|it| it.contains(COPY_OPTION)) && update::image(pod.spec.as_ref()) == image
+    output.is_some_and(|it| it.contains(COPY_OPTION) || it.contains(ISOLATED_OPTION)) && update::image(pod.spec.as_ref()) == image
 }

@@ -1,22 +1,26 @@
 //! Recognises a cluster that was restored under another namespace or name. Pure.
 //!
 //! The record names the `XmppCluster` that it belongs to. If only volumes were restored, the
-//! members notice, and name the original when they exit.
+//! members notice, and name the original when they exit. The original of a drill is recorded before
+//! its restore.
 
 use xmpp_node_api::wire_text::VOLUME_OWNER;
 
-use super::copies::made_for;
+use super::copies::{made_for, variable};
 use crate::crd::XmppCluster;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::{COPY_OF, TAKE_OVER};
-use crate::model::origin::Origin;
+use crate::model::origin::{DRILL_VARIABLE, Origin};
 use crate::observe::{self, Observed};
 
 /// Key of the cluster's record: its `XmppCluster`, as `<namespace>/<name>`.
 pub(crate) const HOME: &str = "home";
 /// Key of the cluster's record: [`Origin::original`].
 pub(crate) const ORIGINAL: &str = "copyOf";
+/// Key of the cluster's record: the same for a drill. Until it takes over, a drill also has
+/// [`ORIGINAL`], so that operator 0.5.0 isolates or stops it.
+pub(crate) const DRILL_OF: &str = "drillOf";
 /// Key of the cluster's record: [`Origin::has_taken_over`].
 pub(crate) const TAKEN_OVER: &str = "takenOver";
 
@@ -35,17 +39,29 @@ pub(crate) fn origin(
 
     let recorded = |key| observed.recorded(cluster, key);
     let moved = former_home(resource, cluster, observed);
-    let known = moved.as_deref().or_else(|| recorded(ORIGINAL));
-    let original = annotated(COPY_OF).or(known);
-    let original = original.or_else(|| owner_of_volumes(cluster, observed))?;
+    let drill_of = drill_of(cluster, observed);
+    let copy_of = annotated(COPY_OF)
+        .or(moved.as_deref())
+        .or_else(|| recorded(ORIGINAL).filter(|it| Some(*it) != drill_of))
+        .or_else(|| owner_of_volumes(cluster, observed));
+    let original = copy_of.or(drill_of)?;
 
     let was_confirmed = moved.is_none()
-        && recorded(ORIGINAL) == Some(original)
+        && recorded(ORIGINAL).or(drill_of) == Some(original)
         && recorded(TAKEN_OVER) == Some("true");
     Some(Origin {
         original: original.to_owned(),
+        is_drill: copy_of.is_none(),
         has_taken_over: was_confirmed || annotated(TAKE_OVER) == Some(original),
     })
+}
+
+/// The original of a drill. If the record is lost, the StatefulSet still names it.
+fn drill_of<'a>(cluster: &Cluster, observed: &'a Observed) -> Option<&'a str> {
+    match observed.recorded(cluster, HOME) {
+        Some(_) => observed.recorded(cluster, DRILL_OF),
+        None => variable(observed.stateful_set(cluster)?.pod_spec(), DRILL_VARIABLE),
+    }
 }
 
 /// The `XmppCluster` for which the objects were written, if that is another one.

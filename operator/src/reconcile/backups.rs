@@ -6,6 +6,7 @@
 
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{ApiError, Object};
+use crate::backup::going_back::without_appendix;
 use crate::backup::objects::{self, BACKUP, VERIFY};
 use crate::backup::stuck::{Remedy, remedy};
 use crate::backup::{Refusal, Refusals, conclude, may_change, restoring};
@@ -26,7 +27,8 @@ impl Reconciler {
         }
 
         let backup = cluster.spec.backup.as_ref();
-        let schedule = backup.map(|it| objects::schedule(cluster, it));
+        let backup = backup.filter(|_| !ctx.may_be_drill() || found.cron_job(BACKUP).is_some());
+        let schedule = backup.map(|it| super::going_back::schedule(ctx, it));
         // Before the first backup, a verification would fail.
         let has_backup = previous(ctx).is_some_and(|it| it.last_success_time.is_some());
         let verification = backup
@@ -44,7 +46,7 @@ impl Reconciler {
     }
 
     /// Ends the Jobs that are outdated or stuck.
-    async fn end_jobs(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Refusal>> {
+    pub(super) async fn end_jobs(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Refusal>> {
         let cluster = ctx.cluster;
         let found = &ctx.backup_jobs;
         let namespace = &cluster.names.namespace;
@@ -81,7 +83,15 @@ impl Reconciler {
         component: &str,
         wanted: Option<anyhow::Result<Object>>,
     ) -> Result<Option<Refusal>> {
+        // A resumed CronJob starts the missed Job at once, which would fail without members.
+        let is_waking = |old: &Object| {
+            old.cron_job_spec().and_then(|it| it.suspend) == Some(true)
+                && !ctx.cluster.spec.hibernated
+                && !ctx.view.pods.iter().any(|it| it.ready)
+        };
+
         match (wanted, ctx.backup_jobs.cron_job(component)) {
+            (Some(Ok(_)), Some(old)) if is_waking(old) => Ok(None),
             (Some(Ok(wanted)), old) => {
                 Ok(refusal(self.access.apply(&wanted, old).await.map(drop))?)
             }
@@ -137,7 +147,7 @@ pub(super) fn backup_findings(
 
     let mut before = ctx.resource.status.iter().flat_map(|it| &it.conditions);
     let before = before.find(|condition| condition.type_ == "Restored");
-    let report = restoring::report(&ctx.backup_jobs, before.map(|it| &*it.message));
+    let report = restoring::report(&ctx.backup_jobs, before.map(|it| without_appendix(&it.message)));
     let restored = restoring::condition(
         cluster,
         &ctx.view.record,
@@ -145,6 +155,7 @@ pub(super) fn backup_findings(
         report.as_deref(),
         &plan.why,
     );
+    let restored = ctx.going_back.condition(cluster, &ctx.observed, restored, plan);
 
     BackupFindings {
         may_change: may_change(&ctx.backup_jobs, last.as_ref(), ctx.now),

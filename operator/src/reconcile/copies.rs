@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use super::{ReconcileContext, Reconciler, Result};
-use crate::build::parts::{config_map, string_map};
+use crate::build::parts::config_map;
 use crate::crd::XmppCluster;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
 use crate::model::names::MOST_MEMBERS;
 use crate::observe::Observed;
-use crate::plan::origin::{HOME, ORIGINAL, TAKEN_OVER, former_home};
+use crate::plan::origin::{DRILL_OF, HOME, ORIGINAL, TAKEN_OVER, former_home};
 
 impl Reconciler {
     /// *Writes.* Records the cluster's home and origin, and discards an inherited internal CA.
@@ -33,25 +33,31 @@ impl Reconciler {
             return Ok(false);
         }
 
-        let data = string_map(&[
-            (HOME, &names.resource()),
-            (ORIGINAL, &origin.original),
-            (TAKEN_OVER, &origin.has_taken_over.to_string()),
+        let original = || origin.original.clone();
+        let is_copy = !origin.is_drill || !origin.has_taken_over;
+        let data = BTreeMap::from([
+            (HOME, Some(names.resource())),
+            (ORIGINAL, is_copy.then(original)),
+            (DRILL_OF, origin.is_drill.then(original)),
+            (TAKEN_OVER, Some(origin.has_taken_over.to_string())),
         ]);
         if data
             .iter()
-            .all(|(key, value)| observed.recorded(cluster, key) == Some(value))
+            .all(|(key, value)| observed.recorded(cluster, key) == value.as_deref())
         {
             return Ok(false);
         }
 
         // This comes first, because the new record no longer tells that the CA is inherited.
-        if former_home(resource, cluster, observed).is_some()
-            && let Some(ca) = observed.object("Secret", &names.internal_ca())
-        {
-            self.access
-                .delete("Secret", &names.namespace, ca.name(), ca.uid())
-                .await?;
+        // Members' certificates go too, or the copy would trust both CAs for a while.
+        for name in [names.node_certificates(), names.internal_ca()] {
+            if former_home(resource, cluster, observed).is_some()
+                && let Some(secret) = observed.object("Secret", &name)
+            {
+                self.access
+                    .delete("Secret", &names.namespace, &name, secret.uid())
+                    .await?;
+            }
         }
 
         // Restored Services may hold the original's ports and addresses.
@@ -74,7 +80,9 @@ impl Reconciler {
                 self.access.patch(what, map.uid(), patch).await?;
             }
             None => {
-                let map = config_map(cluster.retained_meta(&names.record()), data);
+                let data = data.into_iter();
+                let data = data.filter_map(|(key, value)| Some((key.to_owned(), value?)));
+                let map = config_map(cluster.retained_meta(&names.record()), data.collect());
                 self.access.create(&map).await?;
             }
         }
@@ -115,8 +123,8 @@ pub(super) fn conditions(ctx: &ReconcileContext<'_>) -> Vec<Verdict> {
             holds: Some(false),
             reason: "Isolated".to_owned(),
             message: format!(
-                "this copy makes no backups, because it could prune those of its original. For a \
-                 drill, remove spec.backup. {}",
+                "this copy makes no backups, because spec.backup may name the location of its \
+                 original's backups. For a drill, remove spec.backup. {}",
                 origin.advice(names)
             ),
         });

@@ -53,7 +53,8 @@ impl Reconciler {
             absent.remove(one.kind);
 
             // Volumes without a record may be a copy. Members need their certificate to tell.
-            if ctx.view.record == Record::Lost && one.kind != "Certificate" {
+            let may_be_copy = ctx.view.record == Record::Lost || ctx.may_be_drill();
+            if may_be_copy && one.kind != "Certificate" {
                 continue;
             }
             match self.put(cluster, &one).await {

@@ -75,6 +75,7 @@ impl Reconciler {
         if let Some(record) = record {
             let mut data = release(ctx);
             data.insert(HOME.to_owned(), cluster.names.resource());
+            data.extend([ctx.lineage()]);
             data.retain(|key, value| record.text(key) != Some(value));
             if !data.is_empty() {
                 let what = ("ConfigMap", namespace, record.name());
@@ -110,7 +111,7 @@ fn is_kept(cluster: &Cluster, object: &Object) -> bool {
         "PersistentVolumeClaim" => names.ordinal_of_claim(name).is_some(),
         "ConfigMap" => name == names.record(),
         "Secret" => {
-            let own = [names.internal_ca(), names.public_ca(), names.user_record()];
+            let own = [names.internal_ca(), names.public_ca(), names.restored_secrets(), names.user_record()];
             own.iter().any(|own| own == name)
                 || bridge_of(cluster, object).is_some()
                 || application_of(cluster, object).is_some()

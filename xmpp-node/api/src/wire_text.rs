@@ -12,6 +12,9 @@ pub const NODE_HALTED: &str = "the node is halted";
 /// In the termination message of a pod, before `NAMESPACE/NAME` of the owner of its volume.
 pub const VOLUME_OWNER: &str = "the volume belongs to XmppCluster ";
 
+/// In the report of a Job, before the ID of the cluster that made the backup, and a comma.
+pub const BACKUP_MAKER: &str = " by cluster ";
+
 /// In the reason for a refused peer certificate, before the path of the trust bundle.
 pub const NOT_IN_BUNDLE: &str = " is not in ";
 

@@ -9,6 +9,7 @@ mod ca;
 mod chain;
 mod choice;
 mod dated;
+mod identify;
 mod location;
 mod monitoring;
 mod progress;
@@ -106,6 +107,12 @@ enum Other {
         #[command(flatten)]
         open: OpenWith,
     },
+    /// For the operator: check that a backup can replace the data of a cluster.
+    #[command(hide = true)]
+    CheckRestore(restore::replacing::Check),
+    /// For the operator: delete the rows of a stopped cluster from PostgreSQL.
+    #[command(hide = true)]
+    ClearDatabase(restore::replacing::Replaced),
     /// Generate a key pair for backup encryption, and print the public key for `--recipient`.
     Key {
         /// File to create for the private key. Store it separately from the cluster's disks.
@@ -143,6 +150,8 @@ impl BackupCommand {
                     false => names.join("\n") + "\n",
                 })
             }
+            (Some(Other::CheckRestore(command)), _) => command.execute(output).await,
+            (Some(Other::ClearDatabase(cluster)), _) => cluster.clear_database().await,
             (Some(Other::Key { file }), _) => new_key(&file, output),
             (None, Some(place)) => {
                 let policy = Policy {

@@ -60,6 +60,12 @@ pub fn admit(settings: &Settings, origin: Origin<'_>) -> anyhow::Result<()> {
         );
     }
 
+    // A drill may use the database in its state, so it must not start with a copied volume.
+    let origin = if managed::is_drill() {
+        Origin::default()
+    } else {
+        origin
+    };
     claim_volume(&settings.dir, own, origin)
 }
 

@@ -64,7 +64,11 @@ impl Login {
         cluster: &str,
         epochs: &[Epoch],
     ) -> Result<Arc<dyn Shared>, Error> {
-        managed::check_not_isolated().map_err(Error::Failed)?;
+        // A restored state does not name the original's database, and neither a restore nor a move
+        // accepts one that has the store of another cluster.
+        if !managed::is_drill() {
+            managed::check_not_isolated().map_err(Error::Failed)?;
+        }
 
         let (url, _) = self.0.split_once('\n').unwrap_or((&self.0, ""));
         xmpp_store::postgresql(url, self.ca(), cluster, epochs)

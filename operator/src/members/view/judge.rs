@@ -31,7 +31,8 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
 
     // Restored claims without labels look like a new cluster until their members answer.
     let is_other = |pod: &Pod| pod.cluster_id().is_some_and(|id| Some(id) != record.id());
-    if cluster.origin.is_some() && matches!(record, Record::New(_)) && pods.iter().any(is_other) {
+    let is_copy = cluster.origin.as_ref().is_some_and(|it| !it.is_drill);
+    if is_copy && matches!(record, Record::New(_)) && pods.iter().any(is_other) {
         record = Record::Lost;
     }
 

@@ -31,19 +31,19 @@ async fn restored(fields: Value) -> World {
     world
 }
 
-async fn settle(world: &mut World) {
+pub(super) async fn settle(world: &mut World) {
     for _ in 0..5 {
         world.reconcile().await;
     }
 }
 
-fn edit(world: &World, resource: &str, name: &str, change: impl FnOnce(&mut Value)) {
+pub(super) fn edit(world: &World, resource: &str, name: &str, change: impl FnOnce(&mut Value)) {
     let mut object = world.server.get(resource, name);
     change(&mut object);
     world.server.put(resource, name, object);
 }
 
-async fn annotate(world: &mut World, key: &str, value: &str) {
+pub(super) async fn annotate(world: &mut World, key: &str, value: &str) {
     edit(world, "xmppclusters", "xmpp", |it| {
         it["metadata"]["annotations"][key] = value.into();
     });
@@ -51,7 +51,7 @@ async fn annotate(world: &mut World, key: &str, value: &str) {
 }
 
 /// The number of pods, and their arguments after the configuration file.
-fn members(world: &World) -> Value {
+pub(super) fn members(world: &World) -> Value {
     let spec = &world.server.get("statefulsets", "xmpp")["spec"];
     let arguments = node_container(&spec["template"])["args"].as_array();
     json!([spec["replicas"], &arguments.expect("a list")[2..]])

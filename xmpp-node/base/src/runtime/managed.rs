@@ -28,10 +28,16 @@ pub fn check_not_isolated() -> Result<(), String> {
     Ok(())
 }
 
+/// Whether the operator says that this cluster was restored from a backup as a drill. Its volumes
+/// and its database are then its own.
+pub fn is_drill() -> bool {
+    std::env::var_os("XMPP_NODE_DRILL_OF").is_some_and(|it| !it.is_empty())
+}
+
 static IS_ISOLATED: AtomicBool = AtomicBool::new(false);
 
-const ISOLATED: &str = "this cluster is an isolated copy, which connects to no database, bucket \
-     or remote server: see the condition Isolated of the XmppCluster";
+const ISOLATED: &str = "this cluster is an isolated copy, which connects to no bucket or \
+     remote server, nor to its original's database: see the condition Isolated of the XmppCluster";
 
 /// How a pod gets rid of a damaged data directory.
 pub const REPLACE_MEMBER: &str = "if a majority of the other members is running, keep a copy of the volume for `xmpp rescue`, \

@@ -8,6 +8,7 @@ use xmpp_files::pem;
 use xmpp_node::tls::fingerprint;
 use xmpp_node_api::backup::{Contents, Label, StoreContents};
 use xmpp_node_api::status::StoreBackend;
+use xmpp_node_api::wire_text::BACKUP_MAKER;
 
 use super::restore::accounts::Usable;
 use super::restore::ca::Outcome;
@@ -193,7 +194,7 @@ impl Shown {
         let mut line = format!("{place}, created at {} UTC", self.label.made.shown());
         if let Some(inside) = &self.inside {
             line += &format!(
-                " by cluster {}, has {} bridge(s), {} user(s) and {} queued stanza(s)",
+                "{BACKUP_MAKER}{}, has {} bridge(s), {} user(s) and {} queued stanza(s)",
                 inside.cluster, inside.bridges, inside.users, inside.waiting
             );
         }

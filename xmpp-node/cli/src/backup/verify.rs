@@ -71,6 +71,10 @@ impl VerifyCommand {
     pub(super) async fn execute(self, output: Output) -> Result<Answer, Failure> {
         let meter = Meter::new(self.progress, output);
         let with = self.open;
+        if is_on(super::identify::VARIABLE) {
+            return super::identify::report(&self.source, with, meter, output).await;
+        }
+
         let report = match self.source.all().await? {
             Some((location, mut names)) => {
                 if self.newest || is_on("XMPP_BACKUP_VERIFY_NEWEST") {
