@@ -10,6 +10,7 @@ pub(crate) mod federation;
 pub mod grants;
 pub(crate) mod groups;
 pub mod limits;
+pub(crate) mod records;
 pub mod timeline;
 pub mod users;
 pub(crate) mod web;

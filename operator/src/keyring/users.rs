@@ -14,8 +14,10 @@
 
 use std::collections::BTreeMap;
 
+use data_encoding::HEXLOWER;
 use ring::hmac;
 use ring::rand::{SecureRandom as _, SystemRandom};
+use serde::{Deserialize, Serialize};
 use xmpp_files::secret::{Doubt, Readings};
 use xmpp_files::text::TextError;
 use xmpp_node_api::admin::{MAX_SECRET_BYTES, Secret};
@@ -152,8 +154,8 @@ pub fn user_record(cluster: &Cluster, secrets: &Secrets) -> Result<Record, Strin
     });
     read.ok_or_else(|| {
         format!(
-            "Secret {name}: cannot be read: delete the Secret so that the operator recreates it. After that, users that the \
-             operator created earlier are no longer removed automatically"
+            "Secret {name}: cannot be read: delete the Secret so that the operator recreates it. Below cluster level 8, users that the \
+             operator created earlier are then no longer removed automatically"
         )
     })
 }
@@ -164,6 +166,35 @@ pub fn needs_user_record(cluster: &Cluster, secrets: &Secrets) -> bool {
     let is_open = |it: &Entry| it.removal != Some(Removal::Done);
     cluster.spec.manages_users()
         || user_record(cluster, secrets).is_ok_and(|it| it.users.values().any(is_open))
+}
+
+/// The record as the cluster's data has it. With the key, a restore can tell which passwords have
+/// changed in the Secret, and leaves those alone that users have chosen since.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct StoredUsers {
+    /// In hexadecimal digits.
+    pub(crate) key: Secret,
+    pub(crate) users: BTreeMap<String, Entry>,
+}
+
+impl StoredUsers {
+    /// A record with the key in its Secret.
+    pub(crate) fn new(cluster: &Cluster, secrets: &Secrets, record: Record) -> Option<Self> {
+        let key = secrets.own.get(&cluster.names.user_record())?.get(KEY)?;
+        Some(Self {
+            key: Secret::new(HEXLOWER.encode(key)),
+            users: record.users,
+        })
+    }
+
+    /// The whole Secret of the record.
+    pub(crate) fn secret(&self, cluster: &Cluster) -> Option<Object> {
+        let key = HEXLOWER.decode(self.key.expose().as_bytes()).ok()?;
+        let users = serde_json::to_vec(&self.users).ok()?;
+        let data = Data::from([(KEY.to_owned(), key), (USERS.to_owned(), users)]);
+        let meta = cluster.retained_meta(&cluster.names.user_record());
+        Some(secret(meta, "Opaque", &data))
+    }
 }
 
 const KEY: &str = "key";

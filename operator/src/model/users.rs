@@ -30,7 +30,7 @@ pub struct Entry {
     /// The operator has disabled the user, so it enables the user again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,
-    /// The state has gone back in time since the user was removed.
+    /// A restore has brought the user back unwanted. Its removal always has a grace period.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restored: bool,
     /// Since when the user has stayed without being wanted, in RFC 3339.

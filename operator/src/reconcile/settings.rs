@@ -138,7 +138,7 @@ impl Reconciler {
         needs_mark |= driver.drive(Some(applications)).await?;
 
         // These topics have records that must follow a state that goes back in time.
-        if needs_mark {
+        if needs_mark || self.has_stored_changes(ctx) {
             done.note(self.mark_changes(ctx).await)?;
         }
         Ok(())

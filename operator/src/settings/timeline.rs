@@ -34,6 +34,14 @@ impl Mark {
         let moved = now.volumes.iter().filter(has_moved).count();
         self.cluster != now.cluster || now.index < self.index || 2 * moved > now.volumes.len()
     }
+
+    /// Whether the data of a cluster that is at `now` has a later mark than this one, as after a
+    /// restore of older Kubernetes objects. A mark beyond the log is one of a former log.
+    #[must_use]
+    pub fn is_behind(&self, stored: &Self, now: &Self) -> bool {
+        let is_reached = stored.cluster != now.cluster || stored.index <= now.index;
+        self.cluster == stored.cluster && self.index < stored.index && is_reached
+    }
 }
 
 #[cfg(test)]

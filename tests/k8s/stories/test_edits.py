@@ -75,11 +75,14 @@ def pending(cluster: Cluster) -> set[str]:
 
 @pytest.fixture(scope="module")
 def cluster(bed: Bed, served: str) -> Cluster:
-    """A cluster with a user of a Secret who has a roster and old history, and with two persistent rooms for members only."""
-    cluster = Cluster(bed, served)
+    return populate(Cluster(bed, served))
+
+
+def populate(cluster: Cluster, **more: object) -> Cluster:
+    """Creates a cluster with a user of a Secret who has a roster and old history, and with two persistent rooms for members only."""
     put_secret(cluster, "users", ann=PASSWORD, bob=PASSWORD)
     put_secret(cluster, "database", password="of something else")
-    cluster.create(**SPEC).becomes_whole(1)
+    cluster.create(**SPEC, **more).becomes_whole(1)
     eventually(lambda: cluster.condition("UsersReady")["status"] == "True", "there are users", within=CHANGE)
     cluster.xmpp("data", "import", "--temp-dir", "/var/lib/xmpp", "-", given=OLD_HISTORY)
     with session(cluster) as ann:
@@ -95,8 +98,9 @@ def cluster(bed: Bed, served: str) -> Cluster:
 
 
 def recreate_without_room_service(cluster: Cluster) -> None:
+    spec = cluster.read()["spec"]
     cluster.bed.kubectl("delete", "xmc", cluster.name, "--namespace", cluster.namespace, "--cascade=foreground", within=CHANGE)
-    cluster.create(**(SPEC | {"roomServices": []})).becomes_whole(1)
+    cluster.create(**(spec | {"roomServices": []})).becomes_whole(1)
 
 
 EDITS = {

@@ -21,6 +21,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("web_client", ""),
     ("acme", ""),
     ("shared_certificate", ""),
+    ("operator_records", ""),
     ("sizing", ""),
     ("private_xml", ""),
     ("spam_reports", "clock"),

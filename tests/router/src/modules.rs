@@ -60,6 +60,7 @@ fn used() -> Fixture {
         is_agreed: true,
     };
     fixture.harness.propose(1, &reading.into());
+    use_operator_records(&mut fixture);
     let gateway = xmpp_core::modules::gateways::Command::Set(format!("b.{DOMAIN}"), true);
     fixture.harness.propose(1, &gateway.into());
     fixture.harness.propose(
@@ -126,6 +127,19 @@ fn use_jitsi_rules(fixture: &mut Fixture) {
     };
     for command in [Command::Set(rules), claims] {
         fixture.harness.propose(1, &command.into());
+    }
+}
+
+/// The operator has a record, and has begun to replace it.
+fn use_operator_records(fixture: &mut Fixture) {
+    for more in [false, true] {
+        let put = xmpp_core::modules::operator_records::Command::Put {
+            name: "users".to_owned(),
+            part: 0,
+            sealed: vec![1],
+            more,
+        };
+        fixture.harness.propose(1, &put.into());
     }
 }
 

@@ -65,6 +65,7 @@ modules! {
     applications::Applications(Command),
     acme::Acme(Command),
     shared_certificate::SharedCertificate(Command),
+    operator_records::OperatorRecords(Command),
     federation::Federation(Command),
     events::Events(Command),
     clock::Clock(Reading),

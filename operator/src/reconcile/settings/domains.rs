@@ -24,7 +24,7 @@ use crate::settings::domains::{self, Item, Kind, Origin, Problem, Record, Wanted
 use crate::settings::grants::Grants;
 
 /// Key of the cluster's record: the [`Record`] of domains.
-const RECORD: &str = "domains";
+const RECORD: &str = crate::settings::records::DOMAINS;
 /// Key of the cluster's record: [`Progress::ceded`].
 const CEDED: &str = "cededDomains";
 
@@ -206,21 +206,6 @@ impl Progress {
             .await?;
         run.note(RECORD, (!record.0.is_empty()).then_some(record))
             .await
-    }
-}
-
-impl Reconciler {
-    /// *Writes.* Notes that what the operator has removed may be there again.
-    pub(in crate::reconcile) async fn rewind_domains(
-        &self,
-        ctx: &ReconcileContext<'_>,
-    ) -> Result<()> {
-        let mut rewound = record(ctx);
-        rewound.rewind();
-        if rewound != record(ctx) {
-            self.write_note(ctx, RECORD, Some(&rewound)).await?;
-        }
-        Ok(())
     }
 }
 

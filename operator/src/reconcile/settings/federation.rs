@@ -11,7 +11,7 @@ use xmpp_node_api::status::NodeStatus;
 
 use super::{Results, Run, Setting, State, hash, level, needs_upgrade, no_leader};
 use crate::crd::XmppClusterSpec;
-use crate::reconcile::{ReconcileContext, Result};
+use crate::reconcile::{ReconcileContext, Reconciler, Result};
 use crate::settings::federation::{member_problem, parts, remote, summary, wanted};
 
 /// Key of the cluster's record: the [`Record`].
@@ -36,6 +36,24 @@ impl Federating {
             .is_some_and(|it| it.federation.is_some());
         let is_managed = ctx.cluster.spec.federation.is_some() || record.is_some() || is_on;
         is_managed.then(|| Self(record.unwrap_or_default()))
+    }
+}
+
+impl Reconciler {
+    /// *Writes.* Notes that the operator has blocked all domains that the spec lists.
+    pub(in crate::reconcile) async fn adopt_blocked_domains(
+        &self,
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<()> {
+        let Some(asked) = &ctx.cluster.spec.federation else {
+            return Ok(());
+        };
+
+        let mut record: Record = ctx.noted(NOTE).unwrap_or_default();
+        record
+            .blocked
+            .extend(asked.blocked.iter().map(|it| remote(it)));
+        self.write_note(ctx, NOTE, Some(&record)).await
     }
 }
 

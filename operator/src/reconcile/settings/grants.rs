@@ -8,7 +8,7 @@ use xmpp_node_client::admin::ClientError;
 
 use super::{Results, Run, Setting, State, hash};
 use crate::keyring;
-use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
+use crate::reconcile::{ReconcileContext, ReconcileError, Result};
 use crate::settings::grants::{self, Grant, Grants, Listed};
 
 /// Key of the cluster's record: the [`Grants`].
@@ -76,20 +76,6 @@ impl Setting for Review {
 
     fn report(self, _: &ReconcileContext<'_>, _: State<'_>, results: &mut Results) {
         results.grants = self.grants;
-    }
-}
-
-impl Reconciler {
-    /// *Writes.* Notes that a list may lack a user only because the state is older.
-    pub(in crate::reconcile) async fn rewind_grants(
-        &self,
-        ctx: &ReconcileContext<'_>,
-    ) -> Result<()> {
-        let Some(mut grants) = ctx.noted::<Grants>(NOTE) else {
-            return Ok(());
-        };
-        grants.follow(&Listed::new());
-        self.write_note(ctx, NOTE, Some(&grants)).await
     }
 }
 

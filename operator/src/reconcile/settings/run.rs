@@ -95,7 +95,7 @@ impl<'a> Run<'a> {
     }
 
     /// Sets or removes a note in the cluster's record, unless it has that value already.
-    pub(super) async fn note(
+    pub(in crate::reconcile) async fn note(
         &mut self,
         key: &'static str,
         value: Option<&(impl Serialize + Sync)>,

@@ -15,7 +15,7 @@ use crate::api::NewEvent;
 use crate::keyring::{self, WantedUsers};
 use crate::model::cluster::Cluster;
 use crate::model::users::{Entry, Record, Removal};
-use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
+use crate::reconcile::{ReconcileContext, ReconcileError, Result};
 use crate::report::UsersState;
 use crate::settings::erasure::{DISABLING_LEVEL, some_of};
 use crate::settings::users::{Change, Held, age, changes, domain_of, spared};
@@ -136,21 +136,6 @@ impl Setting for Users {
                 },
             },
         };
-    }
-}
-
-impl Reconciler {
-    /// Writes the operator's record of users.
-    pub(in crate::reconcile) async fn write_users(
-        &self,
-        ctx: &ReconcileContext<'_>,
-        record: &Record,
-    ) -> Result<()> {
-        let secret = keyring::record_secret(ctx.cluster, record);
-        let name = ctx.cluster.names.user_record();
-        let found = ctx.observed.object("Secret", &name);
-        self.access.apply(&secret, found).await?;
-        Ok(())
     }
 }
 

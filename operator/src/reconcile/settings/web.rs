@@ -8,7 +8,7 @@ use xmpp_node_api::admin::call;
 use super::{Results, Run, Setting, State, needs_upgrade, no_leader};
 use crate::keyring::KeyError;
 use crate::model::names::SERVES_WEB;
-use crate::reconcile::{ReconcileContext, Reconciler, Result};
+use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::web::{Entry, Record, Wanted, trim};
 
 /// Key of the cluster's record: the [`Record`] of web accounts.
@@ -110,17 +110,6 @@ impl Setting for WebAccounts {
             ),
         };
         results.set("WebReady", holds, text);
-    }
-}
-
-impl Reconciler {
-    /// *Writes.* Notes that old passwords and removed accounts may be back.
-    pub(in crate::reconcile) async fn rewind_web(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
-        let Some(record) = ctx.noted::<Record>(NOTE) else {
-            return Ok(());
-        };
-        let record: Record = record.into_keys().map(|it| (it, Entry::Unknown)).collect();
-        self.write_note(ctx, NOTE, Some(&record)).await
     }
 }
 

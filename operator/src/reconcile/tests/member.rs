@@ -91,6 +91,16 @@ impl Welcome<TcpStream, SocketAddr> for Tls {
     }
 }
 
+/// Puts the certificate from the members' Secret into a status, as if the kubelet had no delay.
+fn load_certificate(server: &Server, status: &mut Value) {
+    let secret = server.get("secrets", "xmpp-certificate");
+    let pem = STANDARD.decode(secret["data"]["tls.crt"].as_str().unwrap_or_default());
+    if let Some(facts) = xmpp_node_client::issue::Facts::read(pem.expect("base64")) {
+        status["certificate"]["serial"] = facts.serial.into();
+        status["certificate"]["not_after"] = facts.not_after.to_string().into();
+    }
+}
+
 async fn answer(
     extract::State((server, state)): extract::State<Shared>,
     Path(request): Path<String>,
@@ -111,11 +121,16 @@ async fn answer(
         .find_map(Value::as_str)
         .unwrap_or_default()
         .to_owned();
-    if request != "status" {
+    // Records accompany most changes, and have their own tests.
+    if request != "status" && !request.contains("_operator_record") {
         let line = format!("xmpp-0: {request} {name}");
         server.note(line.trim().to_owned());
     }
     match state.answer(&request, &name, &fields) {
+        Ok(mut answer) if request == "status" => {
+            load_certificate(&server, &mut answer);
+            (StatusCode::OK, Json(answer))
+        }
         Ok(answer) => (StatusCode::OK, Json(answer)),
         Err(error) => (StatusCode::CONFLICT, Json(json!(error))),
     }

@@ -13,7 +13,7 @@ fn from(secret: &str) -> Value {
     json!({ "secretRef": { "name": secret } })
 }
 
-fn base() -> Value {
+pub(super) fn base() -> Value {
     json!({
         "bridges": [{ "name": "cb1" }],
         "clients": { "enabled": true, "usersFrom": from("users") },
@@ -30,7 +30,7 @@ fn base() -> Value {
 }
 
 /// Drops every part of [`base`].
-fn nothing() -> Value {
+pub(super) fn nothing() -> Value {
     json!({
         "bridges": [], "clients": { "enabled": true }, "domains": [], "rooms": null, "roomServices": [], "chat": null,
         "limits": null, "federation": null, "web": null, "expose": null, "backup": null,
@@ -54,7 +54,7 @@ fn edits() -> Vec<Value> {
 }
 
 /// Sets fields of the spec, and reconciles until nothing changes.
-async fn apply(world: &mut World, fields: &Value) {
+pub(super) async fn apply(world: &mut World, fields: &Value) {
     set_fields(world, fields);
     for _ in 0..8 {
         let is_idle = |line: &String| {
@@ -69,7 +69,7 @@ async fn apply(world: &mut World, fields: &Value) {
     panic!("it does not rest after {fields}");
 }
 
-async fn cluster(ip: &str) -> (World, Member) {
+pub(super) async fn cluster(ip: &str) -> (World, Member) {
     let (mut world, member) = started_with(ip, "xmpp-node:0.4.0").await;
     member.state().level = 7;
     member.state().is_current = true;
@@ -85,22 +85,42 @@ async fn cluster(ip: &str) -> (World, Member) {
 #[tokio::test]
 async fn a_reverted_edit_leaves_no_trace_and_changes_no_later_edit() {
     let (rest, member) = cluster("127.88.2.61").await;
+    Box::pin(check_reverts(&rest, &member, edits(), |_| {})).await;
+}
+
+#[tokio::test]
+async fn edits_and_reverts_have_the_same_effect_after_the_records_were_lost() {
+    let (mut rest, member) = cluster("127.88.2.64").await;
+    member.state().level = 8;
+    apply(&mut rest, &base()).await;
+
+    let edits = edits().into_iter().step_by(3).collect();
+    let lose = records::lose_records;
+    Box::pin(check_reverts(&rest, &member, edits, lose)).await;
+}
+
+/// `mishap` precedes each edit, and spares the cluster that the others are compared with.
+async fn check_reverts(rest: &World, member: &Member, edits: Vec<Value>, mishap: fn(&World)) {
     let state = member.state().clone();
     let mut further = nothing();
     further["clients"]["usersFrom"] = from("empty");
 
     let mut untouched = None;
-    for edit in [json!({})].into_iter().chain(edits()) {
+    for edit in [json!({})].into_iter().chain(edits) {
         let mut world = World::new();
         (world.image, world.resource) = (rest.image, rest.resource.clone());
         world.server.copy_from(&rest.server);
         *member.state() = state.clone();
+        if untouched.is_some() {
+            mishap(&world);
+            apply(&mut world, &base()).await;
+        }
 
         apply(&mut world, &edit).await;
         let mut found = Vec::new();
         for (stage, fields) in [("revert", &base()), ("further edit", &further)] {
             apply(&mut world, fields).await;
-            let mut all = effects(&world, &member);
+            let mut all = effects(&world, member);
             // The same CA issues it again whenever its names change.
             all.remove("secrets xmpp-certificate");
             all.insert("faults".to_owned(), json!(faults(&world)));

@@ -9,6 +9,7 @@
 //! A new holder gets neither the secret nor the queue of the previous one. The only exception is
 //! the move from `spec.bridges` to the first assigned namespace.
 
+mod restore;
 #[cfg(test)]
 mod tests;
 
@@ -34,6 +35,9 @@ pub struct Holders {
     /// A namespace has held a name, so a bridge without a holder may have that namespace's secret.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub had_claims: bool,
+    /// The bridges of a backup without this record, until their names are granted.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub unknown: BTreeSet<String>,
 }
 
 /// Who holds a name.
@@ -46,6 +50,9 @@ pub struct Holder {
     /// Since when the holder has not used the name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unused_since: Option<Time>,
+    /// Since when the claim has been expected to return after a restore.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    awaited_since: Option<Time>,
     /// The last generation of the bridge's secret that was seen to be the holder's, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<u64>,
@@ -117,7 +124,8 @@ impl Holders {
         let mut decision = Decision::default();
         let reserved = Reserved::of(spec);
         for claim in oldest_first {
-            match self.refusal(spec, &reserved, claim) {
+            let refusal = self.refusal(spec, &reserved, claim);
+            match refusal.or_else(|| self.contested(spec, claims, claim)) {
                 Some(refusal) => decision.refused.push((claim, refusal)),
                 None => {
                     self.grant(claim);
@@ -132,6 +140,9 @@ impl Holders {
     fn release(&mut self, spec: &XmppClusterSpec, claims: &Claims, now: Timestamp) {
         let claimed: BTreeSet<_> = claims.all.iter().map(XmppBridge::key).collect();
         self.names.retain(|name, holder| {
+            if holder.keeps_waiting(name, spec, now) {
+                return true;
+            }
             let Some(namespace) = holder.namespace.as_deref() else {
                 return true;
             };
@@ -200,7 +211,8 @@ impl Holders {
         if !spec.allows_bridges_of(namespace) {
             let message = format!(
                 "the XmppCluster accepts no bridges from namespace {namespace}: ask its owner to \
-                 add the namespace to spec.bridgeResources.allowedNamespaces"
+                 add the namespace to spec.bridgeResources.allowedNamespaces, or to select it with \
+                 spec.bridgeResources.namespaceSelector"
             );
             return Some(("NamespaceNotAllowed", message));
         }
@@ -258,8 +270,10 @@ impl Holders {
     fn grant(&mut self, claim: &XmppBridge) {
         let (namespace, name) = claim.key();
         self.had_claims = true;
+        self.unknown.remove(name);
         let holder = self.names.entry(name.to_owned()).or_default();
         holder.unused_since = None;
+        holder.awaited_since = None;
         holder.ends_with_claim = claim.spec.deletion_policy == DeletionPolicy::Delete;
         if holder.namespace.as_deref() == Some(namespace) {
             return;

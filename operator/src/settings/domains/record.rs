@@ -50,7 +50,8 @@ pub enum Origin {
     Made,
     /// The operator has made it, and later removed it.
     Removed,
-    /// The operator had removed it, and the state has gone back in time since.
+    /// The operator has made it, and the state has gone back in time since. Its removal always has
+    /// a grace period.
     Restored,
 }
 
@@ -68,10 +69,17 @@ impl Record {
         self.0.insert(item, Origin::Removed);
     }
 
-    /// Notes that the state has gone back in time, so that what was removed may be there again.
-    pub fn rewind(&mut self) {
+    /// Notes that the state has gone back to the time of the record `stored`, so that what was
+    /// removed may be there again.
+    pub fn rewind(&mut self, stored: Self) {
         for origin in self.0.values_mut().filter(|it| **it == Origin::Removed) {
             *origin = Origin::Restored;
+        }
+
+        for (item, origin) in stored.0 {
+            let has_data = origin == Origin::Made && item.target().is_some();
+            self.0
+                .insert(item, if has_data { Origin::Restored } else { origin });
         }
     }
 }

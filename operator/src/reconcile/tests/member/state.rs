@@ -4,6 +4,7 @@
 mod applications;
 mod federation;
 mod groups;
+mod records;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +31,9 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) settings: Settings,
     /// The titles of rooms. The operator leaves rooms behind, so they are not among the settings.
     pub(in crate::reconcile) room_titles: BTreeMap<String, String>,
+    /// The operator's records, and the parts of the next one.
+    pub(in crate::reconcile) records: BTreeMap<String, String>,
+    pub(in crate::reconcile) draft: Vec<String>,
     /// Pending erasures with their grace periods.
     pub(in crate::reconcile) pending: BTreeMap<ErasureTarget, u64>,
     /// What was erased, as targets.
@@ -40,6 +44,10 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) is_current: bool,
     /// The number of users in its status.
     pub(in crate::reconcile) users: u64,
+    /// Whether it refuses streams. A node forgets this when it restarts.
+    pub(in crate::reconcile) draining: bool,
+    /// The CA of the backup that it has restored.
+    pub(in crate::reconcile) restored_ca: Option<Value>,
     /// The requests that always fail.
     pub(in crate::reconcile) refused: &'static [&'static str],
 }
@@ -47,7 +55,7 @@ pub(in crate::reconcile) struct State {
 /// Everything that requests set, mostly as the fields of the last one.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(in crate::reconcile) struct Settings {
-    bridges: BTreeMap<String, Value>,
+    pub(in crate::reconcile) bridges: BTreeMap<String, Value>,
     /// Each with its tokens.
     pub(in crate::reconcile) applications: BTreeMap<String, (Application, Vec<String>)>,
     pub(in crate::reconcile) passwords: BTreeMap<String, Value>,
@@ -84,6 +92,9 @@ impl State {
         if self.refused.contains(&request) {
             return Err(AdminError::new(ErrorCode::Internal, "it is broken"));
         }
+        if request.contains("_restored_") {
+            return self.answer_for_restore(request);
+        }
         if request.contains("_application") {
             return self.answer_for_applications(request, name, fields);
         }
@@ -103,6 +114,8 @@ impl State {
             }
             "list_groups" | "show_group" | "set_group" | "remove_group" | "show_room"
             | "create_room" | "set_room" => self.serve_groups(request, name, fields)?,
+            "list_operator_records" => json!({ "records": self.records }),
+            "put_operator_record" => self.put_record(name, fields),
             "list_rooms" => self.rooms(),
             "list_erasures" => json!(self.erasures()),
             "show_chat" => held.chat.clone().unwrap_or_else(|| json!({})),
@@ -152,6 +165,9 @@ impl State {
                 };
                 held.bridges.get_mut(&name).expect("a bridge")[key] = fields[key].clone();
             }
+            "drain" => self.draining = fields["on"] == true,
+            // Only the newest secret is modelled.
+            "retire_secret" => {}
             "remove_bridge" => drop(held.bridges.remove(&name)),
             "put_user" => drop(held.passwords.insert(name, fields["password"].clone())),
             "put_web_account" => drop(held.web.insert(name, fields.clone())),
@@ -334,6 +350,8 @@ impl State {
         status.cluster_id.clone_from(&self.cluster_id);
         status.removed_users_listed = self.removed_users_listed();
         status.committed = self.index;
+        status.draining = self.draining;
+        status.ready.ok &= !self.draining;
         if self.is_current {
             "0.4.0".clone_into(&mut status.version);
             status.peer_certificate.not_after = Timestamp::from_unix_ms(1 << 42);

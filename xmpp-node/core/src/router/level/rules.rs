@@ -370,4 +370,6 @@ impl Level {
     pub const ERAS: Self = V0_6;
     /// Daily and hourly quotas are renewed although a clock that was ahead has begun their period.
     pub const FUTURE_QUOTA_PERIODS: Self = V0_6;
+    /// The cluster stores the records of the Kubernetes operator.
+    pub const OPERATOR_RECORDS: Self = V0_6;
 }
