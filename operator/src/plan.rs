@@ -5,6 +5,7 @@
 //! | 1 | the cluster is paused | none |
 //! | | the cluster is hibernated | none; it has no pods, and everything else stays |
 //! | | the cluster is a restored copy that cannot start yet | none: see [`copies`] |
+//! | | the owner has confirmed going back to a backup | see [`crate::backup::going_back`] |
 //! | 2 | an outdated pod does not run, has not joined, or cannot elect a leader | restart it |
 //! | 3 | no member was ever initialised | initialise the pod with ordinal 0, alone, and record it; or restore a backup there |
 //! | 4 | all volumes are empty although the cluster was started before | wait for a typed confirmation |
@@ -24,7 +25,7 @@
 //! write, it stays so. The operator stops at most one member at a time. A voter leaves the Raft
 //! group before its pod is deleted.
 //!
-//! **No volume is deleted but here**, by the steps 8 and 9, and only when the leader says that its
+//! **Unless a backup replaces it, a volume is deleted only** by the steps 8 and 9, and only when the leader says that its
 //! member has left. Anybody may lower the StatefulSet's number of replicas, or delete it. While
 //! there is no leader, there is a pod for every volume, since any of them may hold the member that
 //! is missing for a majority. Kubernetes keeps a deleted claim until its pod ends, so such a pod is
@@ -63,6 +64,7 @@ pub fn plan(names: &Names, view: &View) -> Plan {
     let replicas = match step {
         Step::Wait(Waiting::Paused) if view.replicas > 0 => view.replicas,
         Step::Wait(Waiting::Hibernated | Waiting::Separation | Waiting::Copy) => 0,
+        _ if view.is_replaced => 0,
         Step::Shrink => view.wanted,
         _ => keep,
     };
@@ -113,6 +115,9 @@ fn next(names: &Names, view: &View) -> Next {
         return wait(*what, why);
     }
 
+    if let Some(next) = &view.going_back {
+        return next.clone();
+    }
     if let Some(next) = restart_broken(view) {
         return next;
     }

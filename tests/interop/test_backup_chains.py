@@ -285,8 +285,9 @@ async def test_a_moved_store_begins_a_new_chain_which_is_restored_into_postgresq
             database = ["--postgresql-url-file", "-", "--postgresql-ca-file", server.authority.certificate]
             return first.xmpp("restore", last["place"], "--identity", cluster.directory / "key", *database, given=url)
 
-        for host in first, second:
-            await aside(host.start)
+        # As a member of a drill on Kubernetes, which may use only a database of its own.
+        await aside(first.start, "env", "XMPP_NODE_DRILL_OF=chat/xmpp", first.binaries / "xmpp-node", "--isolated")
+        await aside(second.start)
         with pytest.raises(ValueError, match="contains the store of cluster original"):
             await aside(restore, original)
         # A restore that fails after its first rows leaves the database empty.
@@ -307,6 +308,22 @@ async def test_a_moved_store_begins_a_new_chain_which_is_restored_into_postgresq
         *found, (_, new) = await rows(await twin.login(users[1], second))
         assert (found, new) == (before, "only in the twin")
         assert await rows(await cluster.login(users[1], cluster.nodes[0])) == before
+
+        # Before a cluster goes back to a backup, the operator empties its store, but no other.
+        def replacing(url: str, *command: object) -> None:
+            database = ["--postgresql-url-file", "-", "--postgresql-ca-file", server.authority.certificate]
+            first.xmpp("backup", *command, "--replaces", twin_id, *database, given=url)
+
+        twin_id = first.status()["cluster_id"]
+        for host in first, second:
+            await aside(host.kill)
+        check = ["check-restore", last["place"], "--identity", cluster.directory / "key", "--domain", last["domain"], "--max-level", "99"]
+        for command, has_rows in (check, True), (["clear-database"], False), (["clear-database"], False):
+            with pytest.raises(ValueError, match="contains the store of cluster original"):
+                await aside(replacing, original, *command)
+            await aside(replacing, empty, *command)
+            assert (int(server.sql("SELECT count(*) FROM xmpp_rows", "restored")) > 0) == has_rows
+
         await aside(move, cluster, None)
         await aside(arrive, cluster, "sqlite")
 

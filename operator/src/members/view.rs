@@ -6,7 +6,7 @@
 
 use xmpp_node_api::status::{Health, MemberRole, NodeId, NodeRole, NodeStatus};
 
-use crate::model::{Diagnosis, Failures, Record, Restoring, SurvivingMembers, Waiting};
+use crate::model::{Diagnosis, Failures, Record, Restoring, Step, SurvivingMembers, Waiting};
 
 mod judge;
 mod store;
@@ -42,6 +42,10 @@ pub struct View {
     pub creation_diagnosis: Option<Diagnosis>,
     /// The progress of `spec.restoreFrom`.
     pub restoring: Option<Restoring>,
+    /// The next step of going back to a backup, with an explanation.
+    pub going_back: Option<(Step, String)>,
+    /// A backup is about to replace the data, so there are to be no pods.
+    pub is_replaced: bool,
     /// What is left of a cluster that cannot get its majority back.
     pub surviving: Option<SurvivingMembers>,
     /// What holds back the members of a restored copy, with an explanation.

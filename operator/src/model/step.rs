@@ -46,6 +46,8 @@ pub enum Step {
     /// Record a new cluster id, since all data of the old cluster is lost and an administrator has
     /// accepted that.
     StartAnew,
+    /// Make the next write by which the cluster goes back to a backup.
+    GoBack,
     /// Let an empty or partly joined member become a voter.
     Join {
         /// Its pod.
@@ -138,6 +140,8 @@ pub enum Waiting {
     Confirmation,
     /// An administrator corrects a pod whose volume belongs to another cluster.
     ForeignVolume,
+    /// A Job, pod or volume ends, so that the cluster can go back to a backup.
+    GoingBack,
     /// A Job restores a backup.
     Restore,
     /// Something is corrected that keeps a backup from being restored.
@@ -171,6 +175,7 @@ impl Step {
             | Self::Wait(_)
             | Self::Record { .. }
             | Self::StartAnew
+            | Self::GoBack
             | Self::ChangeVoters { .. }
             | Self::Shrink => None,
         }
@@ -187,6 +192,7 @@ impl Step {
             Self::Recover { .. } => "Recover",
             Self::Record { .. } => "Record",
             Self::StartAnew => "StartAnew",
+            Self::GoBack => "GoBack",
             Self::Join { .. } => "Join",
             Self::Remove { .. } => "RemoveMember",
             Self::ChangeVoters { .. } => "ChangeVoters",

@@ -201,7 +201,7 @@ impl Model {
                 self.leader = Some(id);
             }
             Step::Record { id } => self.record = Record::Started(id.clone()),
-            Step::Restore { .. } | Step::Recover { .. } => {
+            Step::Restore { .. } | Step::Recover { .. } | Step::GoBack => {
                 panic!("the model asks for no backup, and never loses a majority")
             }
             Step::StartAnew => panic!("the model never loses everything at once"),

@@ -1,5 +1,7 @@
 //! `kubectl xmpp backup`: the Jobs of `spec.backup`, and backups in local files.
 
+mod list;
+
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
@@ -19,7 +21,7 @@ use crate::model::names::Names;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum BackupCommand {
-    /// List the recent backup and restore Jobs.
+    /// List the backups that can be restored, and the recent Jobs.
     List,
     /// Show the schedule and the result of the last backup Job.
     Show,
@@ -55,17 +57,7 @@ impl BackupCommand {
     pub(super) async fn execute(self, remote: &Remote<'_>) -> Result<u8, Failure> {
         let kubectl = &remote.kubectl;
         match self {
-            Self::List => {
-                let jobs = scheduled(remote)?.0.backup_selector_text();
-                run(kubectl.with(&[
-                    "get",
-                    "jobs",
-                    "--selector",
-                    &jobs,
-                    "--sort-by=.metadata.creationTimestamp",
-                ]))
-                .await
-            }
+            Self::List => list::execute(remote).await,
             Self::Show => show(remote).map(|it| finish(&it)),
             Self::Add { file: None, .. } => {
                 let schedule = scheduled(remote)?.0.backup();

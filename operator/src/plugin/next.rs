@@ -38,9 +38,12 @@ struct Now {
 pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
     let status = picture.resource.status.as_ref();
     let generation = status.and_then(|status| status.observed_generation);
+    let mut conditions = status.iter().flat_map(|it| &it.conditions);
+    let goes_back = conditions.any(|it| it.type_ == "Restored" && it.reason == "GoingBack");
     let (now, unknown) = match picture.unseen.first() {
         // An object that could not be read would look like a missing one.
         Some(failure) => (None, Some(failure.message.clone())),
+        None if goes_back => (None, Some("the cluster is going back to a backup".to_owned())),
         None => {
             let plan = plan(&picture.cluster.names, &picture.view());
             let now = Now {

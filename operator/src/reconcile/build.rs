@@ -167,10 +167,12 @@ fn level(ctx: &ReconcileContext<'_>) -> Option<i32> {
 /// The StatefulSet of a cluster that has been started, or what the record knows of it if it was
 /// deleted.
 fn stateful_set<'a>(ctx: &'a ReconcileContext<'_>) -> Option<Cow<'a, Object>> {
+    // Going back to a backup approves no update.
+    let going_back = ctx.observed.recorded(ctx.cluster, Record::GOING_BACK_KEY);
     match (&ctx.view.record, ctx.observed.stateful_set(ctx.cluster)) {
-        (Record::New(_), _) => None,
-        (Record::Started(_) | Record::Lost, Some(set)) => Some(Cow::Borrowed(set)),
-        (Record::Started(_) | Record::Lost, None) => ctx
+        (Record::New(_), _) if going_back.is_none() => None,
+        (_, Some(set)) => Some(Cow::Borrowed(set)),
+        (_, None) => ctx
             .observed
             .recorded(ctx.cluster, IMAGE)
             .map(|image| Cow::Owned(update::former_set(image))),

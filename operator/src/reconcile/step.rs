@@ -113,6 +113,7 @@ impl Reconciler {
             Step::Record { id } => {
                 self.write_record(ctx, id, true).await?;
             }
+            Step::GoBack => self.go_back(ctx).await?,
             Step::StartAnew => {
                 let id = keyring::cluster_id()?;
                 self.write_record(ctx, &id, false).await?;

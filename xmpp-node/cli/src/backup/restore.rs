@@ -2,6 +2,7 @@
 
 pub(super) mod accounts;
 pub(super) mod ca;
+pub(super) mod replacing;
 mod sending;
 
 use std::path::PathBuf;
@@ -171,6 +172,8 @@ impl RestoreCommand {
         let id = begun_within(&client, START + Duration::from_secs(state / START_BYTES)).await?;
         let ca = match self.new_ca {
             true => Some(Outcome::Declined),
+            // The operator takes the CA from the node, and reports the result.
+            false if set("XMPP_RESTORE_BY_OPERATOR").is_some() => None,
             false if contents.domain_ca.is_none() && !has_own_ca => None,
             false => Some(Outcome::of(contents.domain_ca.as_ref(), &client).await),
         };

@@ -97,7 +97,13 @@ impl Ready {
         Ok(read.unwrap_or_default())
     }
 
-    fn replay(self, out: &mut Outgoing, meter: &Meter) -> Result<u64, Failure> {
+    /// Reads all that a restore would send. Blocks.
+    pub(super) fn rehearse(self, meter: &Meter) -> Result<(), Failure> {
+        let _watch = meter.watch("verifying", self.bytes);
+        self.replay(&mut io::sink(), meter).map(drop)
+    }
+
+    fn replay(self, out: &mut impl Write, meter: &Meter) -> Result<u64, Failure> {
         let mut replay = Replay::default();
         let chosen = &self.chosen;
         for (member, (location, _)) in self.ancestors.iter().zip(chosen.file.iter().cycle()) {
