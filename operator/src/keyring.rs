@@ -5,10 +5,11 @@
 //! | `<cluster>-internal-ca` | once | the CA of the peer and admin ports |
 //! | `<cluster>-public-ca` | once, unless `tls.secretRef` is set | the CA of the certificate for bridges and clients |
 //! | `<cluster>-node-certificates` | renewed after two thirds of 90 days | each member's internal certificate |
-//! | `<cluster>-certificate` | likewise; with `tls.secretRef` it is a copy of the last good certificate there | the certificate for bridges and clients |
+//! | `<cluster>-certificate` | likewise; with `tls.secretRef` it is a copy of the last good certificate there | the certificates for bridges and clients, see `served` and `rollover` |
 //! | `<cluster>-backup-certificate` | likewise, if the resource has `backup` or `restoreFrom` | the certificate by which Jobs ask members for backups |
 //! | `<cluster>-client-keys` | when one of them changes | a copy of the last good keys for `clients.token` and `clients.relays` |
 //! | `<cluster>-user-record` | created with a field `usersFrom`, updated with each change of a user | the operator's record of users, see `users` |
+//! | `<cluster>-restored-secrets` | during a restore, and deleted afterwards | how far lost Secrets are filled from the backup, see `restored` |
 //! | `<cluster>-app-<name>` | once, except for its URLs and CA | the credentials of an application, see `applications` |
 //! | `<cluster>-bridge-<name>` | once, unless the bridge has a `secretRef` | everything that a bridge needs to connect, in the form of servicebinding.io |
 //!
@@ -37,7 +38,7 @@ use xmpp_node_client::tls::Caller;
 
 use crate::api::Object;
 use crate::model::cluster::Cluster;
-use crate::model::names::{BRIDGE, MOST_MEMBERS};
+use crate::model::names::BRIDGE;
 
 /// Content of a Secret.
 pub type Data = BTreeMap<String, Vec<u8>>;
@@ -58,7 +59,7 @@ pub enum KeyError {
     /// A CA is damaged. Another one would be no help: members would refuse each other.
     #[error(
         "Secret {0}: does not contain a valid CA (ca.crt, ca.key): restore the Secret. To create a new CA instead, delete the \
-         Secret and restart all pods at the same time"
+         Secret"
     )]
     Damaged(String),
     /// A certificate cannot be made.
@@ -77,6 +78,10 @@ pub enum KeyError {
 pub struct Keyring {
     internal: Authority,
     public: Option<Authority>,
+    /// The internal CAs in the members' Secret, in PEM.
+    members_trust: String,
+    /// Empty until the members have been asked.
+    pub(crate) fleet: Fleet,
 }
 
 /// Secrets that are written once and do not exist yet: they are to be created, never applied.
@@ -103,7 +108,7 @@ pub fn missing(
             made.push(secret(cluster.retained_meta(&name), "Opaque", &data));
             if kind == "public" {
                 // Pods of bridges mount their Secret as soon as it is there.
-                trust = Some(pair.certificate);
+                trust = trust.or(Some(pair.certificate));
             }
         }
     }
@@ -121,21 +126,11 @@ pub fn missing(
     }
     for asked in &cluster.spec.applications {
         if !secrets.own.contains_key(&names.application(&asked.name)) {
+            let trust = application_trust(cluster, secrets, trust.as_deref());
             made.push(applications::generated(cluster, asked, trust.as_deref())?);
         }
     }
     Ok(made)
-}
-
-/// The CA that bridges have to trust, in PEM, if it is known.
-#[must_use]
-pub fn trust(cluster: &Cluster, secrets: &Secrets) -> Option<String> {
-    let data = match cluster.spec.tls_secret() {
-        // Members use this copy. The original may be faulty at the moment.
-        Some(_) => secrets.own.get(&cluster.names.certificate())?,
-        None => secrets.own.get(&cluster.names.public_ca())?,
-    };
-    Some(pem_text(data.get("ca.crt")?)).filter(|ca| !ca.trim().is_empty())
 }
 
 impl Keyring {
@@ -157,9 +152,16 @@ impl Keyring {
         };
         let public = match cluster.spec.tls_secret() {
             Some(_) => None,
+            None if restored::awaits_ca(cluster, secrets) => None,
             None => Some(load(cluster.names.public_ca())?),
         };
+        let of_members = secrets.own.get(&cluster.names.node_certificates());
+        // Damaged text must not stay in `ca.crt`, where members would fail to load it.
+        let members_trust = of_members.and_then(|it| text(it, "ca.crt"));
+        let members_trust = members_trust.filter(|it| Facts::read(it).is_some());
         Ok(Self {
+            members_trust: members_trust.unwrap_or_default().to_owned(),
+            fleet: Fleet::default(),
             internal: load(cluster.names.internal_ca())?,
             public,
         })
@@ -171,7 +173,7 @@ impl Keyring {
     /// [`KeyError::Issue`], [`KeyError::Tls`].
     pub fn caller(&self, now: Timestamp) -> Result<Caller, KeyError> {
         let pair = self.caller_pair(now)?;
-        Ok(Caller::new(&pair, self.internal.certificate())?)
+        Ok(Caller::new(&pair, &self.internal_cas())?)
     }
 
     fn caller_pair(&self, now: Timestamp) -> Result<Pair, KeyError> {
@@ -202,16 +204,11 @@ impl Keyring {
             written.push(secret(meta, "Opaque", &node_data));
         }
         if cluster.spec.uses_backups() {
-            written.extend(self.backup_certificate(cluster, secrets, now)?);
+            written.extend(self.backup_certificate(cluster, secrets, &node_data, now)?);
         }
         written.extend(browsers::client_keys_secret(cluster, secrets));
-        let certificate = match &self.public {
-            Some(public) => Some(server_certificate(public, cluster, secrets, now)?),
-            None => given_certificate(cluster, secrets, now),
-        };
-        if let Some(data) = certificate
-            && secrets.own.get(&names.certificate()) != Some(&data)
-        {
+        let data = self.served(cluster, secrets, now)?;
+        if !data.is_empty() && secrets.own.get(&names.certificate()) != Some(&data) {
             let meta = cluster.owned_meta(&names.certificate());
             written.push(secret(meta, "kubernetes.io/tls", &data));
         }
@@ -231,80 +228,6 @@ impl Keyring {
         }
         Ok(written)
     }
-
-    fn node_certificates(
-        &self,
-        cluster: &Cluster,
-        secrets: &Secrets,
-        now: Timestamp,
-    ) -> Result<Data, KeyError> {
-        let nothing = Data::new();
-        let found = secrets
-            .own
-            .get(&cluster.names.node_certificates())
-            .unwrap_or(&nothing);
-        let ca = self.internal.certificate();
-        let same_ca = text(found, "ca.crt") == Some(ca);
-        let mut data = Data::from([("ca.crt".to_owned(), ca.as_bytes().to_vec())]);
-        for ordinal in 0..MOST_MEMBERS {
-            let pod = cluster.names.pod(ordinal);
-            let crt = format!("{pod}.crt");
-            let key = format!("{pod}.key");
-            match (found.get(&crt), found.get(&key)) {
-                (Some(old), Some(old_key)) if same_ca && is_good(old, now) => {
-                    data.insert(crt, old.clone());
-                    data.insert(key, old_key.clone());
-                }
-                _ => {
-                    let identity = PeerIdentity::node(&pod);
-                    let pair = self.internal.issue_role(&identity, now, LEAF_DAYS)?;
-                    data.extend(pair_data(&pair, &crt, &key));
-                }
-            }
-        }
-        Ok(data)
-    }
-}
-
-fn server_certificate(
-    public: &Authority,
-    cluster: &Cluster,
-    secrets: &Secrets,
-    now: Timestamp,
-) -> Result<Data, KeyError> {
-    let mut names = cluster.spec.certificate_names();
-    names.push(cluster.names.service_host());
-    let ca = public.certificate();
-    let found = secrets.own.get(&cluster.names.certificate());
-    if let Some(found) = found.filter(|found| text(found, "ca.crt") == Some(ca)) {
-        let good = found.get("tls.crt").is_some_and(|old| {
-            let facts = Facts::read(old);
-            is_good(old, now)
-                && facts.is_some_and(|facts| {
-                    facts.names.len() <= names.len() && names.iter().all(|name| facts.covers(name))
-                })
-        });
-        if good && found.contains_key("tls.key") {
-            return Ok(found.clone());
-        }
-    }
-    let pair = public.issue_server(&names, &[], now, LEAF_DAYS)?;
-    let mut data = pair_data(&pair, "tls.crt", "tls.key");
-    data.insert("ca.crt".to_owned(), ca.as_bytes().to_vec());
-    Ok(data)
-}
-
-/// A copy of the certificate that the resource names, if that one is good.
-fn given_certificate(cluster: &Cluster, secrets: &Secrets, now: Timestamp) -> Option<Data> {
-    let given = secrets.given.get(cluster.spec.tls_secret()?)?.as_ref()?;
-    if certificate_problem(cluster, secrets, now).is_some() {
-        return None;
-    }
-    let keys = ["tls.crt", "tls.key", "ca.crt"];
-    let copy = keys
-        .iter()
-        .filter_map(|key| Some(((*key).to_owned(), given.get(*key)?.clone())));
-    Some(copy.collect())
 }
 
 /// Everything that a bridge needs to connect, except its secret.
@@ -395,9 +318,16 @@ pub(crate) mod applications;
 mod backups;
 mod browsers;
 mod cas;
+mod chain;
+mod fleet;
 mod given;
+mod internal;
 pub mod jitsi_chart;
+pub(crate) mod restored;
+mod rollover;
 mod secrets;
+mod served;
+mod survey;
 #[cfg(test)]
 mod tests;
 mod users;
@@ -407,8 +337,14 @@ pub use self::browsers::{ClientKeys, client_keys, relay_file, token_file};
 pub use self::cas::{Ca, Cas, ca_problem, cas, read_ca};
 pub(crate) use self::given::readings;
 pub use self::given::{
-    NOT_ISSUED, certificate_ends, certificate_problem, domain_certificate, is_other_ca,
+    NOT_ISSUED, certificate_problem, domain_certificate, is_other_ca,
     secret_name, wanted_secret,
 };
+pub(crate) use self::fleet::{Fleet, Loaded};
+pub use self::rollover::trust;
+pub(crate) use self::rollover::{Rollover, application_trust, bridge_trust};
 pub use self::secrets::Secrets;
+pub(crate) use self::secrets::{data_of, set_key};
+pub use self::survey::Survey;
+pub(crate) use self::users::StoredUsers;
 pub use self::users::{WantedUsers, needs_user_record, record_secret, user_record, wanted_users};

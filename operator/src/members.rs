@@ -33,6 +33,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Clone, Debug)]
 pub struct Members {
     caller: Caller,
+    /// The identity towards each member that does not trust the present internal CA yet.
+    former: BTreeMap<String, Caller>,
     addresses: Vec<(String, String)>,
 }
 
@@ -40,7 +42,28 @@ impl Members {
     /// `addresses` contains the names and addresses of the members' pods.
     #[must_use]
     pub const fn new(caller: Caller, addresses: Vec<(String, String)>) -> Self {
-        Self { caller, addresses }
+        Self {
+            caller,
+            former: BTreeMap::new(),
+            addresses,
+        }
+    }
+
+    /// *Reads.* Uses this identity for the members that answer only to it. Returns whether there
+    /// are any.
+    pub(crate) async fn fall_back_to(&mut self, former: Caller) -> bool {
+        let other = Self::new(former, Vec::new());
+        let (new, old) = tokio::join!(self.ask(&self.addresses), other.ask(&self.addresses));
+        for (pod, answer) in old {
+            if answer.is_ok() && new.get(&pod).is_some_and(Result::is_err) {
+                self.former.insert(pod, other.caller.clone());
+            }
+        }
+        !self.former.is_empty()
+    }
+
+    pub(crate) fn has_fallen_back(&self, pod: &str) -> bool {
+        self.former.contains_key(pod)
     }
 
     /// *Reads.* Asks all members for their status at the same time.
@@ -112,7 +135,7 @@ impl Members {
     fn client(&self, pod: &str, address: &str) -> Option<AdminClient> {
         Some(AdminClient::new(Endpoint::Tls {
             address: HostPort::new(address, ADMIN_PORT).ok()?,
-            config: self.caller.config(pod),
+            config: self.former.get(pod).unwrap_or(&self.caller).config(pod),
         }))
     }
 }

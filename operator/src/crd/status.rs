@@ -54,6 +54,10 @@ pub struct XmppClusterStatus {
     /// Status of federation. Present while federation is enabled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub federation: Option<FederationStatus>,
+    /// The certificates that members present and the CAs that they trust, with their expiry dates.
+    #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub certificates: Vec<CertificateStatus>,
     /// The members, in the order of their ordinals.
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -148,6 +152,23 @@ pub struct JitsiStatus {
 pub struct FederationStatus {
     /// The domains, room services and bridges that federate, sorted.
     pub names: Vec<String>,
+}
+
+/// The expiry of a certificate with its whole chain, or of a bundle of trusted CAs.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", default)]
+pub struct CertificateStatus {
+    /// `server` (for bridges and clients), `service` (for the URLs of applications), `members`
+    /// (between members), `public-ca`, `internal-ca`, or the field of the spec that references it.
+    pub name: String,
+    /// The Secret or ConfigMap that provides the certificate, or the CA that issues it.
+    pub source: String,
+    /// Subject of the certificate that expires at `notAfter`.
+    pub subject: String,
+    /// The earliest expiry in the chain. For a bundle of trusted CAs, the latest expiry.
+    pub not_after: String,
+    /// Time from which `CertificatesReady` warns of the expiry.
+    pub warn_after: String,
 }
 
 /// Status of a member.

@@ -89,6 +89,35 @@ impl XmppClusterSpec {
         self.tls.as_ref()?.issuer_ref.as_ref()
     }
 
+    /// The Secret with the certificate of the Ingress, if applications have a URL there.
+    pub(crate) fn api_ingress_secret(&self) -> Option<&str> {
+        let port = self.web_socket().filter(|it| it.expose_api.is_some())?;
+        port.ingress.as_ref()?.tls_secret_name.as_deref()
+    }
+
+    /// The CAs that members and backup Jobs trust, each with its field.
+    pub(crate) fn trusted_cas(&self) -> impl Iterator<Item = (String, &CaRef)> {
+        let federation = self.federation.as_ref();
+        let bucket = self.backup.as_ref().and_then(|it| it.s3.as_ref());
+        let single = [
+            ("tls.bridgeCA", self.bridge_ca()),
+            ("clients.clientCA", self.client_ca()),
+            ("chat.postgresql.ca", self.postgresql().and_then(|it| it.ca.as_ref())),
+            ("chat.upload.s3.ca", self.upload_ca()),
+            ("federation.ca", federation.and_then(|it| it.ca.as_ref())),
+            ("backup.s3.ca", bucket.and_then(|it| it.ca.as_ref())),
+        ];
+        let single = single.into_iter().filter_map(|(field, ca)| Some((format!("spec.{field}"), ca?)));
+
+        let partners = federation.into_iter().flat_map(|it| &it.trusted);
+        let partners = partners.map(|it| (format!("spec.federation.trusted[{}].ca", it.domain), &it.ca));
+        let webhooks = self.applications.iter().filter_map(|it| {
+            let ca = it.webhook.as_ref()?.ca.as_ref()?;
+            Some((format!("spec.applications[{}].webhook.ca", it.name), ca))
+        });
+        single.chain(partners).chain(webhooks)
+    }
+
     /// Where the CAs of bridges' certificates are, if bridges must show one.
     #[must_use]
     pub fn bridge_ca(&self) -> Option<&CaRef> {

@@ -4,7 +4,7 @@
 use jiff::Timestamp;
 use xmpp_node_client::identity::{PeerIdentity, Role};
 
-use super::{Data, KeyError, Keyring, LEAF_DAYS, Secrets, is_good, pair_data, secret, text};
+use super::{Data, KeyError, Keyring, LEAF_DAYS, Secrets, pair_data, secret, text};
 use crate::api::Object;
 use crate::model::cluster::Cluster;
 
@@ -14,28 +14,31 @@ impl Keyring {
         &self,
         cluster: &Cluster,
         secrets: &Secrets,
+        of_members: &Data,
         now: Timestamp,
     ) -> Result<Option<Object>, KeyError> {
         let name = cluster.names.backup_certificate();
-        let ca = self.internal.certificate();
-        let good = |found: &Data| {
+        let found = secrets.own.get(&name);
+        let kept = found.filter(|found| {
             let certificate = found.get("tls.crt");
-            text(found, "ca.crt") == Some(ca) && certificate.is_some_and(|old| is_good(old, now))
+            certificate.is_some_and(|old| self.keeps(old, text(found, "ca.crt"), now))
+        });
+
+        let mut data = match kept {
+            Some(kept) => kept.clone(),
+            None => {
+                let holder = PeerIdentity {
+                    role: Role::Backup,
+                    name: "backup".to_owned(),
+                };
+                let pair = self.internal.issue_role(&holder, now, LEAF_DAYS)?;
+                pair_data(&pair, "tls.crt", "tls.key")
+            }
         };
-        if secrets.own.get(&name).is_some_and(good) {
-            return Ok(None);
-        }
-        let holder = PeerIdentity {
-            role: Role::Backup,
-            name: "backup".to_owned(),
-        };
-        let pair = self.internal.issue_role(&holder, now, LEAF_DAYS)?;
-        let mut data = pair_data(&pair, "tls.crt", "tls.key");
-        data.insert("ca.crt".to_owned(), ca.as_bytes().to_vec());
-        Ok(Some(secret(
-            cluster.owned_meta(&name),
-            "kubernetes.io/tls",
-            &data,
-        )))
+        let trust = text(of_members, "ca.crt").unwrap_or_default();
+        data.insert("ca.crt".to_owned(), trust.into());
+
+        let differs = found != Some(&data);
+        Ok(differs.then(|| secret(cluster.owned_meta(&name), "kubernetes.io/tls", &data)))
     }
 }

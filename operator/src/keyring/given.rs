@@ -76,7 +76,7 @@ pub fn domain_certificate(
 }
 
 /// The field that the certificate comes from.
-fn field(cluster: &Cluster) -> &'static str {
+pub(super) fn field(cluster: &Cluster) -> &'static str {
     match cluster.spec.issuer() {
         Some(_) => "spec.tls.issuerRef",
         None => "spec.tls.secretRef",
@@ -169,7 +169,7 @@ enum KeyPairError {
 }
 
 /// The reading that the members use: the one in which key and certificate belong together.
-fn reading(data: &Data) -> Reading {
+pub(super) fn reading(data: &Data) -> Reading {
     pem::either(|reading| pair(reading, data).map(|()| reading)).unwrap_or(Reading::Tolerant)
 }
 
@@ -213,25 +213,6 @@ pub fn is_other_ca(cluster: &Cluster, secrets: &Secrets, ca: &[u8], now: Timesta
             UnknownIssuer | BadSignature
         ))
     )
-}
-
-/// Warns of the end of the certificate that the resource names, if less than a tenth of its
-/// validity is left.
-#[must_use]
-pub fn certificate_ends(cluster: &Cluster, secrets: &Secrets, now: Timestamp) -> Option<String> {
-    let name = cluster.spec.tls_secret()?;
-    let given = secrets.given.get(name)?.as_ref()?;
-    let facts = Facts::read_as(reading(given), given.get("tls.crt")?)?;
-    let from = facts.not_before.as_second();
-    let to = facts.not_after.as_second();
-    let last = to - (to - from) / 10;
-    (now.as_second() >= last).then(|| {
-        format!(
-            "{}: Secret {name}: tls.crt expires at {}: renew it before then",
-            field(cluster),
-            facts.not_after
-        )
-    })
 }
 
 /// The secret that a bridge should have, followed by what release 0.1.0 may have made of the same

@@ -1,16 +1,18 @@
 //! What is made once, what is renewed, and the messages about Secrets that the owner supplies.
 
+mod replacing;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::*;
 use crate::build::tests::cluster;
 
-fn now() -> Timestamp {
+pub(super) fn now() -> Timestamp {
     "2026-03-01T12:00:00Z".parse().expect("a time")
 }
 
-fn later(days: i64) -> Timestamp {
+pub(super) fn later(days: i64) -> Timestamp {
     now() + jiff::SignedDuration::from_hours(24 * days)
 }
 
@@ -228,8 +230,6 @@ fn members_have_a_copy_of_the_last_good_certificate_of_a_user() {
         let (_, message) = certificate_problem(&cluster, &secrets, now()).expect("a fault");
         assert!(message.contains("members keep using"), "{message}");
     }
-    let ends = |days| certificate_ends(&cluster, &secrets, later(days));
-    assert_eq!(ends(28), None, "there is nothing given that could end");
 }
 
 fn with_users(users: &[(&str, &[u8])]) -> (Cluster, Secrets) {

@@ -29,6 +29,7 @@ pub(super) fn conclude<'a>(
     let secrets = &ctx.observed.secrets;
     let now = ctx.now;
     let cas = ctx.observed.cas(cluster);
+    let certificates = ctx.keyring.survey(cluster, secrets, now);
 
     let mut backup_findings = backups::backup_findings(ctx, plan, &done.backups);
     backup_findings
@@ -42,6 +43,8 @@ pub(super) fn conclude<'a>(
         .conditions
         .extend(store_condition(&cluster.names, &ctx.view));
     backup_findings.conditions.extend(copies::conditions(ctx));
+    backup_findings.conditions.extend(super::timeline::condition(ctx));
+    backup_findings.conditions.extend(super::restored::condition(ctx));
     backup_findings.conditions.extend(done.proxy);
     backup_findings.conditions.extend(done.integrations.route);
 
@@ -54,9 +57,10 @@ pub(super) fn conclude<'a>(
         certificate: keyring::certificate_problem(cluster, secrets, now)
             .map(|problem| with_reason(problem, done.integrations.certificate.as_deref()))
             .or_else(|| keyring::ca_problem(cluster, secrets, &cas))
-            .or_else(|| keyring::client_keys(cluster, secrets).problem),
-        certificate_ends: keyring::certificate_ends(cluster, secrets, now)
-            .or_else(|| member_certificate_ends(&ctx.view, now)),
+            .or_else(|| keyring::client_keys(cluster, secrets).problem)
+            .or_else(|| certificates.problem.clone()),
+        certificate_ends: member_certificate_ends(&ctx.view, now),
+        certificates,
         bridge_problems: done.bridges.problems,
         users: if cluster.spec.manages_users() && cluster.spec.paused {
             UsersState::Paused

@@ -24,12 +24,18 @@ pub(super) struct Memory {
 pub(super) struct Remembered {
     /// The caches of the settings, by topic.
     pub(super) settings: BTreeMap<&'static str, Cache>,
+    /// A hash of the records and the configuration when the data was last found to have them.
+    pub(super) records: Option<u64>,
     /// The recent trials of directories.
     pub(super) trials: Trials,
     /// The cluster has no object of the proxy for Jitsi.
     pub(super) has_no_proxy: bool,
     /// Kinds of other programs of which the cluster has no object.
     pub(super) absent_integrations: BTreeSet<&'static str>,
+    /// The internal CA that all members trusted last, with the operator's certificate of it.
+    pub(super) caller: Option<(String, xmpp_node_client::tls::Caller)>,
+    /// The version of `<cluster>-certificate` whose CAs all Secrets have.
+    pub(super) published_trust: Option<String>,
     /// The planned steps that have failed.
     pub(super) failures: Failures,
     /// The last writes of its objects.
@@ -44,6 +50,7 @@ impl Remembered {
     /// Forgets what the cluster's state was found to have.
     pub(super) fn forget_state(&mut self) {
         self.settings.clear();
+        self.records = None;
     }
 }
 

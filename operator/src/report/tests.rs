@@ -1,5 +1,7 @@
 //! Conditions and events of a cluster in each kind of trouble.
 
+mod health;
+
 use std::collections::BTreeMap;
 
 use super::*;
@@ -83,6 +85,7 @@ impl World {
             refused_object: self.refused_object.clone(),
             conflicts: self.conflicts.clone(),
             certificate: self.certificate.clone(),
+            certificates: crate::keyring::Survey::default(),
             certificate_ends: self.ends.clone(),
             bridge_problems: self.bridges.clone(),
             users: self.users.clone(),
@@ -342,7 +345,8 @@ fn a_failed_pass_keeps_what_was_known_and_the_cluster_is_not_ready() {
     let first = failed(&world.cluster, "Forbidden", "list secrets", None, now());
     is(&first, "Ready", "False", "Forbidden");
     is(&first, "Available", "Unknown", "NotKnown");
-    assert_eq!(first.conditions.len(), good.conditions.len());
+    is(&first, "Reconciling", "True", "Forbidden");
+    assert_eq!(first.conditions.len(), good.conditions.len() + 1);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //! certificates of the peer port.
 
 mod browsers;
+mod service_certificate;
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -15,7 +15,7 @@ use super::*;
 use crate::model::grace::UNUSED_SINCE;
 
 /// The maximum number of reconciliations that an edit needs.
-const PASSES: usize = 4;
+const PASSES: usize = 8;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -211,6 +211,7 @@ async fn apply(
     world.resource.spec = serde_json::from_value(spec.clone()).map_err(|it| it.to_string())?;
     let mut outcome = Ok(());
     for _ in 0..PASSES {
+        world.let_kubelets_deliver_the_ca();
         let done = world.try_reconcile().await.map_err(|it| it.to_string())?;
         // The first reconciliation may only have created what was missing.
         outcome = done

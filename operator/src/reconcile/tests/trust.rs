@@ -7,6 +7,20 @@ use xmpp_node_client::issue::{Authority, Pair};
 use super::*;
 
 impl World {
+    /// Ends the delay after a new CA has been published.
+    #[cfg(target_os = "linux")]
+    pub(super) fn let_kubelets_deliver_the_ca(&self) {
+        let mut secret = self.server.get("secrets", "xmpp-certificate");
+        let value = &mut secret["data"][crate::keyring::Rollover::KEY];
+        let state = STANDARD.decode(value.as_str().unwrap_or_default()).expect("base64");
+        let mut state: Value = serde_json::from_slice(&state).unwrap_or_default();
+        if !state["published"].is_null() {
+            state["published"] = json!(Timestamp::UNIX_EPOCH);
+            *value = STANDARD.encode(state.to_string()).into();
+            self.server.put("secrets", "xmpp-certificate", secret);
+        }
+    }
+
     /// Names a new certificate of `issuer`, with this `ca.crt` beside it. Returns the CA that
     /// bridges have when nothing changes any more.
     async fn trusted_with(&mut self, issuer: &Pair, ca: Option<&str>) -> Option<String> {

@@ -1,6 +1,6 @@
 //! The certificate that the port for browsers shows to somebody who asks for a name that is no XMPP
 //! domain, such as the host in the URL for files: that of the first domain if it is valid for the
-//! name, and otherwise the node's.
+//! name, or that of the Kubernetes Service, and otherwise the node's.
 
 use std::sync::Arc;
 
@@ -9,11 +9,13 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use xmpp_base::security::tls::Tls;
 
+use super::service_certificate::ServiceCertificate;
 use crate::connection::StreamContext;
 
 #[derive(Debug)]
 struct ByName {
     streams: Arc<StreamContext>,
+    service: ServiceCertificate,
     own: Arc<dyn ResolvesServerCert>,
 }
 
@@ -22,6 +24,7 @@ pub(super) fn server(tls: &Tls, streams: &Arc<StreamContext>) -> Arc<ServerConfi
     let mut config = Arc::unwrap_or_clone(tls.browser_server());
     config.cert_resolver = Arc::new(ByName {
         streams: Arc::clone(streams),
+        service: ServiceCertificate::beside(tls.component_status().certificate_file.as_ref()),
         own: config.cert_resolver,
     });
     Arc::new(config)
@@ -49,6 +52,7 @@ impl ResolvesServerCert for ByName {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let found = hello.server_name().and_then(|it| self.of_first_domain(it));
         found
+            .or_else(|| self.service.valid_for(hello.server_name()?))
             .or_else(|| self.shared())
             .or_else(|| self.own.resolve(hello))
     }

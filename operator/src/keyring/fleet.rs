@@ -1,0 +1,68 @@
+//! Which certificates the running members have loaded.
+
+use xmpp_node_api::status::CertificateStatus;
+use xmpp_node_client::issue::Facts;
+
+use super::served::DOMAIN;
+use super::{Data, given};
+use crate::model::release::Release;
+
+/// The running members of a cluster that has started. Without any, a CA is replaced in one step.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Fleet(pub(crate) Vec<Loaded>);
+
+/// What one member has loaded. A member that does not answer reports no certificates.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Loaded {
+    pub(crate) pod: String,
+    pub(crate) release: Option<Release>,
+    pub(crate) certificate: Option<CertificateStatus>,
+    pub(crate) peer_certificate: Option<CertificateStatus>,
+    /// It has accepted a certificate of the present internal CA.
+    pub(crate) trusts_internal_ca: bool,
+    /// It neither answers nor is ready.
+    pub(crate) is_down: bool,
+}
+
+impl Fleet {
+    pub(super) const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// A member that may not present the certificate in `<cluster>-certificate`.
+    pub(super) fn without_certificate(&self, data: &Data) -> Option<&str> {
+        let wanted = Facts::read_as(given::reading(data), DOMAIN.certificate(data));
+        self.find(|it| !is_same(it.certificate.as_ref(), wanted.as_ref()))
+    }
+
+    /// A member that may not present its certificate in `<cluster>-node-certificates`.
+    pub(super) fn without_peer_certificate(&self, data: &Data) -> Option<&str> {
+        self.find(|it| {
+            let wanted = data.get(&format!("{}.crt", it.pod)).and_then(Facts::read);
+            !it.is_down && !is_same(it.peer_certificate.as_ref(), wanted.as_ref())
+        })
+    }
+
+    /// A member that would reject its peers if they had certificates of the present internal CA.
+    /// One that is down does not count: the old CA may be compromised, and must not stay for it.
+    pub(super) fn without_internal_ca(&self) -> Option<&str> {
+        self.find(|it| !it.is_down && !it.trusts_internal_ca)
+    }
+
+    /// A member whose release ignores the certificate for the Service.
+    pub(super) fn without_service_certificate(&self) -> Option<&str> {
+        self.find(|it| it.release.is_some_and(|it| it < Release::SERVICE_CERTIFICATE))
+    }
+
+    fn find(&self, is_behind: impl Fn(&Loaded) -> bool) -> Option<&str> {
+        self.0.iter().find(|it| is_behind(it)).map(|it| &*it.pod)
+    }
+}
+
+/// Two CAs may use the same serial number, so the date is compared too.
+fn is_same(loaded: Option<&CertificateStatus>, wanted: Option<&Facts>) -> bool {
+    loaded.zip(wanted).is_some_and(|(loaded, wanted)| {
+        loaded.serial == wanted.serial
+            && i64::try_from(loaded.not_after.unix_ms()) == Ok(wanted.not_after.as_millisecond())
+    })
+}
