@@ -14,6 +14,7 @@ use k8s_openapi::api::core::v1::{ContainerStatus, Pod as KubePod};
 
 use crate::api::{Access, ApiError, Object, Objects, SeenEvent};
 use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate, metadata, volumes};
+pub(crate) use crate::keyring::data_of as content;
 use crate::keyring::jitsi_chart::{Chart, Contents, Sources};
 use crate::keyring::{self, Cas, Data, Secrets};
 use crate::model::Record;
@@ -278,13 +279,6 @@ impl Observed {
 pub(crate) fn is_revoked(secret: &Object) -> bool {
     let value = secret.annotation(REVOKE);
     value.is_some_and(|it| !it.eq_ignore_ascii_case("false"))
-}
-
-/// The keys of a Secret, decoded.
-pub(crate) fn content(secret: &Object) -> Data {
-    let data = secret.secret_data().into_iter().flatten();
-    data.map(|(key, value)| (key.clone(), value.0.clone()))
-        .collect()
 }
 
 fn texts(map: &Object) -> Data {

@@ -58,6 +58,23 @@ impl Access {
         self.patch_pod(namespace, name, metadata).await
     }
 
+    /// Has the kubelet refresh the mounted Secrets of a pod, which it otherwise does about once a
+    /// minute. Any change of the pod has that effect; this makes at most one in ten seconds.
+    ///
+    /// # Errors
+    /// [`ApiError`].
+    pub async fn refresh_mounts(
+        &self,
+        namespace: &str,
+        name: &str,
+        uid: &str,
+        now: Timestamp,
+    ) -> Result<(), ApiError> {
+        let period = (now.as_second() / 10).to_string();
+        let metadata = json!({ "uid": uid, "annotations": { "xmppcluster.dev/refreshed": period } });
+        self.patch_pod(namespace, name, metadata).await
+    }
+
     async fn patch_pod(
         &self,
         namespace: &str,

@@ -28,7 +28,7 @@ pub struct Binding<'a> {
     pub found: Option<&'a Object>,
     /// The content of the Secret in its `secretRef`, if that exists and has the label.
     pub given: Option<Data>,
-    /// The secret that moves here from `spec.bridges`.
+    /// The secret that moves here from `spec.bridges`, or from a restored backup.
     pub moved: Option<Vec<u8>>,
 }
 

@@ -9,11 +9,12 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::digest::{SHA256, digest};
 use ring::rand::{SystemRandom, generate};
+use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{API_PATH, HOOK_PATH, Secret};
 use xmpp_node_client::secret::new_secret;
 
 use super::{Data, KeyError, secret, text};
-use crate::api::Object;
+use crate::api::{Object, to_json};
 use crate::crd::{ApplicationSpec, ExposedApi};
 use crate::model::cluster::Cluster;
 use crate::model::names::{APPLICATION, MANAGER};
@@ -48,6 +49,38 @@ impl Credentials {
         let both = format!("{} {}", self.token.expose(), self.signing_secret.expose());
         STANDARD.encode(&digest(&SHA256, both.as_bytes()).as_ref()[..12])
     }
+}
+
+/// The value of the annotation [`RESTORED_TOKENS`].
+#[derive(Serialize, Deserialize)]
+struct RestoredTokens {
+    /// The fingerprint of the credentials beside which the tokens stay valid.
+    beside: String,
+    /// Members before release 0.6.0 have no IDs, and keep their previous token instead.
+    ids: Vec<String>,
+    /// The cluster in which that previous token is the restored one.
+    cluster: String,
+}
+
+/// Notes in a new Secret that restored tokens stay valid as long as its credentials do.
+pub(crate) fn keep_tokens(secret: &mut Object, ids: Vec<String>, cluster_id: &str) {
+    if let Ok(credentials) = Credentials::read(&super::data_of(secret)) {
+        let tokens = RestoredTokens {
+            beside: credentials.fingerprint(),
+            ids,
+            cluster: cluster_id.to_owned(),
+        };
+        secret.annotate(RESTORED_TOKENS, &to_json(&tokens).to_string());
+    }
+}
+
+/// The IDs that [`keep_tokens`] has noted, unless the credentials have changed since.
+pub(crate) fn kept_tokens(secret: &Object, cluster_id: &str) -> Option<Vec<String>> {
+    let tokens: RestoredTokens = serde_json::from_str(secret.annotation(RESTORED_TOKENS)?).ok()?;
+    let credentials = Credentials::read(&super::data_of(secret)).ok()?;
+
+    let are_known = !tokens.ids.is_empty() || tokens.cluster == cluster_id;
+    (are_known && tokens.beside == credentials.fingerprint()).then_some(tokens.ids)
 }
 
 /// A Secret with new credentials.
@@ -114,4 +147,6 @@ pub(crate) fn corrections(
 }
 
 const TOKEN: &str = "token";
-const SIGNING_SECRET: &str = "signing-secret";
+pub(crate) const SIGNING_SECRET: &str = "signing-secret";
+/// Annotation of the Secret: tokens from a backup are valid beside its own.
+pub(crate) const RESTORED_TOKENS: &str = "xmppcluster.dev/restored-tokens";

@@ -2,7 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::Secret;
+use xmpp_node_api::admin;
+
 use super::Data;
+use crate::api::Object;
 use crate::keyring::jitsi_chart::Chart;
 
 /// The Secrets and ConfigMaps that a reconciliation has read.
@@ -28,4 +33,25 @@ impl std::fmt::Debug for Secrets {
             .field("chart", &self.chart.objects)
             .finish()
     }
+}
+
+/// The keys of a Secret, decoded.
+pub(crate) fn data_of(secret: &Object) -> Data {
+    let data = secret.secret_data().into_iter().flatten();
+    data.map(|(key, value)| (key.clone(), value.0.clone()))
+        .collect()
+}
+
+/// Sets a key of a Secret that has yet to be created.
+pub(crate) fn set_key(secret: &mut Object, key: &str, value: &admin::Secret) {
+    let mut data = secret.secret_data().cloned().unwrap_or_default();
+    data.insert(key.to_owned(), ByteString(value.expose().into()));
+
+    *secret = Object::new(&Secret {
+        metadata: secret.meta().clone(),
+        type_: secret.to_json()["type"].as_str().map(str::to_owned),
+        data: Some(data),
+        immutable: None,
+        string_data: None,
+    });
 }

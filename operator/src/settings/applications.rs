@@ -2,6 +2,7 @@
 //!
 //! New credentials in a Secret are added beside the previous ones, which end after [`OVERLAP`]. At
 //! any other time the cluster gets only those of the Secret, so a restore revives no old token.
+//! Only a Secret that was filled from a restore names further tokens, which end with its own.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +16,9 @@ use crate::crd::{ApplicationSpec, WebhookSpec};
 use crate::keyring::applications::Credentials;
 use crate::keyring::{self, Secrets};
 
+/// Key of the cluster's record: the [`Record`].
+pub(crate) const NOTE: &str = "applications";
+
 /// The credentials that the cluster has accepted, by the name of the application.
 pub(crate) type Record = BTreeMap<String, Entry>;
 
@@ -25,11 +29,21 @@ pub(crate) struct Entry {
     /// Since when the previous credentials have been valid beside them, in Unix seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) rotating_since: Option<i64>,
+    /// The IDs of the restored tokens that are valid too; empty if the member has no IDs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    restored: Option<Vec<String>>,
+}
+
+/// The credentials that stay valid beside those of the Secret.
+#[derive(Default)]
+pub(crate) struct Kept {
+    previous: bool,
+    ids: Vec<String>,
 }
 
 impl Entry {
     /// The entry that follows `old` once the cluster has accepted these credentials.
-    pub(crate) fn after(old: Option<&Self>, credentials: &Credentials, now: Timestamp) -> Self {
+    pub(crate) fn after(old: Option<&Self>, credentials: &Credentials, restored: Option<Vec<String>>, now: Timestamp) -> Self {
         let fingerprint = credentials.fingerprint();
         let rotating_since = old.and_then(|old| {
             if old.fingerprint == fingerprint {
@@ -38,9 +52,28 @@ impl Entry {
                 Some(now.as_second())
             }
         });
+
+        // Restored tokens get the overlap of the first rotation, and of no later one.
+        let overlaps = |old: &&Self| (old.fingerprint == fingerprint) == old.rotating_since.is_some();
+        let restored = restored.or_else(|| old.filter(overlaps)?.restored.clone());
         Self {
             fingerprint,
             rotating_since,
+            restored,
+        }
+    }
+
+    /// Whether restored tokens are valid until the next rotation.
+    pub(crate) const fn keeps_restored(&self) -> bool {
+        self.restored.is_some() && self.rotating_since.is_none()
+    }
+
+    /// What stays valid beside the credentials, for a member that knows the IDs of tokens or not.
+    pub(crate) fn kept(&self, has_ids: bool) -> Kept {
+        let ids = self.restored.clone().filter(|_| has_ids).unwrap_or_default();
+        Kept {
+            previous: self.rotating_since.is_some() || (self.restored.is_some() && ids.is_empty()),
+            ids,
         }
     }
 
@@ -102,7 +135,7 @@ fn webhook(at: &str, asked: &WebhookSpec, secrets: &Secrets) -> Result<Webhook, 
 pub(crate) fn put(
     mut settings: Application,
     credentials: &Credentials,
-    keep_previous: bool,
+    kept: Kept,
 ) -> Request {
     if let Some(webhook) = &mut settings.webhook {
         webhook.secrets = Some(vec![credentials.signing_secret.clone()]);
@@ -111,6 +144,7 @@ pub(crate) fn put(
     Request::PutApplication {
         application: Box::new(settings),
         tokens: Some(vec![credentials.token.clone()]),
-        keep_previous,
+        keep_previous: kept.previous,
+        kept_tokens: kept.ids,
     }
 }

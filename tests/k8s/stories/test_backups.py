@@ -1,16 +1,15 @@
 """What is left when volumes are lost: a backup that was made on a schedule, and the members that still have theirs."""
 
 import base64
-import os
 import re
 import shlex
 from pathlib import Path
 
 import pytest
 from clusters import Cluster
-from pods import POD, container
+from pods import container
 
-from bed import Bed, eventually, run
+from bed import Bed, eventually
 
 #: A schedule of each minute, and a Job with its pod, seconds.
 SCHEDULED = 120
@@ -37,37 +36,18 @@ def users(cluster: Cluster) -> set[str]:
     return {user["name"] for user in cluster.xmpp("user", "list")}
 
 
-def put_ca_back(bed: Bed, namespace: str, cluster: str, folder: Path) -> None:
-    """Creates the Secret of the public CA from the newest backup alone, as the manual says."""
-    command = ["busybox", "sh", "-c", "busybox base64 $(busybox ls /backups/* | busybox tail -n 1)"]
-    reader = container("tools", command, volumeMounts=[{"name": "backups", "mountPath": "/backups"}])
-    volume = {"name": "backups", "persistentVolumeClaim": {"claimName": "xmpp-backups"}}
-    spec = {"securityContext": POD, "containers": [reader], "volumes": [volume], "restartPolicy": "Never"}
-    bed.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": namespace, "name": "reader"}, "spec": spec})
-    eventually(lambda: bed.read("pod", "reader", namespace=namespace)["status"]["phase"] == "Succeeded", "it is read", SCHEDULED)
-    where, secret = ["--namespace", namespace], f"{cluster}-public-ca"
-    (folder / "backup").write_bytes(base64.b64decode(bed.kubectl("logs", "reader", *where)))
-    (folder / "passphrase").write_text(PASSPHRASE)
-    xmpp = Path(os.environ["XMPP_BIN"], "xmpp")
-    run(xmpp, "backup", "ca", folder / "backup", folder, "--passphrase-file", folder / "passphrase", within=SCHEDULED)
-    files = [f"--from-file=ca.{ending}={folder}/domain-ca.{ending}" for ending in ("crt", "key")]
-    bed.kubectl("create", "secret", "generic", secret, *files, *where)
-    bed.kubectl("label", "secret", secret, "app.kubernetes.io/name=xmpp-node", f"app.kubernetes.io/instance={cluster}", *where)
-
-
 def issuer(cluster: Cluster) -> str:
     """The CA of the certificate that the members present."""
     data = cluster.bed.read("secret", f"{cluster.name}-certificate", namespace=cluster.namespace)["data"]
     return base64.b64decode(data["ca.crt"]).decode().strip()
 
 
-def test_a_backup_on_a_schedule_begins_a_new_cluster(bed: Bed, served: str, examples: Path, cluster: Cluster, tmp_path: Path) -> None:
+def test_a_backup_on_a_schedule_begins_a_new_cluster(bed: Bed, served: str, examples: Path, cluster: Cluster) -> None:
     cluster.change(backup={"schedule": "* * * * *"})
     eventually(lambda: cluster.status()["backup"]["lastSuccessTime"], "a backup was made", within=SCHEDULED)
     assert cluster.condition("BackupsReady")["status"] == "True"
     cluster.change(backup={"schedule": "0 3 * * *"})
 
-    put_ca_back(bed, served, "restored", tmp_path)
     bed.kubectl("apply", "--namespace", served, "-f", examples / "restore.yaml")
     restored = Cluster(bed, served, "restored")
     restored.becomes_whole(3, within=RESTORED)

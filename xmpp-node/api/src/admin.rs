@@ -32,6 +32,10 @@ mod jitsi;
 pub mod merge;
 #[cfg(feature = "v0_5")]
 mod names;
+#[cfg(feature = "internal")]
+mod restored;
+#[cfg(feature = "internal")]
+mod operator_records;
 mod rooms;
 #[cfg(feature = "v0_5")]
 mod roster;
@@ -81,6 +85,10 @@ pub use self::jitsi::{
 use self::merge::{ImportedOwner, Merged};
 #[cfg(feature = "v0_5")]
 pub use self::names::{NameKind, NameVisitor};
+#[cfg(feature = "internal")]
+pub use self::operator_records::OperatorRecords;
+#[cfg(feature = "internal")]
+pub use self::restored::{ApplicationSecrets, MAX_KEPT_TOKENS, RestoredSecrets};
 #[cfg(feature = "v0_5")]
 pub use self::rooms::RoomGroup;
 pub use self::rooms::{
@@ -146,6 +154,9 @@ declare::responses! {
     /// The members that check their stores.
     #[cfg(feature = "internal")]
     StartedChecks(StartedChecks),
+    /// The credentials of a restored cluster.
+    #[cfg(feature = "internal")]
+    RestoredSecrets(RestoredSecrets),
     /// All chat rooms.
     Rooms(Rooms),
     /// One chat room.
@@ -197,6 +208,9 @@ declare::responses! {
     Settings(Box<Settings>),
     /// The accounts of the web pages, sorted by name.
     WebAccounts(Vec<WebAccount>),
+    /// The records of the Kubernetes operator.
+    #[cfg(feature = "internal")]
+    OperatorRecords(OperatorRecords),
     /// The ACME settings and certificates.
     Acme(Box<AcmeState>),
     /// The floating addresses of the node.

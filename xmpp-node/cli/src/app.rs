@@ -209,6 +209,7 @@ async fn put(client: &AdminClient, application: Application) -> Result<Applicati
         application: Box::new(application),
         tokens: None,
         keep_previous: false,
+        kept_tokens: Vec::new(),
     };
     let state = *client.request(request).await?;
 

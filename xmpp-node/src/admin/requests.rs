@@ -24,6 +24,7 @@ mod import;
 mod invitation;
 mod jitsi;
 mod majority;
+mod operator_records;
 mod paging;
 mod rooms;
 mod sending;
@@ -227,7 +228,9 @@ impl Node {
             },
             SeekApplication { name, after } => self.seek_application(&name, &after).await?,
             ShowAcme {} => self.acme_state(),
-            PutApplication { application, tokens, keep_previous } => self.put_application(&application, tokens, keep_previous).await?,
+            PutApplication { application, tokens, keep_previous, kept_tokens } => self.put_application(&application, tokens, keep_previous, &kept_tokens).await?,
+            RevealRestoredSecrets {} => self.restored_secrets().await?,
+            DiscardRestoredCa {} => self.discard_restored_ca().await?,
             RotateApplication { name } => self.rotate_application(&name).await?,
             RetireApplicationToken { name } => self.retire_application_token(&name).await?,
             RemoveApplication { name } => self.remove_application(&name).await?,
@@ -235,6 +238,8 @@ impl Node {
             PutWebAccount { name, password, role } => self.put_web_account(name, password, role).await?,
             RemoveWebAccount { name } => self.remove_web_account(name).await?,
             ListWebAccounts {} => self.list_web_accounts(),
+            PutOperatorRecord { name, value, part, more } => self.put_operator_record(name, value, part, more).await?,
+            ListOperatorRecords {} => self.list_operator_records()?,
             RemoveJitsi {} => self.remove_jitsi().await?,
             ShowJitsi {} => self.jitsi_details(),
             ShowLimits {} => self.cluster_limits()?,

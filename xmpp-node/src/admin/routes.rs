@@ -14,6 +14,7 @@ use tokio::time::timeout;
 use xmpp_base::system;
 use xmpp_node_api::admin::transfer::MAX_IMPORT_BYTES;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, RequiredRole, Response};
+use xmpp_node_client::identity;
 use xmpp_web::Role;
 
 use super::http::{BODY_TIMEOUT, Caller, MAX_BODY_BYTES, REQUEST_TIMEOUT};
@@ -81,7 +82,10 @@ pub(crate) async fn fulfil(
     caller: &Caller,
     request: Request,
 ) -> Result<Response, AdminError> {
-    let fix = "use a certificate with the role admin or operator";
+    let fix = match is_for_operator(&request) {
+        true => "only the operator may make this request",
+        false => "use a certificate with the role admin or operator",
+    };
     let permission = match request.only_reads() || may_change(caller, &request) {
         true => Ok(()),
         false => Err(forbidden(caller, request.name(), fix)),
@@ -147,7 +151,16 @@ pub(super) async fn audited<F: Future<Output = Result<Response, AdminError>> + S
     }
 }
 
+/// Administering the members gives no right to the key of the domain CA.
+const fn is_for_operator(request: &Request) -> bool {
+    matches!(request, Request::RevealRestoredSecrets {})
+}
+
 fn may_change(caller: &Caller, request: &Request) -> bool {
+    if is_for_operator(request) {
+        return matches!(caller, Caller::Peer(peer) if peer.role == identity::Role::Operator);
+    }
+
     match caller {
         Caller::Peer(peer) if request.role() == RequiredRole::Backup => peer.role.may_back_up(),
         Caller::Peer(peer) => peer.role.may_change(),
@@ -265,7 +278,23 @@ pub(super) fn answer(outcome: Result<Response, AdminError>) -> HttpResponse {
 
 #[cfg(test)]
 mod tests {
-    use super::field_fault;
+    use super::*;
+
+    #[test]
+    fn only_the_operator_gets_restored_secrets() {
+        use identity::Role::{Admin, Backup, Node, Operator};
+
+        let request = Request::RevealRestoredSecrets {};
+        assert!(!request.only_reads(), "it is checked and audited");
+
+        for role in [Operator, Admin, Backup, Node] {
+            let name = String::new();
+            let caller = Caller::Peer(identity::PeerIdentity { role, name });
+            assert_eq!(may_change(&caller, &request), role == Operator);
+        }
+        let visitor = Caller::Web(String::new(), Role::Admin);
+        assert!(!may_change(&visitor, &request));
+    }
 
     #[test]
     fn a_fault_names_the_whole_way_to_its_field_first() {

@@ -9,6 +9,7 @@
 
 mod backup;
 mod input;
+mod restored_ca;
 
 use std::io::{self, BufRead};
 use std::time::Duration;
@@ -109,6 +110,9 @@ impl Recovery {
                     .is_some_and(|it| it.backend.is_empty())
                 {
                     Embedded::new(dir, &settings.store, local.id).adopt_restored()?;
+                }
+                if !managed::resource().is_empty() {
+                    restored_ca::keep(dir, &sealing_key(&contents)?, contents.domain_ca.as_ref())?;
                 }
                 if let Some(ca) = &contents.domain_ca {
                     restore_ca(settings, ca);

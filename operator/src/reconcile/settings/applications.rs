@@ -3,24 +3,25 @@
 //! The spec owns all applications, so the operator removes any other. An entry with a problem keeps
 //! its previous settings, and affects only [`CONDITION`].
 
+use serde_json::json;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, call};
 use xmpp_node_api::status::NodeStatus;
 
-use super::{Results, Run, Setting, State, no_leader};
+use super::{Results, Run, Setting, State, hash, no_leader};
 use crate::api::Object;
 use crate::crd::{ApplicationSpec, XmppClusterSpec};
-use crate::keyring::applications::Credentials;
+use crate::keyring::applications::{Credentials, RESTORED_TOKENS, kept_tokens};
 use crate::model::Verdict;
 use crate::observe::{content, is_revoked};
 use crate::reconcile::{ReconcileContext, Result};
-use crate::settings::applications::{Entry, Record, field, put, settings};
+use crate::settings::applications::{Entry, Kept, NOTE, Record, field, put, settings};
 
 const CONDITION: &str = "ApplicationsReady";
 /// The reason of the condition if nothing remains to be done.
 const APPLIED: &str = "Applied";
-/// Key of the cluster's record: the [`Record`].
-const NOTE: &str = "applications";
+/// The same while tokens from a backup are valid.
+const HAS_RESTORED: &str = "RestoredTokens";
 
 pub(super) struct Applications {
     record: Record,
@@ -30,7 +31,7 @@ pub(super) struct Applications {
 
 /// Whether the topic waits for something that the operator does not watch, such as time or a room.
 pub(in crate::reconcile) fn applications_wait(condition: &Verdict) -> bool {
-    condition.kind == CONDITION && condition.reason != APPLIED
+    condition.kind == CONDITION && ![APPLIED, HAS_RESTORED].contains(&condition.reason.as_str())
 }
 
 impl Setting for Applications {
@@ -39,12 +40,18 @@ impl Setting for Applications {
 
     fn inputs(&self, ctx: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
         let asked = ctx.cluster.spec.applications.iter();
-        let revokes = asked.filter_map(|it| secret_of(ctx, it)).any(is_revoked);
-        (!revokes && self.rotating().is_empty()).then_some(0)
+        let secrets = asked.filter_map(|it| secret_of(ctx, it));
+        let revokes = secrets.clone().any(is_revoked);
+        let restored: Vec<_> = secrets.map(|it| it.annotation(RESTORED_TOKENS)).collect();
+        (!revokes && self.rotating().is_empty()).then(|| hash(&restored))
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
         let ctx = run.ctx;
+        if ctx.awaits_secrets() {
+            return Ok(());
+        }
+
         let spec = &ctx.cluster.spec;
         let held = run.request(call::ListApplications {}).await?;
 
@@ -94,6 +101,8 @@ impl Setting for Applications {
         let calls = |it: &&ApplicationSpec| it.post_to.is_some() || !it.scopes.is_empty();
         let unserved = spec.applications.iter().find(calls);
         let rotating = self.rotating().join(", ");
+        let restored = self.record.iter().filter(|(_, it)| it.keeps_restored());
+        let restored: Vec<&str> = restored.map(|(name, _)| name.as_str()).collect();
 
         let (holds, text) = match (state, unserved.filter(|_| spec.web_socket().is_none())) {
             (_, Some(asked)) => {
@@ -110,6 +119,10 @@ impl Setting for Applications {
                                release 0.5.0 or later";
                 (Some(false), ("WaitsForLevel", message.to_owned()))
             }
+            _ if ctx.awaits_secrets() => {
+                let message = "the Secrets wait for the restore: see the condition SecretsRestored";
+                (None, ("Waiting", message.to_owned()))
+            }
             _ if !rotating.is_empty() => {
                 let what = "stay valid for ten minutes after their replacement";
                 (
@@ -119,6 +132,15 @@ impl Setting for Applications {
                         format!("the previous credentials of {rotating} {what}"),
                     ),
                 )
+            }
+            _ if !restored.is_empty() => {
+                let message = format!(
+                    "{}; the restored tokens of {} stay valid beside the new ones, until you rotate \
+                     their Secrets or remove the annotation {RESTORED_TOKENS} there",
+                    applied(spec),
+                    restored.join(", ")
+                );
+                (Some(true), (HAS_RESTORED, message))
             }
             _ => (Some(true), (APPLIED, applied(spec))),
         };
@@ -171,7 +193,12 @@ impl Applications {
                 return run.fail("SecretIncomplete", message);
             }
         };
-        let entry = Entry::after(self.record.get(name), &credentials, run.ctx.now);
+
+        let restored = restored_tokens(run, secret).await?;
+        let entry = Entry::after(self.record.get(name), &credentials, restored, run.ctx.now);
+        // Tokens have IDs since the release that followed the applications.
+        let supported = run.leader.level.as_ref().map(|it| Level(it.supported));
+        let has_ids = supported > Some(Level::APPLICATIONS);
 
         let wanted = settings(asked, &run.ctx.observed.secrets);
         let wanted = wanted.map_err(|problem| run.problems.push(problem)).ok();
@@ -180,7 +207,7 @@ impl Applications {
         let fallback = fallback.map(|it| it.application.clone());
 
         for application in wanted.into_iter().chain(fallback) {
-            let request = put(application, &credentials, entry.rotating_since.is_some());
+            let request = put(application, &credentials, entry.kept(has_ids));
             let is_untouched =
                 held.is_some_and(|it| run.remembers(&result_slot(name), &result(it)));
             if !(is_untouched && run.remembers(name, &request)) {
@@ -208,6 +235,18 @@ impl Applications {
         }
         Ok(all)
     }
+}
+
+/// The restored tokens that a Secret keeps valid. A rotation removes their annotation, so that its
+/// revert does not claim them again.
+async fn restored_tokens(run: &Run<'_>, secret: &Object) -> Result<Option<Vec<String>>> {
+    let kept = kept_tokens(secret, run.ctx.view.record.id().unwrap_or_default());
+    if kept.is_none() && secret.annotation(RESTORED_TOKENS).is_some() {
+        let what = ("Secret", secret.namespace(), secret.name());
+        let patch = json!({ "metadata": { "annotations": { RESTORED_TOKENS: null } } });
+        run.reconciler.access.patch(what, secret.uid(), patch).await?;
+    }
+    Ok(kept)
 }
 
 /// Events without texts are no problem, since a back end may need only their addresses.
@@ -253,7 +292,7 @@ async fn revoke(run: &mut Run<'_>, secret: &Object, held: Option<&ApplicationSta
     if let Some(held) = held.filter(|it| !run.remembers(&it.application.name, &marker)) {
         // With credentials that nobody knows, its events are still recorded.
         let name = &held.application.name;
-        let lock = put(held.application.clone(), &Credentials::generate()?, false);
+        let lock = put(held.application.clone(), &Credentials::generate()?, Kept::default());
         if run.refusal(&lock).await?.is_some() && !remove(run, name).await? {
             return Ok(());
         }

@@ -13,14 +13,14 @@ use crate::model::names::REVOKE;
 const SECRET: &str = "xmpp-app-shop";
 const READY: &str = "ApplicationsReady";
 
-fn spec(application: &Value) -> Value {
+pub(super) fn spec(application: &Value) -> Value {
     let port = json!({ "enabled": true, "ingress": {}, "exposeApi": "Hooks" });
     let users = json!({ "secretRef": { "name": "users" } });
     let clients = json!({ "enabled": true, "usersFrom": users, "webSocket": port });
     json!({ "applications": [application], "clients": clients })
 }
 
-fn shop() -> Value {
+pub(super) fn shop() -> Value {
     let webhook = json!({ "url": "http://backend.shop.svc:8080/chat" });
     json!({ "name": "shop", "scopes": ["send"], "events": ["room.*"], "webhook": webhook })
 }
@@ -32,17 +32,17 @@ async fn with_shop(ip: &str) -> (World, Member) {
     (world, member)
 }
 
-fn key(world: &World, key: &str) -> String {
+pub(super) fn key(world: &World, key: &str) -> String {
     let secret = world.server.get("secrets", SECRET);
     let bytes = STANDARD.decode(secret["data"][key].as_str().unwrap_or_default());
     String::from_utf8(bytes.expect("base64")).expect("text")
 }
 
-fn tokens(member: &Member) -> Vec<String> {
+pub(super) fn tokens(member: &Member) -> Vec<String> {
     member.state().settings.applications["shop"].1.clone()
 }
 
-fn let_overlap_pass(world: &World) {
+pub(super) fn let_overlap_pass(world: &World) {
     let mut record = world.server.get("configmaps", "xmpp-cluster");
     let note = &mut record["data"]["applications"];
     let mut entries: Value = serde_json::from_str(note.as_str().expect("a note")).expect("JSON");

@@ -944,6 +944,11 @@ declare::requests! {
         /// stays valid.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         keep_previous: bool,
+        /// The IDs of current tokens that stay valid beside `tokens`: see `reveal_restored_secrets`.
+        /// Unknown IDs are ignored, and at most the 16 oldest tokens are kept.
+        #[cfg(feature = "internal")]
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        kept_tokens: Vec<String>,
     } -> Box<ApplicationState>,
         role: Admin, writes: true, runs: CaughtUp, check: [application.fault(), applications::tokens(tokens.as_deref())],
         object: [application.name], change: [];
@@ -973,6 +978,15 @@ declare::requests! {
     #[cfg(feature = "v0_5")]
     "list_applications" ListApplications {} -> Vec<ApplicationState>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Returns the domain CA of the restored backup, and the credentials of applications. Only the
+    /// role `operator` may call it.
+    #[cfg(feature = "internal")]
+    "reveal_restored_secrets" RevealRestoredSecrets {} -> RestoredSecrets,
+        role: Admin, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Deletes this node's copy of the domain CA of the restored backup, if it has one.
+    #[cfg(feature = "internal")]
+    "discard_restored_ca" DiscardRestoredCa {} -> Done,
+        role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Adds or changes a web account on all members, and ends the account's sessions.
     "put_web_account" PutWebAccount {
         /// The account's name: 1 to 64 letters, digits, `.`, `-`, `_` and `@`.
@@ -995,6 +1009,29 @@ declare::requests! {
     /// Lists the accounts of the web pages.
     "list_web_accounts" ListWebAccounts {} -> Vec<WebAccount>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Sets or removes a record of the Kubernetes operator. A long value is sent in parts, and
+    /// takes effect with the last one.
+    #[cfg(feature = "internal")]
+    "put_operator_record" PutOperatorRecord {
+        /// Name of the record, 1 to 64 bytes.
+        name: String,
+        /// The value, or a part of it. Without it, the record is removed.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        value: Option<Secret>,
+        /// The number of this part, from 0.
+        #[serde(default)]
+        part: u16,
+        /// Whether further parts follow.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        more: bool,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [field("name", (!(1..=64).contains(&name.len())).then_some("must have 1 to 64 bytes"))],
+        object: [name], change: [];
+    /// Returns the records of the Kubernetes operator.
+    #[cfg(feature = "internal")]
+    "list_operator_records" ListOperatorRecords {} -> OperatorRecords,
+        role: Admin, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Reloads certificates and keys. The response lists changed or overridden configuration keys,
     /// or is `{}`.
     "reload" Reload {} -> Reloaded,

@@ -315,6 +315,7 @@ fn the_tag_of_every_request_is_its_name() {
             application: Box::default(),
             tokens: None,
             keep_previous: false,
+        kept_tokens: Vec::new(),
         },
         #[cfg(feature = "v0_5")]
         Request::RotateApplication { name: name() },
@@ -324,6 +325,8 @@ fn the_tag_of_every_request_is_its_name() {
         Request::RemoveApplication { name: name() },
         #[cfg(feature = "v0_5")]
         Request::ListApplications {},
+        Request::RevealRestoredSecrets {},
+        Request::DiscardRestoredCa {},
         Request::PutWebAccount {
             name: name(),
             password: None,
@@ -331,6 +334,15 @@ fn the_tag_of_every_request_is_its_name() {
         },
         Request::RemoveWebAccount { name: name() },
         Request::ListWebAccounts {},
+        #[cfg(feature = "internal")]
+        Request::PutOperatorRecord {
+            name: name(),
+            value: None,
+            part: 0,
+            more: false,
+        },
+        #[cfg(feature = "internal")]
+        Request::ListOperatorRecords {},
         Request::Reload {},
     ];
     assert_eq!(all.each_ref().map(Request::name), Request::NAMES);

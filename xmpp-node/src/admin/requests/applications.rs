@@ -1,6 +1,9 @@
 //! Requests that change and list applications. Any member fulfils them.
 
+use data_encoding::HEXLOWER;
+use ring::hmac;
 use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::{
     self, APPLICATIONS, Application, Command, Scope, TokenHash,
@@ -8,7 +11,10 @@ use xmpp_core::modules::applications::{
 use xmpp_core::modules::events::{self, Feed};
 use xmpp_core::modules::invitations;
 use xmpp_core::router::{ConfigureError, Level, Router};
-use xmpp_node_api::admin::{self, AdminError, ApplicationState, ErrorCode, Secret};
+use xmpp_node_api::admin::{
+    self, AdminError, ApplicationSecrets, ApplicationState, ErrorCode, MAX_KEPT_TOKENS,
+    RestoredSecrets, Secret,
+};
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
 use xmpp_replication::consensus::ConsensusError;
@@ -25,11 +31,35 @@ impl Node {
             .collect()
     }
 
+    pub(super) async fn restored_secrets(&self) -> Result<RestoredSecrets, AdminError> {
+        let key = self.streams.sealing.load_full();
+        let key = key.ok_or_else(super::bridges::not_initialized)?;
+        let domain_ca = self.restored_ca(&key).await?;
+
+        let router = self.streams.applied.router();
+        let applications = applications::all(&router).map(|Application { name, tokens, .. }| {
+            let webhook = events::feeds(&router).get(name).and_then(Feed::webhook);
+            let sealed = webhook.and_then(|it| it.secrets.last());
+            let secrets = ApplicationSecrets {
+                token_ids: tokens.iter().map(|it| token_id(&key, it)).collect(),
+                signing_secret: sealed.and_then(|it| webhooks::secrets::open(&key, name, it)),
+            };
+            (name.clone(), secrets)
+        });
+        let applications = applications.collect();
+
+        Ok(RestoredSecrets {
+            domain_ca,
+            applications,
+        })
+    }
+
     pub(super) async fn put_application(
         &self,
         wanted: &admin::Application,
         tokens: Option<Vec<Secret>>,
         keep_previous: bool,
+        kept_tokens: &[String],
     ) -> Result<ApplicationState, AdminError> {
         if self.consensus.members().is_empty() {
             return Err(super::bridges::not_initialized());
@@ -40,7 +70,10 @@ impl Node {
         }
 
         if let Some(tokens) = tokens {
-            replace_tokens(&mut application, &tokens, keep_previous);
+            let key = self.streams.sealing.load_full();
+            let key = key.ok_or_else(super::bridges::not_initialized)?;
+            let is_kept = |it: &TokenHash| kept_tokens.contains(&token_id(&key, it));
+            replace_tokens(&mut application, &tokens, keep_previous, is_kept);
         }
         let token = match application.tokens.is_empty() {
             true => Some(add_token(&mut application)?),
@@ -228,17 +261,28 @@ fn recipient(router: &Router, application: &Application, typed: &str) -> Result<
     normalised("post_to", &address(typed, domain))
 }
 
-fn replace_tokens(application: &mut Application, tokens: &[Secret], keep_previous: bool) {
+/// Names a token across restores. It is keyed, so that it is no means to test guesses.
+fn token_id(key: &SealingKey, token: &TokenHash) -> String {
+    let key = hmac::Key::new(hmac::HMAC_SHA256, key.expose());
+    let text = serde_json::json!(["token ID", token]).to_string();
+    HEXLOWER.encode(&hmac::sign(&key, text.as_bytes()).as_ref()[..8])
+}
+
+fn replace_tokens(
+    application: &mut Application,
+    tokens: &[Secret],
+    keep_previous: bool,
+    is_kept: impl Fn(&TokenHash) -> bool,
+) {
     let mut new: Vec<_> = tokens.iter().map(|it| TokenHash::of(it.expose())).collect();
     new.dedup();
 
-    let previous = application
-        .tokens
-        .iter()
-        .copied()
-        .rfind(|it| !new.contains(it));
-    let kept = previous.filter(|_| keep_previous && new.len() == 1);
-    application.tokens = kept.into_iter().chain(new).collect();
+    let mut old = std::mem::take(&mut application.tokens);
+    old.retain(|it| !new.contains(it));
+    let previous = old.pop_if(|_| keep_previous && new.len() == 1);
+
+    let kept = old.into_iter().filter(is_kept).take(MAX_KEPT_TOKENS);
+    application.tokens = kept.chain(previous).chain(new).collect();
 }
 
 fn add_token(application: &mut Application) -> Result<Secret, AdminError> {
@@ -282,5 +326,32 @@ pub(in crate::admin) const fn stored_scope(scope: admin::Scope) -> Scope {
         admin::Scope::SendAs => Scope::SendAs,
         admin::Scope::History => Scope::History,
         admin::Scope::Events => Scope::Events,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_named_tokens_and_the_previous_one_stay() {
+        let hashes = |all: &str| Vec::from_iter(all.split_whitespace().map(TokenHash::of));
+        for (old, keep_previous, kept, expected) in [
+            ("a b", false, "", "new"),
+            ("a b", true, "", "b new"),
+            ("a b", false, "a b gone", "a b new"),
+            ("a b new", false, "a new", "a new"),
+            ("a b c new", true, "a", "a c new"),
+        ] {
+            let mut application = Application {
+                tokens: hashes(old),
+                ..Application::default()
+            };
+            let new = [Secret::new("new".to_owned())];
+            let is_kept = |it: &TokenHash| hashes(kept).contains(it);
+
+            replace_tokens(&mut application, &new, keep_previous, is_kept);
+            assert_eq!(application.tokens, hashes(expected), "{old}, {kept}");
+        }
     }
 }

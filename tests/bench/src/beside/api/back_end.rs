@@ -37,6 +37,7 @@ pub(super) async fn put_application(server: &Server, webhook: Option<String>) ->
         application: Box::new(application),
         tokens: Some(vec![Secret::new(TOKEN.to_owned())]),
         keep_previous: false,
+        kept_tokens: Vec::new(),
     };
 
     let lab = server.lab().context("the cluster is ours")?;

@@ -64,9 +64,7 @@ impl Outcome {
     }
 
     pub(super) fn warning(self) -> Option<Warning> {
-        const IN_SECRET: &str = "to use that CA, extract it with `xmpp backup ca <place> \
-            <directory>`, and put it into the Secret <cluster>-public-ca before you create the \
-            XmppCluster";
+        const IN_SECRET: &str = "to use that CA, restore into a new XmppCluster with spec.restoreFrom";
 
         let (problem, fix) = match self {
             Self::Restored | Self::Declined => return None,

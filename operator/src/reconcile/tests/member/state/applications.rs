@@ -6,6 +6,24 @@ use xmpp_node_api::admin::{AdminError, Application, ErrorCode};
 use super::State;
 
 impl State {
+    pub(super) fn answer_for_restore(&mut self, request: &str) -> Result<Value, AdminError> {
+        if self.level < 8 {
+            return Err(AdminError::new(ErrorCode::UnknownRequest, "unknown request"));
+        }
+        if request == "discard_restored_ca" {
+            self.restored_ca = None;
+            return Ok(json!({}));
+        }
+
+        let mut answer = json!({ "domain_ca": self.restored_ca, "applications": {} });
+        for (name, (settings, tokens)) in &self.settings.applications {
+            let ids: Vec<_> = tokens.iter().map(|it| id(it)).collect();
+            let secret = json!(settings)["webhook"]["secrets"][0].clone();
+            answer["applications"][name] = json!({ "token_ids": ids, "signing_secret": secret });
+        }
+        Ok(answer)
+    }
+
     pub(super) fn answer_for_applications(
         &mut self,
         request: &str,
@@ -25,13 +43,15 @@ impl State {
                 }
 
                 let token = fields["tokens"][0].as_str().expect("a token").to_owned();
-                let old = all.remove(name).filter(|_| fields["keep_previous"] == true);
-                let previous =
-                    old.and_then(|(_, tokens)| tokens.into_iter().rfind(|it| *it != token));
-                all.insert(
-                    name.to_owned(),
-                    (new, previous.into_iter().chain([token]).collect()),
-                );
+                let kept = fields["kept_tokens"].as_array();
+                assert!(self.level >= 8 || kept.is_none(), "the release lacks the field");
+
+                let mut tokens = all.remove(name).unwrap_or_default().1;
+                tokens.retain(|it| *it != token);
+                let previous = tokens.pop_if(|_| fields["keep_previous"] == true);
+                tokens.retain(|it| kept.is_some_and(|kept| kept.contains(&id(it))));
+                tokens.extend(previous.into_iter().chain([token]));
+                all.insert(name.to_owned(), (new, tokens));
                 shown(&all[name])
             }
             "retire_application_token" => {
@@ -49,6 +69,10 @@ impl State {
         self.index += 1;
         Ok(answer)
     }
+}
+
+fn id(token: &str) -> Value {
+    crate::api::hash(&json!(token)).into()
 }
 
 fn shown((application, tokens): &(Application, Vec<String>)) -> Value {
