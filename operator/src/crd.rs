@@ -15,16 +15,22 @@ mod chat;
 mod clients;
 mod directory;
 mod domains;
+mod explain;
 mod expose;
 mod federation;
+mod forms;
 mod groups;
 mod jitsi;
 mod network;
+mod requirements;
+mod pruned;
+pub mod released;
 mod resources;
 pub mod status;
 mod storage;
 mod template;
 mod tls;
+mod tolerant;
 mod updates;
 mod web;
 
@@ -36,7 +42,7 @@ pub use self::applications::{ApplicationSpec, ExposedApi, WebhookSpec};
 pub use self::backups::{
     BackupSpec, BackupVolume, ClaimRef, JobTemplate, Named, RestoreSpec, S3Spec, VerifySpec,
 };
-pub use self::bounds::{BridgeLimitsSpec, LimitsSpec, Quantities, ResourcesSpec, Size};
+pub use self::bounds::{BridgeLimitsSpec, LimitsSpec, Size};
 pub use self::bridges::{
     BridgeAssignment, BridgeResourcesSpec, ClusterRef, DeletionPolicy, RefusedBridge, XmppBridge,
     XmppBridgeSpec, XmppBridgeStatus,
@@ -52,6 +58,7 @@ pub use self::domains::{
     DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyRef, TokenKeySource, TokensSpec,
     UserSource,
 };
+pub use self::explain::for_explain;
 pub use self::expose::{ClientService, Expose, ExposeSpec, ExposedMember, NodePort};
 pub use self::federation::{
     FederatedDomain, FederationModeKind, FederationSpec, RemoteAddressSpec, TrustedDomain,
@@ -62,11 +69,14 @@ pub use self::jitsi::{
 };
 pub use self::network::{IpBlock, NetworkPolicySpec, Peer, PeerRequirement, PeerSelector};
 
+pub use self::requirements::{Quantities, ResourcesSpec};
 pub use self::resources::MemoryDefaults;
 pub use self::status::XmppClusterStatus;
 pub use self::storage::{Retention, StorageSpec};
 pub use self::template::{ObjectTemplate, PodTemplate, ServiceTemplate, TemplateMetadata};
 pub use self::tls::{Generated, IssuerRef, SecretRef, TlsSpec};
+pub use self::pruned::{ACCEPT_PRUNED, NEWER_FIELDS, accepts_pruned, newer_fields};
+pub use self::tolerant::{Gap, OwnKind, Tolerant};
 pub use self::updates::{UpdatePolicy, UpdateWindow};
 pub use self::web::{WebAccountsFrom, WebSpec};
 
@@ -210,7 +220,8 @@ pub struct XmppClusterSpec {
     pub room_services: Vec<RoomServiceSpec>,
 
     /// Groups of users with their rooms, at most 32. Changes do not restart pods. Deleting an
-    /// entry ends what it has granted, and erases no user, room or message.
+    /// entry ends what it has granted, and erases no user, room or message. Entries with the same
+    /// name and domain are merged, and the condition `GroupsReady` names them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub groups: Vec<GroupSpec>,
@@ -252,7 +263,7 @@ pub struct XmppClusterSpec {
     #[schemars(range(min = 1, max = 1_000_000))]
     pub expected_users: Option<i32>,
 
-    /// CPU and memory of each member. The default requests are 100m of CPU and 128Mi of memory.
+    /// Resources of each member, as in a container. The default requests are 100m of CPU and 128Mi of memory.
     /// The default memory limit is 1Gi, or 1900Mi with `clients`, and at least the memory
     /// request. These defaults follow `expectedUsers`. A cluster that has served clients with
     /// the former default of 1Gi keeps it until you set a limit or `expectedUsers`.
@@ -345,6 +356,10 @@ pub struct XmppClusterSpec {
     /// cluster keeps running. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
+
+    /// What the spec lacks, if it was stored under the CRD of another release.
+    #[serde(skip)]
+    pub gap: Option<Gap>,
 }
 
 /// A bridge that may connect.
@@ -428,6 +443,7 @@ impl XmppClusterSpec {
             bridges.filter_map(|bridge| Some(bridge.secret_ref.as_ref()?.name.as_str()));
         of_bridges
             .chain(self.tls_secret())
+            .chain(self.api_ingress_secret())
             .chain(self.given_for_domains())
             .chain(self.given_cas("Secret"))
             .chain(self.given_for_browsers())
@@ -447,21 +463,8 @@ impl XmppClusterSpec {
     }
 
     fn given_cas(&self, wanted: &'static str) -> impl Iterator<Item = &str> {
-        let of_database = self.postgresql().and_then(|it| it.ca.as_ref());
-        let places = [
-            self.bridge_ca(),
-            self.client_ca(),
-            of_database,
-            self.upload_ca(),
-            self.federation.as_ref().and_then(|it| it.ca.as_ref()),
-        ]
-        .into_iter()
-        .flatten();
-        let trusted = self.federation.iter().flat_map(|it| &it.trusted);
-        places
-            .chain(trusted.map(|it| &it.ca))
-            .chain(self.webhooks().filter_map(|it| it.ca.as_ref()))
-            .map(CaRef::source)
+        self.trusted_cas()
+            .map(|(_, ca)| ca.source())
             .filter_map(move |(kind, name, _)| (kind == wanted).then_some(name))
     }
 

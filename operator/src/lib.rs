@@ -55,7 +55,7 @@ use kube::CustomResourceExt as _;
 /// # Errors
 /// It cannot be written, which a test rules out.
 pub fn crd_yaml() -> anyhow::Result<String> {
-    Ok(serde_saphyr::to_string(&crd::XmppCluster::crd())?)
+    Ok(serde_saphyr::to_string(&crd::for_explain(crd::XmppCluster::crd()))?)
 }
 
 /// The CRD of `XmppBridge` as YAML.
@@ -63,5 +63,5 @@ pub fn crd_yaml() -> anyhow::Result<String> {
 /// # Errors
 /// It cannot be written, which a test rules out.
 pub fn bridge_crd_yaml() -> anyhow::Result<String> {
-    Ok(serde_saphyr::to_string(&crd::XmppBridge::crd())?)
+    Ok(serde_saphyr::to_string(&crd::for_explain(crd::XmppBridge::crd()))?)
 }

@@ -42,4 +42,39 @@ metadata:
 spec:
   policyName: {{ include "xmpp-operator.name" . }}-copies
   validationActions: ["Deny"]
+---
+# The CRD cannot check the names of resources, because it takes extended resources, and fractions of a CPU.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ include "xmpp-operator.name" . }}-resources
+  labels:
+    {{- include "xmpp-operator.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: ["xmppcluster.dev"]
+        apiVersions: ["v1alpha1"]
+        operations: ["CREATE", "UPDATE"]
+        resources: ["xmppclusters"]
+  matchConditions:
+    - name: changes-the-spec
+      expression: oldObject == null || object.spec != oldObject.spec
+  validations:
+    {{- range list "resources.requests" "resources.limits" "jobTemplate.resources.requests" "jobTemplate.resources.limits" }}
+    - expression: >-
+        dyn(object.spec).?{{ replace "." ".?" . }}.orValue({}).all(name, name.matches('^(cpu|memory|ephemeral-storage|hugepages-.+|.+/.+)$'))
+      message: the keys of spec.{{ . }} must be cpu, memory, ephemeral-storage, hugepages-<size> or <domain>/<name>
+    {{- end }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ include "xmpp-operator.name" . }}-resources
+  labels:
+    {{- include "xmpp-operator.labels" . | nindent 4 }}
+spec:
+  policyName: {{ include "xmpp-operator.name" . }}-resources
+  validationActions: ["Deny"]
 {{- end }}

@@ -1,6 +1,11 @@
-{{- if and .Values.rbac.create .Values.bridgeNamespaces }}
+{{- if and .Values.rbac.create (or .Values.bridgeNamespaces .Values.bridgeNamespaceSelector) }}
 {{- $root := . }}
-{{- $all := has "*" .Values.bridgeNamespaces }}
+{{- $selects := not (empty .Values.bridgeNamespaceSelector) }}
+{{- $all := has "*" (.Values.bridgeNamespaces | default list) }}
+{{- if and $all $selects }}
+{{- fail "bridgeNamespaces has \"*\", so bridgeNamespaceSelector would exclude nothing: remove one of them" }}
+{{- end }}
+{{- $all = or $all $selects }}
 {{- /* Releases in different namespaces can have the same name, and serve the same applications. */}}
 {{- $name := printf "%s-bridges-%s" (include "xmpp-operator.name" .) .Release.Namespace }}
 {{- /* A namespace that does not exist is skipped. Without a cluster to ask, `lookup` finds none. */}}
@@ -25,9 +30,32 @@ rules:
   - apiGroups: ["xmppcluster.dev"]
     resources: ["xmppbridges/status"]
     verbs: ["patch"]
+  - apiGroups: ["events.k8s.io"]
+    resources: ["events"]
+    verbs: ["create", "patch"]
+  {{- if $all }}
+  - apiGroups: [""]
+    resources: ["namespaces"]
+    verbs: ["get", "list", "watch"]
+  {{- end }}
+  {{- if $selects }}
+  # The policy in bridge-selector.yaml confines these to the selected namespaces.
+  - apiGroups: ["rbac.authorization.k8s.io"]
+    resources: ["rolebindings"]
+    verbs: ["create"]
+  - apiGroups: ["rbac.authorization.k8s.io"]
+    resources: ["rolebindings"]
+    resourceNames: [{{ include "xmpp-operator.bridgeRole" $root | quote }}]
+    verbs: ["delete", "list", "watch"]
+  - apiGroups: ["rbac.authorization.k8s.io"]
+    resources: ["clusterroles"]
+    resourceNames: [{{ include "xmpp-operator.bridgeRole" $root | quote }}]
+    verbs: ["bind"]
+  {{- else }}
   - apiGroups: [""]
     resources: ["secrets"]
     verbs: ["create", "delete", "get", "list", "patch", "watch"]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ ternary "ClusterRoleBinding" "RoleBinding" $all }}
@@ -50,7 +78,7 @@ subjects:
 {{- end }}
 {{- if not $all }}
 ---
-# A Role is deleted with its namespace. This lets the operator tell that from a missing permission.
+# A Role is deleted with its namespace. This lets the operator tell that from a missing permission, and see labels.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -61,7 +89,7 @@ rules:
   - apiGroups: [""]
     resources: ["namespaces"]
     resourceNames: {{ toJson .Values.bridgeNamespaces }}
-    verbs: ["get"]
+    verbs: ["get", "list", "watch"]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

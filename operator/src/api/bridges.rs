@@ -1,5 +1,6 @@
 //! Requests about `XmppBridge`s, and the cache of those that the operator watches.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Namespace;
@@ -9,8 +10,9 @@ use kube::{Api, Resource as _};
 use serde_json::json;
 
 use super::error::failed;
+use super::events::of_bridge;
 use super::{Access, ApiError};
-use crate::crd::{XmppBridge, XmppBridgeStatus};
+use crate::crd::{Tolerant, PeerSelector, XmppBridge, XmppBridgeStatus};
 use crate::model::names::MANAGER;
 
 /// The watched `XmppBridge`s, by namespace; `*` stands for all. The cache may be behind, so it
@@ -32,6 +34,23 @@ impl BridgeCache {
     }
 }
 
+/// The namespaces that an operator with a selector serves. It watches the `XmppBridge`s of all.
+#[derive(Clone, Debug)]
+pub struct BridgeScope {
+    /// The namespaces that it serves whatever their labels are.
+    pub listed: Vec<String>,
+    /// Selects the others.
+    pub selector: PeerSelector,
+}
+
+impl BridgeScope {
+    /// Whether the operator serves a namespace with these labels.
+    #[must_use]
+    pub fn includes(&self, namespace: &str, labels: &BTreeMap<String, String>) -> bool {
+        self.listed.iter().any(|it| it == "*" || it == namespace) || self.selector.matches(labels)
+    }
+}
+
 impl Access {
     /// Reads the `XmppBridge`s of a namespace from the API server's quorum.
     ///
@@ -39,22 +58,30 @@ impl Access {
     /// [`ApiError`].
     pub async fn bridges(&self, namespace: &str) -> Result<Vec<XmppBridge>, ApiError> {
         self.right("xmppcluster.dev", "xmppbridges", "list");
-        let api: Api<XmppBridge> = Api::namespaced(self.client.clone(), namespace);
+        let api: Api<Tolerant<XmppBridge>> = Api::namespaced(self.client.clone(), namespace);
         let found = api.list(&ListParams::default()).await;
-        Ok(found
-            .map_err(failed("list", "XmppBridges in", namespace))?
-            .items)
+        let found = found.map_err(failed("list", "XmppBridges in", namespace))?;
+        Ok(found.into_iter().map(|it| it.0).collect())
     }
 
-    /// Whether a namespace is known to be deleted or terminating.
-    pub async fn is_namespace_gone(&self, name: &str) -> bool {
+    /// The labels of a namespace; `None` if it is deleted or terminating.
+    ///
+    /// # Errors
+    /// [`ApiError`].
+    pub async fn namespace_labels(
+        &self,
+        name: &str,
+    ) -> Result<Option<BTreeMap<String, String>>, ApiError> {
         self.right("", "namespaces", "get");
         let api: Api<Namespace> = Api::all(self.client.clone());
         let found = api.get_opt(name).await;
-        found.is_ok_and(|it| it.is_none_or(|it| it.metadata.deletion_timestamp.is_some()))
+        let found = found.map_err(failed("get", "Namespace", name))?;
+
+        let active = found.filter(|it| it.metadata.deletion_timestamp.is_none());
+        Ok(active.map(|it| it.metadata.labels.unwrap_or_default()))
     }
 
-    /// Writes the status of an `XmppBridge`.
+    /// Writes the status of an `XmppBridge`, and an event for each change that matters.
     ///
     /// # Errors
     /// [`ApiError`]; if the resource has changed since it was read, it is a race.
@@ -65,7 +92,7 @@ impl Access {
     ) -> Result<(), ApiError> {
         self.right("xmppcluster.dev", "xmppbridges/status", "patch");
         let (namespace, name) = bridge.key();
-        let api: Api<XmppBridge> = Api::namespaced(self.client.clone(), namespace);
+        let api: Api<Tolerant<XmppBridge>> = Api::namespaced(self.client.clone(), namespace);
         let patch = json!({
             "apiVersion": XmppBridge::api_version(&()),
             "kind": XmppBridge::kind(&()),
@@ -77,6 +104,10 @@ impl Access {
         self.metrics.written();
         let patched = api.patch_status(name, &params, &Patch::Apply(&patch)).await;
         patched.map_err(failed("patch", "XmppBridge", name))?;
+
+        for event in of_bridge(bridge.status.as_ref(), status) {
+            self.publish(bridge, event).await;
+        }
         Ok(())
     }
 }

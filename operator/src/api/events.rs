@@ -1,15 +1,15 @@
 //! Kubernetes events: those about the cluster's objects that the operator reads, and those about
-//! the `XmppCluster` that it writes.
+//! its own resources that it writes.
 
 use jiff::Timestamp;
 use k8s_openapi::api::events::v1::Event as KubeEvent;
 use kube::api::ListParams;
 use kube::runtime::events::{Event, EventType};
-use kube::{Api, Resource as _};
+use kube::{Api, Resource};
 
 use super::error::failed;
 use super::{Access, ApiError};
-use crate::crd::XmppCluster;
+use crate::crd::XmppBridgeStatus;
 
 /// A warning about one of the cluster's objects, written by Kubernetes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub struct SeenEvent {
     pub at: Timestamp,
 }
 
-/// An event about an `XmppCluster`, to be written by the operator.
+/// An event about an `XmppCluster` or an `XmppBridge`, to be written by the operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewEvent {
     /// The event is of type `Warning`, not `Normal`.
@@ -60,7 +60,7 @@ impl Access {
     /// Writes an event about a resource. Events with the same reason and subject within some
     /// minutes become one event with a count. A failure is only logged, since nothing depends
     /// on an event.
-    pub async fn publish(&self, resource: &XmppCluster, notice: NewEvent) {
+    pub async fn publish(&self, resource: &(impl Resource<DynamicType = ()> + Sync), notice: NewEvent) {
         let NewEvent {
             warning,
             reason,
@@ -93,6 +93,40 @@ impl Access {
             tracing::info!(reason = event.reason, %error, "cannot write a Kubernetes event");
         }
     }
+}
+
+/// The events for a change of an `XmppBridge`'s status.
+pub(super) fn of_bridge(
+    before: Option<&XmppBridgeStatus>,
+    after: &XmppBridgeStatus,
+) -> Vec<NewEvent> {
+    let event = |warning, reason: &str, note: &str| NewEvent {
+        warning,
+        reason: reason.to_owned(),
+        subject: String::new(),
+        note: note.to_owned(),
+    };
+
+    let mut events = Vec::new();
+    for new in &after.conditions {
+        let old = before.and_then(|it| it.conditions.iter().find(|it| it.type_ == new.type_));
+        let matters = match (new.type_.as_str(), new.status.as_str()) {
+            ("Ready", _) | ("Connected", "True") => true,
+            // A new bridge cannot have connected yet.
+            ("Connected", "False") => old.is_some_and(|it| it.status != "Unknown"),
+            _ => false,
+        };
+        if matters && old.is_none_or(|it| it.reason != new.reason) {
+            events.push(event(new.status == "False", &new.reason, &new.message));
+        }
+    }
+
+    let since = before.and_then(|it| it.rotating_since.as_ref());
+    if after.rotating_since.is_some() && after.rotating_since.as_ref() != since {
+        let note = "the secret has changed, and the previous one works for ten minutes";
+        events.push(event(false, "SecretRotated", note));
+    }
+    events
 }
 
 /// Takes reason, message and time from a warning; `None` if one of them is missing, or if the event

@@ -9,6 +9,8 @@ const OWNED: &[&str] = &["create", "delete", "get", "list", "patch", "watch"];
 /// Verbs for the objects for other controllers, and for the proxy of Jitsi.
 const INTEGRATION: &[&str] = &["create", "delete", "get", "patch"];
 
+const RBAC: &str = "rbac.authorization.k8s.io";
+
 /// Permissions in the namespaces of the clusters.
 pub const RIGHTS: &[Right] = &[
     (
@@ -49,7 +51,11 @@ pub const BRIDGE_RIGHTS: &[Right] = &[
     ("xmppcluster.dev", "xmppbridges", &["list", "watch"]),
     ("xmppcluster.dev", "xmppbridges/status", &["patch"]),
     ("", "secrets", OWNED),
-    ("", "namespaces", &["get"]),
+    ("events.k8s.io", "events", &["create", "patch"]),
+    ("", "namespaces", &["get", "list", "watch"]),
+    // Only with a selector, and only for one ClusterRole.
+    (RBAC, "rolebindings", &["create", "delete", "list", "watch"]),
+    (RBAC, "clusterroles", &["bind"]),
 ];
 
 /// Permissions in the operator's own namespace.
@@ -70,6 +76,7 @@ pub const KINDS: &[(&str, &str, &str, &str)] = &[
     ("DaemonSet", "apps", "v1", "daemonsets"),
     ("CronJob", "batch", "v1", "cronjobs"),
     ("Job", "batch", "v1", "jobs"),
+    ("RoleBinding", RBAC, "v1", "rolebindings"),
     (
         "PodDisruptionBudget",
         "policy",

@@ -41,6 +41,10 @@ pub(super) fn customized(
     mut metadata: ObjectMeta,
     pod: &PodSpec,
 ) -> anyhow::Result<Value> {
+    if let Some(problem) = spec.job_resources_problem() {
+        bail!(problem);
+    }
+
     let mut pod = to_json(pod);
     let members = spec.pod_template.clone().unwrap_or_default();
     for field in SHARED {
@@ -88,8 +92,8 @@ pub(super) fn resources(spec: &XmppClusterSpec) -> ResourceRequirements {
         .as_ref()
         .and_then(|it| it.resources.clone())
         .unwrap_or_default();
-    let requests = given.requests.unwrap_or_default();
-    let limits = given.limits.unwrap_or_default();
+    let requests = given.requests.clone().unwrap_or_default();
+    let limits = given.limits.clone().unwrap_or_default();
     // A quota that requires a CPU limit of the members requires one of every pod.
     let members = spec
         .resources
@@ -129,6 +133,7 @@ pub(super) fn resources(spec: &XmppClusterSpec) -> ResourceRequirements {
             .get_or_insert_default()
             .extend(limit.map(entry));
     }
+    given.add_to(&mut resources);
     resources
 }
 

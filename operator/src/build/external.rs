@@ -72,8 +72,9 @@ impl External {
             selector.insert("statefulset.kubernetes.io/pod-name".to_owned(), pod);
         }
 
+        let is_internal = self.kind == Expose::ClusterIp;
         let ports = self.ports.iter().map(|&(name, number)| ServicePort {
-            node_port: self.node_ports.get(name).map(|it| it.0),
+            node_port: self.node_ports.get(name).map(|it| it.0).filter(|_| !is_internal),
             ..service_port(name, number)
         });
         let mut spec = ServiceSpec {
@@ -84,7 +85,10 @@ impl External {
             ports: Some(ports.collect()),
             ..ServiceSpec::default()
         };
-        if self.kind == Expose::LoadBalancer {
+        if is_internal {
+            spec.type_ = Some("ClusterIP".to_owned());
+            spec.external_traffic_policy = None;
+        } else if self.kind == Expose::LoadBalancer {
             spec.type_ = Some("LoadBalancer".to_owned());
             spec.load_balancer_class = self.class;
             spec.load_balancer_source_ranges = Some(self.source_ranges).filter(|it| !it.is_empty());

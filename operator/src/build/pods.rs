@@ -34,7 +34,7 @@ use crate::model::names::{
     ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, MANAGED_BY_VARIABLE, METRICS_PORT,
     PEER_PORT, SERVES_WEB, SERVING,
 };
-use crate::model::origin::Origin;
+use crate::model::origin::{DRILL_VARIABLE, Origin};
 
 /// Name of the volume with a member's state.
 pub(super) const DATA_VOLUME: &str = "data";
@@ -166,6 +166,10 @@ pub(super) fn template(
     inputs: &Inputs,
     configuration: &str,
 ) -> anyhow::Result<Value> {
+    if let Some(problem) = cluster.spec.resources_problem() {
+        anyhow::bail!(problem);
+    }
+
     let names = &cluster.names;
     let mut labels = names.labels();
     labels.insert(SERVING.to_owned(), "true".to_owned());
@@ -253,12 +257,13 @@ fn container(cluster: &Cluster, inputs: &Inputs) -> Container {
     arguments.extend(cluster.origin.iter().flat_map(Origin::arguments));
 
     let manager = format!("{MANAGED_BY_PREFIX}{}", cluster.names.resource());
-    let variables = vec![
+    let mut variables = vec![
         env_from_field("POD_NAME", "metadata.name", None),
         // The `xmpp` command line in the pod reads these two.
         env("XMPP_NODE", &format!("{DATA_DIR}/node")),
         env(MANAGED_BY_VARIABLE, &manager),
     ];
+    variables.extend(cluster.drill_of().map(|it| env(DRILL_VARIABLE, it)));
 
     let mut ports = cluster.public_ports();
     ports.extend([
@@ -355,9 +360,13 @@ fn resources(cluster: &Cluster, inputs: &Inputs) -> ResourceRequirements {
     let mut all_limits = vec![("memory", memory_limit.as_str())];
     all_limits.extend(limits.cpu.as_deref().map(|it| ("cpu", it)));
 
-    ResourceRequirements {
+    let mut resources = ResourceRequirements {
         requests: Some(quantities(&[("cpu", &cpu), ("memory", &memory)])),
         limits: Some(quantities(&all_limits)),
         claims: None,
+    };
+    if let Some(asked) = &cluster.spec.resources {
+        asked.add_to(&mut resources);
     }
+    resources
 }

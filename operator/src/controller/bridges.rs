@@ -1,7 +1,10 @@
-//! Watches `XmppBridge`s and their Secrets, and tells the controllers which cluster has changed.
+//! Watches `XmppBridge`s, their Secrets and their namespaces, and tells the controllers which
+//! cluster has changed.
 //!
 //! These watches are not part of a controller, which would pause all its watches while one fails.
 //! So a missing CRD or permission never delays a cluster.
+
+mod bindings;
 
 use std::collections::BTreeSet;
 use std::pin::pin;
@@ -9,7 +12,7 @@ use std::pin::pin;
 use futures::channel::mpsc;
 use futures::{SinkExt as _, Stream, StreamExt as _};
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::api::PartialObjectMeta;
 use kube::runtime::WatchStreamExt as _;
 use kube::runtime::reflector::store::Writer;
@@ -21,9 +24,12 @@ use tokio::time::sleep;
 use tracing::{debug, warn};
 use xmpp_core::backoff;
 
+use self::bindings::Binder;
+pub use self::bindings::BridgeRole;
 use super::{CHANGING, MAX_BACKOFF, POLL_INTERVAL, metadata_api};
-use crate::api::BridgeCache;
-use crate::crd::{XmppBridge, XmppCluster};
+use crate::api::{Access, BridgeCache, BridgeScope};
+use crate::crd::{Tolerant, XmppBridge, XmppCluster};
+use crate::metrics::Metrics;
 use crate::model::names::XMPP_BRIDGE;
 use crate::reconcile::Reconciler;
 use crate::report::claims::{CLUSTER_PAUSED, without_bridge};
@@ -39,10 +45,18 @@ pub struct BridgeWatch {
 type Changes = broadcast::Sender<Option<ObjectRef<XmppCluster>>>;
 
 impl BridgeWatch {
-    /// Watches these namespaces, or with `*` all, for as long as the runtime lasts.
+    /// Watches these namespaces, or with `*` all, for as long as the runtime lasts. With `selected`,
+    /// it watches all, but their Secrets only where it has bound the role.
     #[must_use]
-    pub fn start(client: &Client, namespaces: &[String]) -> Self {
+    pub fn start(
+        client: &Client,
+        access: &Access,
+        metrics: &Metrics,
+        namespaces: &[String],
+        mut selected: Option<(BridgeScope, BridgeRole)>,
+    ) -> Self {
         let mut namespaces: BTreeSet<&str> = namespaces.iter().map(String::as_str).collect();
+        namespaces.extend(selected.is_some().then_some("*"));
         let all = namespaces.contains("*");
         namespaces.retain(|it| !it.is_empty() && (!all || *it == "*"));
 
@@ -54,12 +68,27 @@ impl BridgeWatch {
             } else {
                 Api::namespaced(client.clone(), namespace)
             };
-            let secrets = metadata_api::<Secret>(client, (!all).then_some(namespace));
-
             let writer = Writer::<XmppBridge>::default();
-            cache.0.push((namespace.to_owned(), writer.as_reader()));
-            tokio::spawn(watch_secrets(secrets, writer.as_reader(), changes.clone()));
-            tokio::spawn(watch_bridges(bridges, writer, changes.clone()));
+            let claims = writer.as_reader();
+            cache.0.push((namespace.to_owned(), claims.clone()));
+            tokio::spawn(watch_bridges(bridges, writer, changes.clone(), metrics.clone()));
+
+            let only = (!all).then_some(namespace);
+            let namespaces = watch_namespaces(client, only, claims.clone(), changes.clone());
+            if let Some((scope, role)) = selected.take() {
+                let binder = Binder {
+                    client: client.clone(),
+                    access: access.clone(),
+                    scope,
+                    role,
+                    claims,
+                    namespaces,
+                    changes: changes.clone(),
+                };
+                tokio::spawn(binder.run());
+            } else {
+                tokio::spawn(watch_secrets(metadata_api(client, only), claims, changes.clone()));
+            }
         }
         Self { cache, changes }
     }
@@ -84,8 +113,8 @@ impl BridgeWatch {
     }
 }
 
-async fn watch_bridges(api: Api<XmppBridge>, writer: Writer<XmppBridge>, changes: Changes) {
-    let events = paced(watcher(api, Config::default())).modify(|it| {
+async fn watch_bridges(api: Api<Tolerant<XmppBridge>>, writer: Writer<XmppBridge>, changes: Changes, metrics: Metrics) {
+    let events = paced(super::watch_tolerantly(api)).modify(|it| {
         it.metadata.managed_fields = None;
         it.metadata.annotations = None;
     });
@@ -99,6 +128,7 @@ async fn watch_bridges(api: Api<XmppBridge>, writer: Writer<XmppBridge>, changes
             Ok(Event::InitDone) => None,
             Ok(Event::Init | Event::InitApply(_)) => continue,
             Err(error) => {
+                metrics.watch_failed("XmppBridge", &error);
                 warn!(%error, "cannot watch XmppBridges: check their CRD and the operator's Roles");
                 continue;
             }
@@ -106,6 +136,47 @@ async fn watch_bridges(api: Api<XmppBridge>, writer: Writer<XmppBridge>, changes
         // A controller that does not listen yet begins by reconciling all its clusters.
         let _ = changes.send(cluster);
     }
+}
+
+/// Starts to watch the labels of one namespace, or of all.
+fn watch_namespaces(
+    client: &Client,
+    only: Option<&str>,
+    claims: Store<XmppBridge>,
+    changes: Changes,
+) -> Store<Namespace> {
+    let is_listed = only.is_some();
+    let config = only.map_or_else(Config::default, named);
+    let writer = Writer::<Namespace>::default();
+    let store = writer.as_reader();
+    let events = paced(watcher(Api::<Namespace>::all(client.clone()), config)).modify(|it| {
+        it.metadata.managed_fields = None;
+        it.metadata.annotations = None;
+    });
+
+    tokio::spawn(async move {
+        let mut events = pin!(events.reflect(writer));
+        while let Some(event) = events.next().await {
+            match event {
+                Ok(Event::Apply(namespace) | Event::Delete(namespace)) if !is_listed => {
+                    let name = namespace.metadata.name;
+                    for claim in claims.state_filter(|it| it.metadata.namespace == name) {
+                        let _ = changes.send(Some(cluster_of(&claim)));
+                    }
+                }
+                // A recreated namespace has no Role, so the cache knows none of its claims.
+                Ok(Event::Apply(_) | Event::Delete(_) | Event::InitDone) => drop(changes.send(None)),
+                Ok(Event::Init | Event::InitApply(_)) => {}
+                Err(error) => warn!(%error, "cannot watch the namespaces of XmppBridges"),
+            }
+        }
+    });
+    store
+}
+
+/// A permission with `resourceNames` allows only such a watch.
+fn named(name: &str) -> Config {
+    Config::default().fields(&format!("metadata.name={name}"))
 }
 
 async fn watch_secrets(
@@ -203,7 +274,7 @@ async fn is_missing(reconciler: &Reconciler, namespace: &str, cluster: &str) -> 
 
 fn is_observed(claim: &XmppBridge) -> bool {
     let observed = claim.status.as_ref().and_then(|it| it.observed_generation);
-    observed == claim.metadata.generation && claim.metadata.deletion_timestamp.is_none()
+    observed == claim.metadata.generation && claim.metadata.deletion_timestamp.is_none() && claim.spec.gap.is_none()
 }
 
 fn cluster_of(claim: &XmppBridge) -> ObjectRef<XmppCluster> {

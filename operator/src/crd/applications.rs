@@ -52,7 +52,9 @@ pub struct ApplicationSpec {
     #[schemars(range(min = 1, max = 100_000))]
     pub requests_per_second: Option<i32>,
 
-    /// The types of events to record, such as `message.missed`, `room.*` or `*`. At most 8
+    /// The types of events to record: `message.created`, `message.missed`, `user.created`,
+    /// `user.removed`, `user.online`, `user.offline`, `room.created`, `room.ended`, `room.joined`,
+    /// `room.left`, or a pattern such as `room.*` or `*`. At most 8
     /// applications can have events.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 20), inner(length(min = 1, max = 40)))]

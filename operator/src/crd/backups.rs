@@ -127,10 +127,8 @@ pub struct BackupVolume {
     /// Size of a new volume. The operator creates the claim `<cluster>-backups` and expands it
     /// when you increase this value. The operator never deletes the volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(
-        length(min = 1, max = 32),
-        regex(pattern = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$")
-    )]
+    #[serde(deserialize_with = "super::forms::optional_text")]
+    #[schemars(schema_with = "super::forms::optional_bytes")]
     pub size: Option<String>,
     /// Storage class of a new volume. Default: the default class of the Kubernetes cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -200,6 +198,11 @@ pub struct RestoreSpec {
     /// A Secret that contains the passphrase for decrypting the backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase_ref: Option<SecretKeyRef>,
+    /// Restore as an isolated drill, even if the operator cannot see the original, as in another
+    /// Kubernetes cluster. A restore beside its running original is always isolated. The annotation
+    /// `xmppcluster.dev/take-over` ends the isolation. Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub isolated: Option<bool>,
     /// The volume that contains the backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume: Option<ClaimRef>,
@@ -276,6 +279,9 @@ impl<'a> Named<'a> {
 }
 
 impl BackupSpec {
+    /// The value of `keep` with which the operator prevents deletions. A manifest cannot have it.
+    pub const KEEP_ALL: i32 = 0;
+
     /// The private key with which backups are verified.
     #[must_use]
     pub fn identity(&self) -> Option<Named<'_>> {

@@ -1,4 +1,4 @@
-//! Resources and limits in the spec: those of the members, and those of one bridge.
+//! Limits in the spec: those of the members, and those of one bridge.
 
 use std::collections::BTreeMap;
 
@@ -6,35 +6,6 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::BridgeLimits;
-
-/// CPU and memory of a member, as Kubernetes quantities.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct ResourcesSpec {
-    /// CPU and memory that are reserved for the container.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub requests: Option<Quantities>,
-    /// Maximum CPU and memory that the container may use.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub limits: Option<Quantities>,
-}
-
-/// CPU and memory.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(deny_unknown_fields)]
-pub struct Quantities {
-    /// CPU, such as `500m`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 32), regex(pattern = r"^[0-9]+(\.[0-9]+)?m?$"))]
-    pub cpu: Option<String>,
-    /// Memory, such as `256Mi`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(
-        length(min = 1, max = 32),
-        regex(pattern = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$")
-    )]
-    pub memory: Option<String>,
-}
 
 /// Limits on stanzas, connections and queues.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
@@ -75,10 +46,8 @@ pub struct LimitsSpec {
 /// A quantity of bytes.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 pub struct Size(
-    #[schemars(
-        length(min = 1, max = 32),
-        regex(pattern = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$")
-    )]
+    #[serde(deserialize_with = "super::forms::text")]
+    #[schemars(schema_with = "super::forms::bytes")]
     pub String,
 );
 

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::status::{conditions, unobserved};
-use super::{BridgeLimitsSpec, ObjectTemplate, SecretKeyRef, XmppClusterSpec};
+use super::{BridgeLimitsSpec, ObjectTemplate, PeerSelector, SecretKeyRef, XmppClusterSpec};
 
 /// A bridge (XMPP component) that an application requests from an XmppCluster. Its address is
 /// `<name>.<domain of the cluster>`. The operator writes its connection settings to the Secret
@@ -49,7 +49,7 @@ use super::{BridgeLimitsSpec, ObjectTemplate, SecretKeyRef, XmppClusterSpec};
 )]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct XmppBridgeSpec {
-    /// The XmppCluster to connect to. Its `spec.bridgeResources.allowedNamespaces` must include
+    /// The XmppCluster to connect to. Its `spec.bridgeResources` must allow
     /// the namespace of this resource. Cannot be changed later.
     #[x_kube(validation = Rule::new("self == oldSelf").message("clusterRef is immutable: delete the XmppBridge and create it again"))]
     pub cluster_ref: ClusterRef,
@@ -77,6 +77,10 @@ pub struct XmppBridgeSpec {
     /// and releases the name. With either policy, the bridge loses access at once.
     #[serde(default)]
     pub deletion_policy: DeletionPolicy,
+
+    /// What the spec lacks, if it was stored under the CRD of another release.
+    #[serde(skip)]
+    pub gap: Option<super::Gap>,
 }
 
 /// A reference to an XmppCluster.
@@ -133,10 +137,17 @@ pub struct XmppBridgeStatus {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct BridgeResourcesSpec {
     /// The namespaces whose XmppBridges the cluster accepts. The operator's Helm value
-    /// `bridgeNamespaces` must include them. Removing a namespace disconnects its bridges at once.
+    /// `bridgeNamespaces` or `bridgeNamespaceSelector` must include them.
+    /// Removing a namespace disconnects its bridges at once.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 63), regex(pattern = DNS_LABEL)))]
     pub allowed_namespaces: Vec<String>,
+
+    /// Also accepts the XmppBridges of namespaces with matching labels. An empty selector matches
+    /// all namespaces. If a namespace stops matching, its bridges are disconnected at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[x_kube(validation = Rule::new("!has(self.matchExpressions) || self.matchExpressions.all(it, (it.operator in ['In', 'NotIn']) == (has(it.values) && size(it.values) > 0))").message("In and NotIn need values, and Exists and DoesNotExist must have none"))]
+    pub namespace_selector: Option<PeerSelector>,
 
     /// Bridge names that only one namespace may use. A name that is or was in `spec.bridges` needs
     /// an assignment, and then moves to the XmppBridge together with its secret.
@@ -153,7 +164,7 @@ pub struct BridgeAssignment {
     /// Name of the bridge.
     #[schemars(length(min = 1, max = 40), regex(pattern = DNS_LABEL))]
     pub name: String,
-    /// The namespace that may use the name, if it is also in `allowedNamespaces`.
+    /// The namespace that may use the name, if the cluster accepts its XmppBridges.
     #[schemars(length(min = 1, max = 63), regex(pattern = DNS_LABEL))]
     pub namespace: String,
 }
@@ -188,7 +199,7 @@ impl XmppBridge {
 }
 
 impl XmppClusterSpec {
-    /// The namespaces whose `XmppBridge`s the cluster accepts.
+    /// The namespaces that `allowedNamespaces` lists.
     pub fn bridge_namespaces(&self) -> impl Iterator<Item = &str> {
         let asked = self.bridge_resources.iter();
         asked
@@ -196,7 +207,13 @@ impl XmppClusterSpec {
             .map(String::as_str)
     }
 
-    /// Whether the cluster accepts the `XmppBridge`s of a namespace.
+    /// Selects further namespaces.
+    #[must_use]
+    pub fn bridge_selector(&self) -> Option<&PeerSelector> {
+        self.bridge_resources.as_ref()?.namespace_selector.as_ref()
+    }
+
+    /// Whether a namespace is listed. A reconciliation first adds the selected ones to the list.
     #[must_use]
     pub fn allows_bridges_of(&self, namespace: &str) -> bool {
         self.bridge_namespaces().any(|it| it == namespace)
@@ -212,4 +229,7 @@ impl XmppClusterSpec {
 
 const DNS_LABEL: &str = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$";
 const NOT_SERVED: &str = "no operator has observed this resource: check clusterRef, that the \
-    XmppCluster is ready, and that the operator's Helm value bridgeNamespaces includes this namespace";
+    XmppCluster is ready, and that the operator's Helm value bridgeNamespaces includes this namespace. \
+    If the namespace was created or recreated after the operator's last `helm upgrade`, the \
+    operator has no Role in it: ask its owner to run `helm upgrade`, or to set the Helm value \
+    bridgeNamespaceSelector, which also serves new namespaces";

@@ -160,6 +160,7 @@ pub struct RelaySpec {
     /// Transport protocol that clients use to reach the server. Default: `udp`, or `tcp` for
     /// `turns`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "super::forms::protocol")]
     pub transport: Option<RelayTransport>,
     /// Name of a Secret whose key `secret` contains the TURN server's shared secret
     /// (`static-auth-secret` in coturn). Clients receive temporary passwords that are derived
@@ -196,8 +197,10 @@ pub enum RelayKind {
 #[serde(rename_all = "lowercase")]
 pub enum RelayTransport {
     /// UDP.
+    #[serde(alias = "UDP")]
     Udp,
     /// TCP.
+    #[serde(alias = "TCP")]
     Tcp,
 }
 

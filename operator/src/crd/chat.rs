@@ -8,9 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::domains::OBJECT;
 use super::{CaRef, ClientsSpec, IngressSpec, S3Spec, WebSocketSpec, XmppClusterSpec};
 
-/// A quantity of bytes.
-const SIZE: &str = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$";
-
 /// The chat services. Each service except the web client is enabled by default.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -25,7 +22,8 @@ pub struct ChatSpec {
     /// Daily quota per user for archived messages and other stored data. Applies when `archive` is
     /// true. Default `100Mi`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
+    #[serde(deserialize_with = "super::forms::optional_text")]
+    #[schemars(schema_with = "super::forms::optional_bytes")]
     pub archive_daily_size: Option<String>,
     /// Enables PEP (XEP-0163), which OMEMO, avatars, vCards and bookmarks require. Default true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -81,17 +79,20 @@ pub struct UploadSpec {
     pub url: Option<String>,
     /// Maximum file size, such as `5Mi`. Default `64Mi`, or `1Gi` if `s3` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
+    #[serde(deserialize_with = "super::forms::optional_text")]
+    #[schemars(schema_with = "super::forms::optional_bytes")]
     pub file_size: Option<String>,
     /// Maximum amount of data that one user may upload per day. Default: ten times the maximum
     /// file size.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
+    #[serde(deserialize_with = "super::forms::optional_text")]
+    #[schemars(schema_with = "super::forms::optional_bytes")]
     pub daily_size: Option<String>,
     /// Maximum total size of all files. The default is 40% of a member's volume with SQLite, `4Gi`
     /// if `postgresql` is set, and unlimited if `s3` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 32), regex(pattern = SIZE))]
+    #[serde(deserialize_with = "super::forms::optional_text")]
+    #[schemars(schema_with = "super::forms::optional_bytes")]
     pub total_size: Option<String>,
     /// Retention period of uploaded files, in days. Default 30.
     #[serde(default, skip_serializing_if = "Option::is_none")]

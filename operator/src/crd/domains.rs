@@ -88,8 +88,8 @@ pub struct TokensSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub key_server: Option<String>,
-    /// The required signature algorithm, such as `RS256`. Default: any algorithm that matches the
-    /// key type.
+    /// The required signature algorithm: `EdDSA`, or `HS`, `RS`, `PS` or `ES` followed by `256`,
+    /// `384` or `512`. Default: any algorithm that matches the key type.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(max = 5),

@@ -17,17 +17,20 @@ const PORT: &str =
 const HOST: &str = r"^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$";
 const KNOWN_PORTS: &str = "self.all(name, name in ['xmpp-component', 'xmpp-client', 'xmpps-client', \
                            'xmpp-websocket', 'xmpp-server', 'xmpps-server'])";
-const NO_IGNORED_RANGES: &str = "self.type != 'nodePort' || !has(self.loadBalancerSourceRanges) || \
+const NO_IGNORED_RANGES: &str = "!(self.type in ['nodePort', 'NodePort', 'ClusterIP']) || \
+                                 !has(self.loadBalancerSourceRanges) || \
                                  size(self.loadBalancerSourceRanges) == 0";
 
 /// How bridges, clients and other servers outside the cluster's network reach the members.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[x_kube(validation = Rule::new(NO_IGNORED_RANGES).message("loadBalancerSourceRanges would not protect a NodePort: set type to loadBalancer, or use spec.networkPolicy"))]
+#[x_kube(validation = Rule::new(NO_IGNORED_RANGES).message("loadBalancerSourceRanges would not protect a NodePort or ClusterIP: set type to LoadBalancer, or use spec.networkPolicy"))]
 pub struct ExposeSpec {
-    /// Type of the Services that are created, one for each member. With `none`, only
-    /// `clientService` is created.
+    /// Type of the Services that are created, one for each member. With `None`, only
+    /// `clientService` is created. `ClusterIP` is for your own TCP proxy, whose address you set in
+    /// `members[].host`.
     #[serde(rename = "type")]
+    #[schemars(schema_with = "super::forms::service_type")]
     pub kind: Expose,
     /// Annotations for the per-member Services, at most 16. Use them to configure a cloud load
     /// balancer, for example.
@@ -67,10 +70,11 @@ pub struct ExposeSpec {
 /// One external Service that leads to all members.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-#[x_kube(validation = Rule::new(NO_IGNORED_RANGES).message("loadBalancerSourceRanges would not protect a NodePort: set type to loadBalancer, or use spec.networkPolicy"))]
+#[x_kube(validation = Rule::new(NO_IGNORED_RANGES).message("loadBalancerSourceRanges would not protect a NodePort or ClusterIP: set type to LoadBalancer, or use spec.networkPolicy"))]
 pub struct ClientService {
     /// Type of the Service.
     #[serde(rename = "type")]
+    #[schemars(schema_with = "super::forms::service_type")]
     pub kind: Expose,
     /// DNS name or IP address of the Service in `status.dns.zone`. Default: the address of the
     /// load balancer, or the internal addresses of the members' Kubernetes nodes.
@@ -129,15 +133,21 @@ pub struct ExposedMember {
 }
 
 /// Type of an external Service.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Serialize, Deserialize, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub enum Expose {
     /// No Service is created.
+    #[serde(alias = "None")]
     None,
+    /// The Service has an address only within Kubernetes, to which the owner's proxy forwards.
+    #[serde(rename = "ClusterIP")]
+    ClusterIp,
     /// The member is exposed on a port of its Kubernetes node. The address is shown in
     /// `status.members`.
+    #[serde(alias = "NodePort")]
     NodePort,
     /// The member is reached through a load balancer.
+    #[serde(alias = "LoadBalancer")]
     LoadBalancer,
 }
 

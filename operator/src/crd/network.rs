@@ -101,6 +101,27 @@ pub struct IpBlock {
     pub except: Vec<String>,
 }
 
+impl PeerSelector {
+    /// Whether it selects an object with these labels.
+    #[must_use]
+    pub fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
+        let is_met = |it: &PeerRequirement| {
+            let value = labels.get(&it.key);
+            match it.operator.as_str() {
+                "In" => value.is_some_and(|value| it.values.contains(value)),
+                "NotIn" => value.is_none_or(|value| !it.values.contains(value)),
+                "Exists" => value.is_some(),
+                "DoesNotExist" => value.is_none(),
+                _ => false,
+            }
+        };
+
+        let mut required = self.match_labels.iter();
+        required.all(|(key, value)| labels.get(key) == Some(value))
+            && self.match_expressions.iter().all(is_met)
+    }
+}
+
 impl XmppClusterSpec {
     /// Whether the operator creates NetworkPolicies.
     #[must_use]

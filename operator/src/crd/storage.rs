@@ -15,11 +15,9 @@ pub struct StorageSpec {
     /// Default `1Gi`, or `10Gi` if `chat` is set. If `expectedUsers` is set, the default for a
     /// new cluster is large enough for one year of message history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(
-        length(min = 1, max = 32),
-        regex(pattern = r"^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$")
-    )]
-    #[x_kube(validation = Rule::new("quantity(self).compareTo(quantity('64Mi')) >= 0").message("storage.size must be at least 64Mi"))]
+    #[serde(deserialize_with = "super::forms::optional_text")]
+    #[schemars(schema_with = "super::forms::optional_bytes")]
+    #[x_kube(validation = Rule::new("quantity(string(self)).compareTo(quantity('64Mi')) >= 0").message("storage.size must be at least 64Mi"))]
     pub size: Option<String>,
     /// Storage class for new volumes. Existing volumes keep their class until you replace them.
     /// Default: the default class of the Kubernetes cluster.

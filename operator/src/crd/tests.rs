@@ -3,6 +3,8 @@
 //! Patterns and bounds are part of the same schema; here a small reader of OpenAPI checks them. The
 //! API server has the last word.
 
+mod forms;
+
 use std::sync::LazyLock;
 
 use kube::CustomResourceExt as _;
@@ -17,7 +19,7 @@ fn minimal() -> Value {
 }
 
 static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
-    let crd = serde_json::to_value(XmppCluster::crd()).expect("plain data");
+    let crd = serde_json::to_value(for_explain(XmppCluster::crd())).expect("plain data");
     crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"].clone()
 });
 
@@ -90,7 +92,7 @@ fn check(schema: &Value, value: &Value, at: &str, faults: &mut Vec<String>) {
                 fault(fits, format!("must be of type {}", schema["type"]));
             }
             "minimum" => fault(
-                value.as_f64() >= number("minimum"),
+                !value.is_number() || value.as_f64() >= number("minimum"),
                 format!("must be at least {}", schema["minimum"]),
             ),
             "maximum" => fault(
@@ -111,8 +113,17 @@ fn check(schema: &Value, value: &Value, at: &str, faults: &mut Vec<String>) {
             "pattern" => {
                 let pattern = regex::Regex::new(schema["pattern"].as_str().expect("text"))
                     .expect("a pattern");
-                let fits = value.as_str().is_some_and(|text| pattern.is_match(text));
+                let fits = value.as_str().is_none_or(|text| pattern.is_match(text));
                 fault(fits, format!("must match {}", schema["pattern"]));
+            }
+            "x-kubernetes-int-or-string" => fault(
+                value.is_i64() || value.is_string(),
+                "must be of type integer or string".to_owned(),
+            ),
+            "not" => {
+                let mut inner = Vec::new();
+                check(&schema["not"], value, at, &mut inner);
+                fault(!inner.is_empty(), "must not validate".to_owned());
             }
             "enum" => {
                 let fits = schema["enum"]
@@ -162,7 +173,7 @@ fn check(schema: &Value, value: &Value, at: &str, faults: &mut Vec<String>) {
         for (key, one) in map {
             match known.get(key) {
                 Some(schema) => check(schema, one, &format!("{at}.{key}"), faults),
-                None if at.is_empty() => {}
+                None if at.is_empty() || schema["x-kubernetes-preserve-unknown-fields"] == true => {}
                 None => faults.push(format!("{at}.{key}: no such field")),
             }
         }

@@ -48,15 +48,15 @@ impl Observed {
     ) -> Option<ExternalAddress> {
         let service = self.object("Service", service)?;
         let spec = service.service_spec()?;
-        let is_balanced = spec.type_.as_deref() == Some("LoadBalancer");
-        let host = if is_balanced {
-            load_balancer_address(service)
-        } else {
+        let is_on_node = spec.type_.as_deref() == Some("NodePort");
+        let host = if is_on_node {
             node
+        } else {
+            load_balancer_address(service)
         };
 
         let ports = spec.ports.iter().flatten().filter_map(|it| {
-            let number = if is_balanced { it.port } else { it.node_port? };
+            let number = if is_on_node { it.node_port? } else { it.port };
             Some((it.name.clone()?, u16::try_from(number).ok()?))
         });
         let address = ExternalAddress {

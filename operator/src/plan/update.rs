@@ -94,14 +94,16 @@ pub fn build(
     if let Some(running) = running.filter(|running| running.refuses(cluster).is_some()) {
         possible.spec.image = Some(running.image().to_owned());
     }
-    let cluster = &possible;
 
-    let mut spec = pod_fields(&cluster.spec);
-    // A copy cannot keep the template of its original.
-    if let Some(origin) = &cluster.origin {
-        spec[ORIGIN] = to_json(&(cluster.names.resource(), origin.arguments()));
+    // Another spelling of the same quantity is no change.
+    if let Some(running) = running.filter(|it| !it.was_built_for(&asked_hash(&possible), &possible))
+        && let Some(present) = container(running.set.pod_spec()).and_then(|it| it.resources.as_ref())
+        && let Some(resources) = &mut possible.spec.resources
+    {
+        resources.spell_like(present);
     }
-    let asked = hash(&spec);
+    let cluster = &possible;
+    let asked = asked_hash(cluster);
 
     let mut objects = build(cluster)?;
     let Some(built) = stateful_set(&mut objects).map(|set| mark(set, &asked)) else {
@@ -312,6 +314,16 @@ pub fn image(pod: Option<&PodSpec>) -> &str {
 #[must_use]
 pub fn container(pod: Option<&PodSpec>) -> Option<&Container> {
     pod?.containers.iter().find(|it| it.name == CONTAINER)
+}
+
+/// The value of [`ASKED`].
+fn asked_hash(cluster: &Cluster) -> String {
+    let mut spec = pod_fields(&cluster.spec);
+    // A copy cannot keep the template of its original.
+    if let Some(origin) = &cluster.origin {
+        spec[ORIGIN] = to_json(&(cluster.names.resource(), origin.arguments()));
+    }
+    hash(&spec)
 }
 
 /// The spec without the fields that never change a pod or its configuration file.

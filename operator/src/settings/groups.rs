@@ -72,6 +72,21 @@ pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, Option<String>> 
     all
 }
 
+/// Names the groups that the spec lists more than once.
+pub(crate) fn duplicates(spec: &XmppClusterSpec) -> Option<String> {
+    let mut seen = BTreeSet::new();
+    let mut repeated = Vec::new();
+    for (index, group) in spec.groups.iter().enumerate() {
+        let name = &group.name;
+        if !seen.insert((group.domain.as_ref().unwrap_or(&spec.domain), name)) {
+            repeated.push(format!("spec.groups[{index}] repeats the group {name}"));
+        }
+    }
+
+    let advice = "the members of all its entries share all their rooms; combine or rename the entries";
+    (!repeated.is_empty()).then(|| format!("{}: {advice}", repeated.join(", ")))
+}
+
 impl Entry {
     /// Its place in the spec, for messages.
     pub(crate) fn field(&self) -> String {
@@ -167,8 +182,12 @@ impl Record {
             .drain(..self.removed.len().saturating_sub(REMOVED));
     }
 
-    /// The cluster's state has gone back in time.
-    pub(crate) fn rewind(&mut self) {
+    /// The cluster's state has gone back to the time of the record `stored`.
+    pub(crate) fn rewind(&mut self, stored: Self) {
+        // An administrator may have added again what was removed before that time.
+        self.removed.retain(|it| !stored.removed.contains(it));
         self.listed.extend(self.removed.drain(..));
+        self.listed.extend(stored.listed);
+        self.removed = stored.removed;
     }
 }

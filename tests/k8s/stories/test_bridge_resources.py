@@ -38,7 +38,8 @@ def cluster(bed: Bed, served: str) -> Cluster:
     cluster = Cluster(bed, served).create(
         domain="example.test",
         replicas=1,
-        expose={"type": "nodePort"},
+        expose={"type": "NodePort"},
+        resources={"requests": {"cpu": 0.1, "memory": "128Mi"}},
         limits={"detachTimeoutSeconds": 3600},
         bridges=[{"name": "cb1"}, {"name": "cb2"}],
         bridgeResources={"allowedNamespaces": [A, B]},
@@ -93,6 +94,29 @@ def test_the_example_connects_from_the_namespace_of_its_application(bed: Bed, cl
 
     Claim(cluster, A, "alerts").becomes("Registered")
     eventually(lambda: cluster.bridge("alerts")["namespace"] == A, "the cluster's status names the namespace", CHANGE)
+    eventually(lambda: "Accepted" in bed.kubectl("events", "--for", "xmppbridge/alerts", "--namespace", A), "it has Events", CHANGE)
+
+
+def test_another_spelling_changes_no_pod(bed: Bed, cluster: Cluster) -> None:
+    def read(kind: str) -> dict:
+        return bed.read(kind, cluster.name, namespace=cluster.namespace)
+
+    before = read("statefulset")["spec"]
+    cluster.change(expose={"type": "nodePort"}, resources={"requests": {"cpu": "100m", "memory": 2**27}}, storage={"size": 2**30})
+    generation = read("xmc")["metadata"]["generation"]
+    eventually(lambda: read("xmc")["status"]["observedGeneration"] == generation, "the operator has seen it", CHANGE)
+    assert read("statefulset")["spec"] == before
+
+
+def test_a_service_can_become_internal_and_gets_its_node_port_back(cluster: Cluster) -> None:
+    def address() -> str:
+        return cluster.members()["xmpp-0"]["address"]
+
+    before = eventually(address, "the member is exposed", CHANGE)
+    cluster.change(expose={"type": "ClusterIP", "members": [{"host": "127.0.0.1"}]})
+    eventually(lambda: address() == "127.0.0.1:5223", "it has the address of the proxy", CHANGE)
+    cluster.change(expose={"type": "NodePort", "members": None})
+    eventually(lambda: address() == before, "it has its former address", CHANGE)
 
 
 def test_no_namespace_gets_the_secret_or_the_queue_of_another(bed: Bed, cluster: Cluster) -> None:
@@ -159,3 +183,32 @@ def test_a_bridge_outlasts_lost_permissions_but_not_its_namespace(bed: Bed, clus
 
         bed.kubectl("delete", "namespace", B, "--wait=false")
         eventually(lambda: component.ended, "its stream ends", CHANGE)
+
+
+@pytest.mark.slow
+def test_a_label_is_all_that_a_new_or_recreated_namespace_needs(bed: Bed, operator: Operator, cluster: Cluster) -> None:
+    selector = {"matchLabels": {"xmpp": "bridges"}, "matchExpressions": [{"key": "tier", "operator": "NotIn", "values": ["test"]}]}
+    operator.values |= {"bridgeNamespaces": [A], "bridgeNamespaceSelector": selector}
+    operator.install()
+    cluster.change(bridgeResources={"allowedNamespaces": [A], "namespaceSelector": selector})
+
+    for _ in range(2):
+        bed.kubectl("delete", "namespace", B, "--ignore-not-found", within=CHANGE)
+        bed.make_namespace(B)
+        claim = Claim(cluster, B, "shipping").create().becomes("NamespaceNotAllowed")
+        assert bed.read("rolebindings", namespace=B) == []
+        bed.kubectl("label", "namespace", B, "xmpp=bridges")
+        claim.becomes("Accepted")
+
+    role = bed.read("rolebindings", namespace=B)[0]["roleRef"]["name"]
+    with connected(cluster, "shipping", claim.secret()) as component:
+        bed.kubectl("label", "namespace", B, "tier=test")
+        eventually(lambda: component.ended, "its stream ends", CHANGE)
+    claim.becomes("NamespaceNotAllowed")
+    eventually(lambda: bed.read("rolebindings", namespace=B) == [], "the operator gives up its access", CHANGE)
+
+    bind = ["create", "rolebinding", role, f"--clusterrole={role}", f"--as=system:serviceaccount:{operator.account}", "--dry-run=server"]
+    with pytest.raises(ValueError, match="does not match"):
+        bed.kubectl(*bind, f"--serviceaccount={operator.account}", "--namespace", B)
+    with pytest.raises(ValueError, match="its own ServiceAccount"):
+        bed.kubectl(*bind, f"--serviceaccount={A}:default", "--namespace", A)

@@ -71,6 +71,12 @@ REFUSED = [
     ("expose.annotations", {f"a{number}": "" for number in range(17)}, "spec.expose.annotations: Too many"),
     ("resources.requests.cpu", "lots", "spec.resources.requests.cpu"),
     ("resources.limits.memory", "-1Gi", "spec.resources.limits.memory"),
+    ("resources.limits.memory", "512m", "spec.resources.limits.memory"),
+    ("resources.limits.memroy", "1Gi", "the keys of spec.resources.limits must be"),
+    *[("resources.requests.cpu", it, "spec.resources.requests.cpu") for it in (-0.5, True, {"cores": 1})],
+    ("storage.size", 10, "storage.size must be at least 64Mi"),
+    ("expose", {"type": "NodePort", "loadBalancerSourceRanges": ["192.0.2.0/24"]}, "would not protect"),
+    ("bridgeResources", {"namespaceSelector": {"matchExpressions": [{"key": "a", "operator": "NotIn"}]}}, "need values"),
     ("limits.maxStanzaBytes", 9999, "spec.limits.maxStanzaBytes"),
     ("limits.maxStanzaBytes", 1048577, "spec.limits.maxStanzaBytes"),
     ("limits.sessionQueueBytes", 400000, "limits.sessionQueueBytes must be at least twice limits.maxStanzaBytes"),
@@ -181,3 +187,24 @@ def test_what_may_not_change_is_refused_in_words_that_name_the_field(bed, served
     # Paused, so that nothing is made of it.
     apply(bed, manifest(served))
     assert words in refusal(bed, manifest(served, changed(place, value)))
+
+
+@pytest.mark.parametrize(("kind", "server_side"), [("LoadBalancer", "true"), ("NodePort", "false"), ("ClusterIP", "true")])
+def test_kubernetes_own_forms_are_accepted(bed: Bed, served: str, kind: str, server_side: str) -> None:
+    limits = {"cpu": 1, "memory": 2**31, "ephemeral-storage": "1e9", "hugepages-2Mi": "4Mi", "example.test/card": 1}
+    resources = {"requests": {"cpu": 0.5}, "limits": limits}
+    forms = {
+        "resources": resources,
+        "jobTemplate": {"resources": resources},
+        "storage": {"size": 2**34},
+        "chat": {"upload": {"fileSize": 2**20}},
+        "limits": {"budgets": {"roster": 2**26}},
+        "expose": {"type": kind, "clientService": {"type": kind}},
+    }
+    options = ["--dry-run=server", "--validate=strict", f"--server-side={server_side}", "--output=json"]
+    assert json.loads(apply(bed, manifest(served, GOOD | forms, "forms"), *options))["spec"] == GOOD | forms
+
+
+@pytest.mark.usefixtures("served")
+def test_explain_lists_the_scopes(bed: Bed) -> None:
+    assert "send_as" in bed.kubectl("explain", "xmc.spec.applications.scopes")

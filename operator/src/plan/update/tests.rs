@@ -305,3 +305,23 @@ fn only_these_fields_count_as_edits_of_the_pods() {
          resources tls web"
     );
 }
+
+#[test]
+fn another_spelling_of_a_quantity_restarts_nothing() {
+    let with = |cpu: Value, memory: Value| {
+        let mut cluster = cluster("small");
+        let limits = json!({ "cpu": cpu, "memory": memory, "example.test/card": 1 });
+        cluster.spec.resources = serde_json::from_value(json!({ "limits": limits })).expect("resources");
+        cluster
+    };
+    let mut world = World::started(&with(json!("500m"), json!("1Gi")));
+    assert!(world.set.raw_pod_template().to_string().contains("example.test/card"));
+
+    let same = with(json!(0.5), json!(1 << 30));
+    assert_eq!(world.reconcile(&same, false, objects), (None, false));
+    assert!(!world.reconcile(&same, false, otherwise).1);
+
+    let more = with(json!(1), json!(1 << 30));
+    assert_eq!(world.reconcile(&more, false, objects), (None, true));
+    assert_eq!(world.reconcile(&more, true, objects), (None, false));
+}

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::api::{ApiError, Object};
 use crate::build::binding::Binding;
-use crate::crd::XmppBridge;
+use crate::crd::{XmppBridge, XmppClusterSpec};
 use crate::model::names::{self, MANAGER, XMPP_BRIDGE};
 use crate::observe::content;
 use crate::reconcile::{ReconcileContext, Reconciler};
@@ -20,9 +20,22 @@ pub(super) struct Namespaces {
     secrets: BTreeMap<String, Vec<Object>>,
     /// Why an allowed namespace is not served.
     pub(super) trouble: Option<Refusal>,
+    /// The new claims of such namespaces, as far as the cache has them.
+    pub(super) unserved: Vec<(XmppBridge, Refusal)>,
+    /// The namespaces that are listed, or not known to be excluded by the selector.
+    pub(super) allowed: BTreeSet<String>,
 }
 
 impl Namespaces {
+    /// The cluster's spec as if it listed the selected namespaces too.
+    pub(super) fn spec(&self, ctx: &ReconcileContext<'_>) -> XmppClusterSpec {
+        let mut spec = ctx.cluster.spec.clone();
+        if let Some(asked) = &mut spec.bridge_resources {
+            asked.allowed_namespaces.extend(self.allowed.clone());
+        }
+        spec
+    }
+
     /// The Secret that the operator has written for a claim.
     pub(super) fn binding(&self, claim: &XmppBridge) -> Option<&Object> {
         let found = self.secret(claim, &names::binding(claim.key().1));
@@ -32,6 +45,21 @@ impl Namespaces {
     /// The Secret in a claim's `secretRef`.
     pub(super) fn given(&self, claim: &XmppBridge) -> Option<&Object> {
         self.secret(claim, &claim.spec.secret_ref.as_ref()?.name)
+    }
+
+    fn note_trouble(&mut self, spec: &XmppClusterSpec, namespace: &str, (reason, what): Refusal) {
+        let (field, end) = if spec.allows_bridges_of(namespace) {
+            ("allowedNamespaces", "remove it from this list")
+        } else {
+            ("namespaceSelector", "assign their names to another namespace")
+        };
+
+        let mut message = format!("spec.bridgeResources.{field}: {namespace}: {what}");
+        if reason != KIND_MISSING {
+            self.claims.unreadable.insert(namespace.to_owned());
+            message = format!("{message}; its bridges keep their access until you {end}");
+        }
+        self.trouble.get_or_insert((reason, message));
     }
 
     /// A Secret that a claim may use. Without the label, whoever may create an `XmppBridge` could
@@ -45,40 +73,101 @@ impl Namespaces {
 
 impl Reconciler {
     /// *Reads.* The claims to the cluster's names, with their Secrets.
-    pub(super) async fn read_claims(&self, ctx: &ReconcileContext<'_>) -> Namespaces {
+    pub(super) async fn read_claims(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        holders: &Holders,
+    ) -> Namespaces {
         let spec = &ctx.cluster.spec;
         let mut read = Namespaces::default();
-        let allowed: BTreeSet<&str> = spec.bridge_namespaces().collect();
-        for namespace in allowed {
-            let trouble = if self.bridges.watches(namespace) {
-                match self.read_namespace(ctx, namespace, &mut read).await {
-                    Ok(()) => continue,
-                    // The operator's Role is deleted together with the namespace.
-                    Err(_) if self.access.is_namespace_gone(namespace).await => continue,
-                    Err(error) => unreadable(&error),
-                }
-            } else {
-                let what =
-                    "the operator does not watch it: add it to the Helm value bridgeNamespaces";
-                ("NamespaceNotWatched", what.to_owned())
-            };
+        let mut cached = self.bridges.all();
+        cached.retain(|it| refers_to(ctx, it));
+        let used = holders.names.iter().filter(|it| it.1.unused_since.is_none());
+        let held: BTreeSet<(&str, &str)> = used
+            .filter_map(|(name, it)| Some((it.namespace.as_deref()?, name.as_str())))
+            .collect();
 
-            let (reason, mut what) = trouble;
-            if reason != KIND_MISSING {
-                read.claims.unreadable.insert(namespace.to_owned());
-                what += "; its bridges keep their access until you remove it from this list";
+        let mut candidates: BTreeSet<&str> = spec.bridge_namespaces().collect();
+        if spec.bridge_selector().is_some() {
+            // The cache may be empty or behind, so it only adds to the namespaces that hold names.
+            candidates.extend(held.iter().map(|it| it.0));
+            candidates.extend(cached.iter().map(|it| it.key().0));
+            candidates.extend(self.bridges.0.iter().map(|it| it.0.as_str()));
+            candidates.remove("*");
+            if self.bridges.0.is_empty() {
+                let message = "spec.bridgeResources.namespaceSelector: the operator serves no \
+                               XmppBridges: set its Helm value bridgeNamespaceSelector";
+                read.trouble = Some((NOT_WATCHED, message.to_owned()));
             }
-            let message = format!("spec.bridgeResources.allowedNamespaces: {namespace}: {what}");
-            read.trouble.get_or_insert((reason, message));
         }
 
-        // These are only told that they are refused, so the cache is good enough.
-        for claim in self.bridges.all() {
-            if refers_to(ctx, &claim) && !spec.allows_bridges_of(claim.key().0) {
-                read.claims.all.push(XmppBridge::clone(&claim));
+        let mut troubles = BTreeMap::new();
+        for namespace in candidates {
+            match self.read_if_allowed(ctx, namespace, &mut read).await {
+                Ok(false) => continue,
+                Ok(true) => {}
+                Err(trouble) => {
+                    read.note_trouble(spec, namespace, trouble.clone());
+                    troubles.insert(namespace, trouble);
+                }
+            }
+            read.allowed.insert(namespace.to_owned());
+        }
+
+        // These are only told why they get no bridge, so the cache is good enough.
+        for claim in &cached {
+            let namespace = claim.key().0;
+            if !read.allowed.contains(namespace) {
+                read.claims.all.push(XmppBridge::clone(claim));
+            } else if let Some((reason, what)) = troubles.get(namespace)
+                && !held.contains(&claim.key())
+            {
+                let why = (*reason, format!("namespace {namespace}: {what}"));
+                read.unserved.push((XmppBridge::clone(claim), why));
             }
         }
         read
+    }
+
+    /// Returns `false` if the labels of a namespace exclude it. A deleted one just has no claims.
+    async fn read_if_allowed(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        namespace: &str,
+        read: &mut Namespaces,
+    ) -> Result<bool, Refusal> {
+        let spec = &ctx.cluster.spec;
+        let selector = spec.bridge_selector();
+        let selector = selector.filter(|_| !spec.allows_bridges_of(namespace));
+        let scope = self.bridge_scope.as_ref();
+        if !self.bridges.watches(namespace) {
+            let what = "the operator does not watch it: add it to the Helm value bridgeNamespaces";
+            return Err((NOT_WATCHED, what.to_owned()));
+        }
+
+        if selector.is_some() || scope.is_some() {
+            let labels = self.access.namespace_labels(namespace).await;
+            let Some(labels) = labels.map_err(|error| (UNREADABLE, error.to_string()))? else {
+                return Ok(true);
+            };
+            if selector.is_some_and(|it| !it.matches(&labels)) {
+                return Ok(false);
+            }
+            if scope.is_some_and(|it| !it.includes(namespace, &labels)) {
+                let what = "the operator does not serve it: give it the labels of the Helm value \
+                            bridgeNamespaceSelector";
+                return Err((NOT_WATCHED, what.to_owned()));
+            }
+        }
+
+        let Err(error) = self.read_namespace(ctx, namespace, read).await else {
+            return Ok(true);
+        };
+        // The operator's Role is deleted together with the namespace.
+        match self.access.namespace_labels(namespace).await {
+            Ok(None) => Ok(true),
+            Ok(Some(_)) | Err(_) => Err(unreadable(&error, scope.is_some())),
+        }
     }
 
     async fn read_namespace(
@@ -117,6 +206,10 @@ impl Reconciler {
             None => self.moving_secret(ctx, claim.key().1, holders).await?,
         };
 
+        let restored = || super::unclaimed::secret(ctx, claim.key().1, holders);
+        let is_lost = found.is_none() && claim.spec.secret_ref.is_none();
+        let moved = moved.or_else(|| restored().filter(|_| is_lost));
+
         let binding = Binding {
             bridge: claim,
             found,
@@ -140,15 +233,22 @@ fn refers_to(ctx: &ReconcileContext<'_>, claim: &XmppBridge) -> bool {
         && claim.metadata.deletion_timestamp.is_none()
 }
 
-fn unreadable(error: &ApiError) -> Refusal {
+fn unreadable(error: &ApiError, has_selector: bool) -> Refusal {
     if error.is_missing() {
         let what =
             "the kind XmppBridge is not installed: upgrade the Helm release that has the CRDs";
         return (KIND_MISSING, what.to_owned());
     }
 
-    let fix = "if the operator lacks permissions there, run `helm upgrade` to create its Role";
-    ("NamespaceUnreadable", format!("{error}; {fix}"))
+    let fix = if !error.is_refusal() {
+        "the operator tries again"
+    } else if has_selector {
+        "the operator has no RoleBinding there yet: see the events of the namespace's XmppBridges"
+    } else {
+        "the operator's Role is missing there, as in any new or recreated namespace: run `helm \
+         upgrade`, or set the Helm value bridgeNamespaceSelector, which also serves new namespaces"
+    };
+    (UNREADABLE, format!("{error}; {fix}"))
 }
 
 pub(super) fn not_written(error: ApiError) -> Refusal {
@@ -165,4 +265,6 @@ pub(super) fn not_written(error: ApiError) -> Refusal {
 
 /// Reason of a claim whose Secret the API server did not accept.
 pub(super) const NOT_WRITTEN: &str = "SecretNotWritten";
+const NOT_WATCHED: &str = "NamespaceNotWatched";
+const UNREADABLE: &str = "NamespaceUnreadable";
 const KIND_MISSING: &str = "KindMissing";

@@ -1,16 +1,13 @@
 //! Sends the leader the requests that add, change and remove bridges.
 
-use std::collections::BTreeMap;
-
-use jiff::Timestamp;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
 use super::Pass;
+use super::rotations::{NOTE, Rotations};
 use crate::api::NewEvent;
-use crate::crd::XmppCluster;
 use crate::reconcile::settings::{Results, Run, Setting, State, hash, level};
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
 use crate::settings::bridges::changes;
@@ -42,7 +39,9 @@ impl Setting for Requests<'_> {
         let ctx = run.ctx;
         let pass = &mut *self.pass;
         let held = run.request(call::ListBridges { reveal: true }).await?;
-        let changes = changes(&pass.wanted, &held, &rotating(ctx.resource), ctx.now);
+        let rotations = Rotations::known(ctx).of(&held, ctx.now);
+        let starts = rotations.starts();
+        let changes = changes(&pass.wanted, &held, &starts, ctx.now);
         run.is_unfinished = !changes.requests.is_empty() || !changes.rotating.is_empty();
 
         // A leader that is still replaying its log shows secrets that it has long replaced.
@@ -60,15 +59,17 @@ impl Setting for Requests<'_> {
             run.is_unfinished |= before != Some(generation);
         }
         pass.result.rotating = changes.rotating;
+        if run.leader.ready.ok {
+            run.note(NOTE, (!starts.is_empty()).then_some(&rotations)).await?;
+        }
         Ok(())
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, _: &mut Results) {
-        match state {
-            State::Changed | State::Unchanged => self.pass.is_applied = !self.is_postponed,
-            // Only the status knows when a rotation began.
-            State::Failed(_) => self.pass.result.rotating = rotating(ctx.resource),
-            State::NoLeader | State::TooEarly(_) => {}
+        self.pass.is_applied =
+            matches!(state, State::Changed | State::Unchanged) && !self.is_postponed;
+        if !self.pass.is_applied {
+            self.pass.result.rotating = Rotations::known(ctx).starts();
         }
     }
 }
@@ -116,16 +117,6 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
         }
         _ => Err(failure),
     }
-}
-
-/// Since when bridges have two accepted secrets, according to the last status.
-fn rotating(resource: &XmppCluster) -> BTreeMap<String, Timestamp> {
-    let bridges = resource.status.iter().flat_map(|status| &status.bridges);
-    let since = bridges.filter_map(|bridge| {
-        let since = bridge.rotating_since.as_ref()?.parse().ok()?;
-        Some((bridge.name.clone(), since))
-    });
-    since.collect()
 }
 
 /// Whether an error concerns the bridge alone, and not the whole cluster.

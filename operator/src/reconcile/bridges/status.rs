@@ -38,7 +38,7 @@ impl Reconciler {
 
 fn findings<'a>(
     ctx: &ReconcileContext<'_>,
-    read: &Namespaces,
+    read: &'a Namespaces,
     decision: &Decision<'a>,
     pass: &Pass,
 ) -> (ClaimFindings, Vec<(&'a XmppBridge, XmppBridgeStatus)>) {
@@ -96,7 +96,7 @@ fn findings<'a>(
     for (claim, why) in &decision.refused {
         statuses.push((*claim, claims::without_bridge(claim, why, ctx.now)));
         let (namespace, name) = claim.key();
-        if spec.allows_bridges_of(namespace) && found.refused.len() < MOST_LISTED {
+        if read.allowed.contains(namespace) && found.refused.len() < MOST_LISTED {
             found.refused.push(RefusedBridge {
                 namespace: namespace.to_owned(),
                 name: name.to_owned(),
@@ -105,8 +105,13 @@ fn findings<'a>(
         }
     }
 
+    for (claim, why) in &read.unserved {
+        statuses.push((claim, claims::without_bridge(claim, why, ctx.now)));
+    }
+
     found.verdict = claims::verdict(spec, &found.bridges, read.trouble.as_ref());
     found.is_unfinished |= read.trouble.is_some();
+    found.conclude(spec, &mut statuses, ctx.now);
     (found, statuses)
 }
 

@@ -8,8 +8,8 @@ use xmpp_node_api::admin::{Affiliations, Request, RoomSettings, call};
 
 use super::run::refused;
 use super::{Results, Run, Setting, State, no_leader};
-use crate::reconcile::{ReconcileContext, Reconciler, Result};
-use crate::settings::groups::{Entry, Held, Part, Record, wanted};
+use crate::reconcile::{ReconcileContext, Result};
+use crate::settings::groups::{Entry, Held, Part, Record, duplicates, wanted};
 
 /// Key of the cluster's record: the [`Record`] of groups.
 const NOTE: &str = "groups";
@@ -152,7 +152,7 @@ impl Setting for Groups {
         run.note(NOTE, Some(&self.record)).await
     }
 
-    fn report(self, _: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
+    fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
         let says = |holds, reason, message: &str| (holds, (reason, message.to_owned()));
         let (holds, text) = match state {
             State::Failed(problem) => (Some(false), problem),
@@ -164,23 +164,12 @@ impl Setting for Groups {
                 "spec.groups requires cluster level 7: upgrade all members to release 0.5.0 or later",
             ),
             State::Changed => says(None, "Changing", "the operator is updating the groups"),
-            State::Unchanged => says(Some(true), "AsDesired", "the groups match spec.groups"),
+            State::Unchanged => match duplicates(&ctx.cluster.spec) {
+                Some(message) => (Some(true), ("DuplicateGroups", message)),
+                None => says(Some(true), "AsDesired", "the groups match spec.groups"),
+            },
         };
         results.set("GroupsReady", holds, text);
-    }
-}
-
-impl Reconciler {
-    /// *Writes.* Notes that removed members and rooms may be back.
-    pub(in crate::reconcile) async fn rewind_groups(
-        &self,
-        ctx: &ReconcileContext<'_>,
-    ) -> Result<()> {
-        let Some(mut record) = ctx.noted::<Record>(NOTE) else {
-            return Ok(());
-        };
-        record.rewind();
-        self.write_note(ctx, NOTE, Some(&record)).await
     }
 }
 

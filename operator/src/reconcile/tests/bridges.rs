@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use kube::runtime::reflector;
+use kube::runtime::{reflector, watcher};
 use serde_json::Value;
 
 use super::domains::{requests, started};
@@ -11,7 +11,7 @@ use super::*;
 use crate::model::names::{REVOKE, XMPP_BRIDGE};
 
 /// A cluster with the bridge `cb1` that allows the namespaces `a` and `b`.
-async fn with_teams(ip: &str) -> (World, Member) {
+pub(super) async fn with_teams(ip: &str) -> (World, Member) {
     let (mut world, member) = started(ip).await;
     world
         .reconciler
@@ -23,7 +23,7 @@ async fn with_teams(ip: &str) -> (World, Member) {
     (world, member)
 }
 
-fn claim(world: &World, namespace: &str, name: &str, mut spec: Value) {
+pub(super) fn claim(world: &World, namespace: &str, name: &str, mut spec: Value) {
     spec["clusterRef"] = json!({ "name": "xmpp", "namespace": "calls" });
     let metadata = json!({ "namespace": namespace, "labels": {}, "generation": 1 });
     let claim = json!({ "metadata": metadata, "spec": spec });
@@ -36,7 +36,7 @@ async fn settle(world: &mut World) -> Vec<String> {
     requests(world, &json!({})).await
 }
 
-async fn assign(world: &mut World, name: &str, namespace: &str) -> Vec<String> {
+pub(super) async fn assign(world: &mut World, name: &str, namespace: &str) -> Vec<String> {
     let assignments = json!([{ "name": name, "namespace": namespace }]);
     let asked = json!({ "allowedNamespaces": ["a", "b"], "assignments": assignments });
     requests(world, &json!({ "bridgeResources": asked })).await
@@ -49,7 +49,7 @@ async fn cluster_status(world: &mut World) -> Value {
     world.server.get("xmppclusters", "xmpp")["status"].take()
 }
 
-fn reason(world: &World, namespace: &str, name: &str) -> Value {
+pub(super) fn reason(world: &World, namespace: &str, name: &str) -> Value {
     let mut claim = world.server.get(&format!("{namespace}/xmppbridges"), name);
     claim["status"]["conditions"][0]["reason"].take()
 }
@@ -61,12 +61,48 @@ fn binding(world: &World, namespace: &str, name: &str) -> Value {
     )
 }
 
-fn secret(world: &World, namespace: &str, name: &str) -> Value {
+pub(super) fn secret(world: &World, namespace: &str, name: &str) -> Value {
     binding(world, namespace, name)["data"]["secret"].take()
 }
 
+#[tokio::test]
+async fn members_switch_to_a_new_ca_only_after_every_team_has_it() {
+    let (mut world, _member) = with_teams("127.88.41.1").await;
+    claim(&world, "a", "alerts", json!({}));
+    claim(&world, "b", "faulty", json!({}));
+    settle(&mut world).await;
+    claim(&world, "b", "faulty", json!({ "secretRef": { "name": "none" } }));
+
+    let served = |world: &World| world.server.get("secrets", "xmpp-certificate")["data"]["tls.crt"].take();
+    let cas = |world: &World| {
+        let own = world.server.get("secrets", "xmpp-bridge-cb1");
+        [own, binding(world, "a", "alerts"), binding(world, "b", "faulty")].map(|it| {
+            let pem = STANDARD.decode(it["data"]["ca.crt"].as_str().expect("a CA"));
+            xmpp_files::pem::certificates(&pem.expect("base64")).expect("PEM").len()
+        })
+    };
+    let old = served(&world);
+
+    world.server.remove("secrets", "xmpp-public-ca");
+    world.server.refuse("a/secrets");
+    settle(&mut world).await;
+    world.let_kubelets_deliver_the_ca();
+    world.reconcile().await;
+    assert_eq!((cas(&world), &served(&world)), ([2, 1, 2], &old));
+
+    world.server.refuse("nothing");
+    world.resource.spec.paused = true;
+    settle(&mut world).await;
+    assert_eq!((cas(&world), &served(&world)), ([2; 3], &old));
+
+    world.let_kubelets_deliver_the_ca();
+    settle(&mut world).await;
+    assert_eq!(cas(&world), [1; 3]);
+    assert_ne!(served(&world), old);
+}
+
 /// The secret that the member accepts, encoded as in a Secret.
-fn accepted(member: &Member, name: &str) -> Value {
+pub(super) fn accepted(member: &Member, name: &str) -> Value {
     let settings = json!(member.state().settings);
     let secret = settings["bridges"][name]["secrets"][0]["secret"].as_str();
     STANDARD
@@ -74,7 +110,7 @@ fn accepted(member: &Member, name: &str) -> Value {
         .into()
 }
 
-fn revoke(world: &World, resource: &str, name: &str) {
+pub(super) fn revoke(world: &World, resource: &str, name: &str) {
     let mut secret = world.server.get(resource, name);
     secret["metadata"]["annotations"][REVOKE] = "true".into();
     world.server.put(resource, name, secret);
@@ -370,4 +406,80 @@ async fn a_gateway_waits_for_its_level_and_then_follows_the_spec() {
             ["set_gateway cb1"]
         );
     }
+}
+
+#[tokio::test]
+async fn a_selector_follows_labels_and_removes_nothing_that_it_cannot_see() {
+    let (mut world, _member) = started("127.88.5.41").await;
+    let label = |world: &World, team: &str| {
+        let namespace = json!({ "metadata": { "labels": { "team": team } } });
+        world.server.put("namespaces", "a", namespace);
+    };
+    claim(&world, "a", "x", json!({}));
+    let mut seen = world.server.get("a/xmppbridges", "x");
+    seen["apiVersion"] = "xmppcluster.dev/v1alpha1".into();
+    seen["kind"] = "XmppBridge".into();
+    let (cache, mut writer) = reflector::store();
+    writer.apply_watcher_event(&watcher::Event::Apply(serde_json::from_value(seen).expect("a claim")));
+    world.reconciler.bridges.0.push(("*".to_owned(), cache));
+
+    label(&world, "no");
+    let asked = json!({ "namespaceSelector": { "matchLabels": { "team": "yes" } } });
+    assert_eq!(requests(&mut world, &json!({ "bridgeResources": asked })).await, [""; 0]);
+    assert_eq!(reason(&world, "a", "x"), "NamespaceNotAllowed");
+
+    label(&world, "yes");
+    let selector = serde_json::from_value(json!({ "matchLabels": { "other": "" } }));
+    world.reconciler.bridge_scope = Some(BridgeScope {
+        listed: Vec::new(),
+        selector: selector.expect("a selector"),
+    });
+    assert_eq!(settle(&mut world).await, [""; 0]);
+    assert_eq!(reason(&world, "a", "x"), "NamespaceNotWatched");
+
+    world.reconciler.bridge_scope = None;
+    assert_eq!(settle(&mut world).await, ["put_bridge x"]);
+    let mut events = world.server.all();
+    events.retain(|name, it| name.starts_with("a/events ") && it["reason"] == "Accepted");
+    assert_eq!(events.len(), 1);
+
+    // The operator has restarted, and its cache is still empty.
+    world.reconciler.bridges.0[0].1 = reflector::store().0;
+    for hidden in ["namespaces", "a/secrets", "a/xmppbridges"] {
+        world.server.hide(hidden, 403);
+        assert_eq!(settle(&mut world).await, [""; 0]);
+        assert_eq!(world.condition("BridgeResourcesReady").1, "NamespaceUnreadable");
+    }
+
+    label(&world, "no");
+    assert_eq!(settle(&mut world).await, ["remove_bridge x"]);
+}
+
+#[tokio::test]
+async fn a_rotation_keeps_its_start_and_the_next_one_gets_its_own() {
+    let ip = "127.88.5.42";
+    let (mut world, member) = started(ip).await;
+    let rotate = |generation: u64| {
+        let mut state = member.state();
+        let secrets = &mut state.settings.bridges.get_mut("cb1").expect("a bridge")["secrets"];
+        let mut new = secrets.as_array_mut().and_then(Vec::pop).expect("a secret");
+        new["generation"] = generation.into();
+        *secrets = json!([{ "generation": generation - 1, "secret": "old" }, new]);
+    };
+    let since = async |world: &mut World| cluster_status(world).await["bridges"][0]["rotatingSince"].take();
+
+    rotate(2);
+    let start = since(&mut world).await;
+    assert!(start.is_string());
+
+    world.server.remove("pods", "xmpp-0");
+    assert_eq!(since(&mut world).await, start);
+    world.server.run_pod("xmpp", "xmpp-0", ip);
+    world.resource.spec.paused = true;
+    since(&mut world).await;
+    world.resource.spec.paused = false;
+    assert_eq!(since(&mut world).await, start);
+
+    rotate(3);
+    assert_ne!(since(&mut world).await, start);
 }

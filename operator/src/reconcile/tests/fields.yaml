@@ -48,6 +48,8 @@ groups:
       resources.limits.memory: 2Gi
       resources.requests.cpu: 200m
       resources.requests.memory: 256Mi
+      resources.limits.ephemeral-storage: 2Gi
+      resources.requests.ephemeral-storage: 1073741824
       serviceTemplate.metadata.annotations: {team: a}
       serviceTemplate.metadata.labels: {team: a}
       secretTemplate.metadata.annotations: {team: a}
@@ -101,6 +103,15 @@ groups:
     given: {assignments: [{name: one, namespace: one}]}
     says: [BridgeResourcesReady, two]
     rows: {allowedNamespaces: [two], assignments.0.name: two, assignments.0.namespace: two}
+  - at: {bridgeResources: {}}
+    given: {}
+    together: {bridgeResources.namespaceSelector.matchExpressions: [{key: team, operator: In, values: [a]}]}
+    says: [BridgeResourcesReady, bridgeNamespaceSelector]
+    rows:
+      namespaceSelector.matchLabels: {tier: web}
+      namespaceSelector.matchExpressions.0.key: group
+      namespaceSelector.matchExpressions.0.operator: NotIn
+      namespaceSelector.matchExpressions.0.values: [b]
   - at: {bridges.0: {}}
     given: {name: cb1, secretRef: {name: one, key: a}, shared: true, limits: {queueStanzas: 5}}
     rows:
@@ -438,6 +449,8 @@ groups:
       metadata.annotations: {team: chat}
       resources.requests.cpu: 200m
       resources.requests.memory: 128Mi
+      resources.limits.ephemeral-storage: 2Gi
+      resources.requests.ephemeral-storage: 1073741824
       resources.limits.cpu: "2"
       resources.limits.memory: 2Gi
       podTemplate.metadata.labels: {team: chat}
