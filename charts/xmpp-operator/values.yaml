@@ -1,10 +1,24 @@
 # All chart values and their defaults. values.schema.json rejects unknown values.
 
+# For a parent chart whose dependency has `condition: xmpp-operator.enabled`.
+enabled: true
+
+# Values that a parent chart shares. This chart uses global.imageRegistry and global.imagePullSecrets.
+global: {}
+
+# Objects are named <release>-xmpp-operator. nameOverride replaces the second part, and fullnameOverride the whole name.
+nameOverride: ""
+fullnameOverride: ""
+
+# Labels for the objects of the chart. They cannot replace app.kubernetes.io/name and app.kubernetes.io/instance.
+commonLabels: {}
+
 # Number of operator replicas. One replica holds the leader Lease; the others are on standby.
 replicas: 2
 
 # Registry for the xmpp-operator and xmpp-node images, optionally with a path, such as registry.example.test/calls.
 # With `localhost`, images are never pulled: load them onto every Node first, for example with `kind load`.
+# Set it to "" to use global.imageRegistry.
 registry: localhost
 
 image:
@@ -18,6 +32,7 @@ image:
   pullPolicy: IfNotPresent
 
 # Names of pull Secrets for the operator image. For `helm test`, they must also exist in the first watched namespace.
+# An entry can also have the form {name: ...}. Default: global.imagePullSecrets.
 imagePullSecrets: []
 
 # Member image for XmppClusters that do not set spec.image. Default: <registry>/xmpp-node:<appVersion>.
@@ -35,6 +50,10 @@ watchAllNamespaces: false
 # these namespaces. One that does not exist gets its Role with the next `helm upgrade`.
 bridgeNamespaces: []
 
+# Also serve XmppBridges in the namespaces that match this label selector, such as `matchLabels: {xmpp: bridges}`. The
+# operator then creates its own RoleBindings, within an admission policy, so a new namespace needs no `helm upgrade`.
+bridgeNamespaceSelector: {}
+
 # DNS domain of the Kubernetes cluster, such as `cluster.local`. If it is empty, the operator detects it.
 clusterDomain: ""
 
@@ -42,10 +61,11 @@ clusterDomain: ""
 logFilter: info
 
 crds:
-  # Install the CRDs with the chart. Uninstalling the chart keeps the CRDs and all clusters.
+  # Install the CRDs with the chart. Uninstalling the chart keeps the CRDs and all clusters. `helm upgrade` never replaces
+  # the CRDs of a newer release.
   create: true
   # With the CRDs, install a ValidatingAdmissionPolicy that keeps member pods from starting in another namespace than the
-  # one that they were configured for.
+  # one that they were configured for, and one that rejects misspelled names in `resources`.
   admissionPolicy: true
 
 rbac:
@@ -72,13 +92,23 @@ resources:
   limits:
     memory: 128Mi
 
+deploymentAnnotations: {}
 podAnnotations: {}
+podLabels: {}
+# Fields that replace those of the default security contexts, which meet the Pod Security Standard `restricted`.
+podSecurityContext: {}
+securityContext: {}
+# Default: spread the replicas over Nodes if possible. An entry without a labelSelector selects the operator's pods.
+topologySpreadConstraints: []
+dnsConfig: {}
 nodeSelector: {}
 tolerations: []
 affinity: {}
 priorityClassName: ""
 # Additional environment variables for the operator, in the format of a container's `env`.
 extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # Resources for Prometheus and Grafana; see docs/how-to/monitoring.md. All except the dashboard require the Prometheus
 # Operator CRDs.

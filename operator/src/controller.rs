@@ -11,10 +11,11 @@ pub mod domain;
 mod bridges;
 
 use std::collections::{BTreeSet, HashMap};
+use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::StreamExt as _;
+use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use futures::channel::mpsc;
 use futures::stream::FuturesUnordered;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -23,17 +24,18 @@ use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Secret, 
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::PartialObjectMeta;
-use kube::runtime::controller::{Action, Config as ControllerConfig, Controller};
+use kube::runtime::controller::{Action, Config as ControllerConfig, Controller, Error};
 use kube::runtime::reflector::{ObjectRef, Store};
-use kube::runtime::watcher;
+use kube::runtime::watcher::Event;
+use kube::runtime::{WatchStreamExt as _, reflector, watcher};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
 use xmpp_core::backoff;
 
-pub use self::bridges::BridgeWatch;
-use crate::crd::{XmppCluster, XmppClusterStatus};
+pub use self::bridges::{BridgeRole, BridgeWatch};
+use crate::crd::{OwnKind, Tolerant, XmppCluster, XmppClusterStatus};
 use crate::keyring::jitsi_chart;
 use crate::members::Members;
 use crate::model::cluster::{Cluster, Settings};
@@ -102,11 +104,7 @@ pub async fn run(
     let config = ControllerConfig::default()
         .debounce(DEBOUNCE)
         .concurrency(MAX_CONCURRENT);
-    let clusters: Api<XmppCluster> = match namespace {
-        Some(namespace) => Api::namespaced(client.clone(), namespace),
-        None => Api::all(client.clone()),
-    };
-    let controller = Controller::new(clusters, watcher::Config::default()).with_config(config);
+    let controller = of_clusters(&client, namespace).with_config(config);
 
     let store = controller.store();
     let known = store.clone();
@@ -187,10 +185,13 @@ pub async fn run(
 
     let running = controller
         .run(reconcile, error_policy, Arc::clone(&context))
-        .for_each(async |done| {
-            if let Err(error) = done {
-                debug!(%error, "a reconciliation failed");
+        .for_each(async |done| match done {
+            Ok(_) => {}
+            Err(Error::QueueError(error)) => {
+                warn!(%error, "a watch was interrupted");
+                context.reconciler.metrics.watch_failed("XmppCluster", &error);
             }
+            Err(error) => debug!(%error, "a reconciliation failed"),
         });
     tokio::select! {
         () = running => {}
@@ -198,6 +199,32 @@ pub async fn run(
         () = bridges::report_unreached(&context.reconciler, namespace, &known) => {}
         () = poll_members(&context, namespace, &known, trigger) => {}
     }
+}
+
+fn of_clusters(client: &Client, namespace: Option<&str>) -> Controller<XmppCluster> {
+    let api: Api<Tolerant<XmppCluster>> = match namespace {
+        Some(namespace) => Api::namespaced(client.clone(), namespace),
+        None => Api::all(client.clone()),
+    };
+
+    // The `XmppBridge`s of a cluster learn from the store that it is paused.
+    let events = watch_tolerantly(api).modify(|it| it.spec.paused |= it.spec.gap.is_some());
+    let (store, writer) = reflector::store();
+    Controller::for_stream(events.reflect(writer).applied_objects(), store)
+}
+
+/// A watch that no single resource can stop.
+fn watch_tolerantly<K>(api: Api<Tolerant<K>>) -> impl Stream<Item = watcher::Result<Event<K>>> + Send
+where
+    K: OwnKind + Clone + Debug + Send + 'static,
+{
+    watcher(api, watcher::Config::default()).map_ok(|event| match event {
+        Event::Apply(it) => Event::Apply(it.0),
+        Event::Delete(it) => Event::Delete(it.0),
+        Event::Init => Event::Init,
+        Event::InitApply(it) => Event::InitApply(it.0),
+        Event::InitDone => Event::InitDone,
+    })
 }
 
 async fn reconcile(

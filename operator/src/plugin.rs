@@ -27,6 +27,7 @@ mod next;
 mod picture;
 mod remote;
 mod report;
+mod rollback;
 mod status;
 mod syntax;
 mod text;
@@ -52,6 +53,7 @@ use self::kubectl::Kubectl;
 use self::picture::Picture;
 use self::remote::{Import, Passed, Remote};
 use self::web::WebCommand;
+use crate::crd::released::RELEASES;
 
 /// Inspect and administer XMPP clusters on Kubernetes.
 #[derive(Debug, Parser)]
@@ -131,6 +133,14 @@ enum Command {
     Doctor {
         /// Name of the XmppCluster. Optional if the namespace has only one.
         name: Option<String>,
+    },
+    /// List what to change before you go back to an earlier operator.
+    ///
+    /// Checks the XmppClusters and XmppBridges of all namespaces, or with -n those of one.
+    CheckRollback {
+        /// The release of the earlier operator.
+        #[arg(long, value_name = "RELEASE", default_value = RELEASES[0], value_parser = RELEASES)]
+        to: String,
     },
     /// Show the connection settings of a bridge.
     #[command(subcommand)]
@@ -287,6 +297,9 @@ impl Cli {
             Command::TransferLeader { name, to } => {
                 let handed = leader::transfer(&access, &name, to.as_deref(), output);
                 told("waiting for the new leader", handed).await
+            }
+            Command::CheckRollback { to } => {
+                rollback::check(&access, self.target.namespace.as_deref(), &to, output).await
             }
             Command::Bridge(command) => command.execute(&access, output).await,
             Command::Report { name, file } => {

@@ -1,6 +1,9 @@
 {{- if and .Values.watchAllNamespaces .Values.watchNamespaces }}
 {{- fail "watchAllNamespaces serves every namespace: leave watchNamespaces empty" }}
 {{- end }}
+{{- if eq (toString .Values.enabled) "false" }}
+{{- fail (printf "enabled is false, but has no effect: add `condition: %s.enabled` to the dependency in the parent's Chart.yaml" .Chart.Name) }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -8,6 +11,10 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "xmpp-operator.labels" . | nindent 4 }}
+  {{- with .Values.deploymentAnnotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   selector:
@@ -16,7 +23,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "xmpp-operator.labels" . | nindent 8 }}
+        {{- include "xmpp-operator.labelsWith" (list . .Values.podLabels) | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
@@ -24,21 +31,12 @@ spec:
     spec:
       serviceAccountName: {{ include "xmpp-operator.serviceAccount" . }}
       enableServiceLinks: false
-      {{- with .Values.imagePullSecrets }}
+      {{- with include "xmpp-operator.pullSecrets" . | fromJsonArray }}
       imagePullSecrets:
-        {{- range . }}
-        - name: {{ . | quote }}
-        {{- end }}
+        {{- toYaml . | nindent 8 }}
       {{- end }}
       securityContext:
-        runAsNonRoot: true
-        {{- /* OpenShift gives each namespace user ids of its own, and refuses fixed ones. */}}
-        {{- if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
-        runAsUser: 65532
-        runAsGroup: 65532
-        {{- end }}
-        seccompProfile:
-          type: RuntimeDefault
+        {{- include "xmpp-operator.podSecurityContext" . | nindent 8 }}
       containers:
         - name: xmpp-operator
           image: {{ include "xmpp-operator.image" . | quote }}
@@ -57,6 +55,14 @@ spec:
             {{- with .Values.bridgeNamespaces }}
             - name: XMPP_OPERATOR_BRIDGE_NAMESPACES
               value: {{ join "," . | quote }}
+            {{- end }}
+            {{- with .Values.bridgeNamespaceSelector }}
+            - name: XMPP_OPERATOR_BRIDGE_NAMESPACE_SELECTOR
+              value: {{ toJson . | quote }}
+            - name: XMPP_OPERATOR_BRIDGE_ROLE
+              value: {{ include "xmpp-operator.bridgeRole" $ | quote }}
+            - name: XMPP_OPERATOR_SERVICE_ACCOUNT
+              value: {{ include "xmpp-operator.serviceAccount" $ | quote }}
             {{- end }}
             - name: XMPP_OPERATOR_LEASE
               value: {{ include "xmpp-operator.name" . | quote }}
@@ -87,11 +93,24 @@ spec:
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: ["ALL"]
+            {{- include "xmpp-operator.securityContext" . | nindent 12 }}
+          {{- with .Values.extraVolumeMounts }}
+          volumeMounts:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+      {{- with .Values.extraVolumes }}
+      volumes:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.dnsConfig }}
+      dnsConfig:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       topologySpreadConstraints:
+        {{- $own := dict "matchLabels" (include "xmpp-operator.selector" . | fromYaml) }}
+        {{- range .Values.topologySpreadConstraints }}
+        - {{ include "xmpp-operator.override" (list (dict "labelSelector" $own) .) | indent 10 | trim }}
+        {{- else }}
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
@@ -100,6 +119,7 @@ spec:
           labelSelector:
             matchLabels:
               {{- include "xmpp-operator.selector" . | nindent 14 }}
+        {{- end }}
       {{- with .Values.nodeSelector }}
       nodeSelector:
         {{- toYaml . | nindent 8 }}

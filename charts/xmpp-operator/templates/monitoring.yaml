@@ -9,10 +9,7 @@ metadata:
   name: {{ $name }}-members
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "xmpp-operator.labels" . | nindent 4 }}
-    {{- with $monitoring.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "xmpp-operator.labels" . | fromYaml | merge (deepCopy ($monitoring.labels | default dict)) | toYaml | nindent 4 }}
 spec:
   namespaceSelector:
     {{- if .Values.watchAllNamespaces }}
@@ -57,10 +54,7 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "xmpp-operator.labels" . | nindent 4 }}
-    {{- with $monitoring.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "xmpp-operator.labels" . | fromYaml | merge (deepCopy ($monitoring.labels | default dict)) | toYaml | nindent 4 }}
 spec:
   selector:
     matchLabels:
@@ -77,10 +71,7 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "xmpp-operator.labels" . | nindent 4 }}
-    {{- with $monitoring.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "xmpp-operator.labels" . | fromYaml | merge (deepCopy ($monitoring.labels | default dict)) | toYaml | nindent 4 }}
 spec:
   {{- $rules := .Files.Get "files/alerts.yaml" }}
   {{- with $monitoring.docs }}

@@ -99,6 +99,11 @@ pub(super) fn failed(
     }
 }
 
+/// Whether a server-side apply has a field that the CRD lacks. Kubernetes has no code for that.
+pub(super) fn is_undeclared_field(error: &kube::Error) -> bool {
+    describe(error).contains("field not declared in schema")
+}
+
 fn describe(error: &kube::Error) -> String {
     match error {
         kube::Error::Api(status) => status.message.clone(),

@@ -69,6 +69,8 @@ impl Cluster {
             // Jitsi's programs and participants are clients.
             spec.clients.get_or_insert_default().enabled = true;
         }
+        // To apply a part of a spec would remove whatever the rest asks for.
+        spec.paused |= spec.gap.is_some();
         spec.complete_for_chat();
         Self {
             names,

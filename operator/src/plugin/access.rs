@@ -19,7 +19,7 @@ use super::Target;
 use super::failure::Failure;
 use super::picture::unknown_settings;
 use crate::api::{KINDS, Object, Right};
-use crate::crd::XmppCluster;
+use crate::crd::{OwnKind, Tolerant, XmppCluster};
 use crate::model::cluster::Cluster;
 use crate::observe::{is_ready, is_running};
 
@@ -27,6 +27,7 @@ use crate::observe::{is_ready, is_running};
 /// --reveal` also needs the permission to read that one Secret.
 pub const RIGHTS: &[Right] = &[
     ("xmppcluster.dev", "xmppclusters", &["get", "list"]),
+    ("xmppcluster.dev", "xmppbridges", &["list"]),
     ("", "pods", &["get", "list"]),
     // A WebSocket begins with a GET; newer API servers ask for both.
     ("", "pods/exec", &["create", "get"]),
@@ -128,19 +129,19 @@ impl Access {
     pub(super) async fn cluster(&self, name: Option<&str>) -> Result<XmppCluster, Failure> {
         if let Some(name) = name.or(self.default_cluster.as_deref()) {
             let what = self.describe_request("get", &format!("XmppCluster {name}"));
-            let found = self.api::<XmppCluster>().get(name).await;
-            return found.map_err(|error| Failure::of(&what, &error));
+            let found = self.api::<Tolerant<XmppCluster>>().get(name).await;
+            return found.map(|it| it.0).map_err(|error| Failure::of(&what, &error));
         }
         let what = self.describe_request("list", "XmppClusters");
         let params = ListParams::default().limit(LIST);
-        let found = self.api::<XmppCluster>().list(&params).await;
+        let found = self.api::<Tolerant<XmppCluster>>().list(&params).await;
         let mut found = found.map_err(|error| Failure::of(&what, &error))?.items;
         let names: Vec<String> = found
             .iter()
-            .filter_map(|one| one.metadata.name.clone())
+            .filter_map(|one| one.0.metadata.name.clone())
             .collect();
         match (found.pop(), names.len()) {
-            (Some(only), 1) => Ok(only),
+            (Some(only), 1) => Ok(only.0),
             (None, _) => Err(Failure::refused(
                 format!("there is no XmppCluster in namespace {}", self.namespace),
                 "run `kubectl get xmc --all-namespaces` to list all clusters, and use -n to \
@@ -154,6 +155,28 @@ impl Access {
                 ),
                 format!("select one with --xmpp-cluster: {}", names.join(", ")),
             )),
+        }
+    }
+
+    /// All resources of a kind as they are stored, in one namespace or in all. There are none if
+    /// the kind is not installed.
+    pub(super) async fn stored<K: OwnKind>(
+        &self,
+        namespace: Option<&str>,
+    ) -> Result<Vec<DynamicObject>, Failure> {
+        let resource = ApiResource::erase::<K>(&());
+        let api: Api<DynamicObject> = match namespace {
+            Some(namespace) => Api::namespaced_with(self.client.clone(), namespace, &resource),
+            None => Api::all_with(self.client.clone(), &resource),
+        };
+
+        match api.list(&ListParams::default()).await {
+            Ok(found) => Ok(found.items),
+            Err(kube::Error::Api(status)) if status.code == 404 => Ok(Vec::new()),
+            Err(error) => {
+                let place = namespace.unwrap_or("all namespaces (-n selects one)");
+                Err(Failure::of(&format!("list {}s in {place}", resource.kind), &error))
+            }
         }
     }
 

@@ -14,7 +14,7 @@ use xmpp_node_api::status::NodeStatus;
 use super::access::Access;
 use super::failure::Failure;
 use crate::api::seen_event;
-use crate::crd::XmppCluster;
+use crate::crd::{Gap, XmppCluster};
 use crate::members::view::{View, judge};
 use crate::model::cluster::{Cluster, Settings};
 use crate::observe::Observed;
@@ -51,7 +51,7 @@ impl Picture {
             access.list("PersistentVolumeClaim", &labels),
             access.events(),
         );
-        let mut unseen = Vec::new();
+        let mut unseen = Vec::from_iter(resource.spec.gap.as_ref().map(missing_fields));
         let mut observed = Observed {
             pods: seen(pods, &mut unseen)?,
             claims: seen(claims, &mut unseen)?,
@@ -144,6 +144,16 @@ impl Picture {
         let found = all.find(|one| one.type_ == kind)?;
         Some((&found.status, &found.reason, &found.message))
     }
+}
+
+/// The operator may be of another release, so its conditions need not mention these fields.
+fn missing_fields(gap: &Gap) -> Failure {
+    let fix = if gap.reason == Gap::PRUNED {
+        "an older CRD has pruned these fields: install the newer one, and apply the manifest again"
+    } else {
+        "use the plugin and the operator of the release that has installed the CRD"
+    };
+    Failure::refused(gap.fields.clone(), fix)
 }
 
 /// Takes the result of a request. A failure is noted in `unseen`, unless the API server does not

@@ -4,11 +4,15 @@
 //! The [holders](crate::settings::bridges::holders) are recorded before any Secret or request
 //! depends on them, so a reconciliation may end after any write.
 
+mod bindings;
 mod claims;
 mod moving;
+mod postponed;
 mod requests;
 mod revocation;
+mod rotations;
 mod status;
+mod unclaimed;
 
 use std::collections::BTreeMap;
 
@@ -27,7 +31,7 @@ use crate::settings::bridges::Wanted;
 use crate::settings::bridges::holders::{Holder, Holders, Refusal};
 
 /// Key of the cluster's record: the [`Holders`].
-const NOTE: &str = "bridges";
+const NOTE: &str = crate::settings::records::BRIDGES;
 /// Most characters of a claim's problem. It may quote the claim, and goes into the cluster's
 /// status.
 const MAX_PROBLEM_CHARS: usize = 400;
@@ -66,19 +70,24 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         done: &mut Done,
     ) -> Result<BridgesResult> {
+        let mut pass = Pass::new(ctx);
+
         // Without a record, a decision would not last. Such a cluster does not count as started.
         let read = match ctx
             .observed
             .object("ConfigMap", &ctx.cluster.names.record())
         {
-            Some(_) => self.read_claims(ctx).await,
+            Some(_) => self.read_claims(ctx, &pass.holders).await,
             None => Namespaces::default(),
         };
+        if ctx.awaits_records() || ctx.awaits_secrets() {
+            return Ok(self.postpone_claims(ctx, &read).await);
+        }
 
-        let mut pass = Pass::new(ctx);
+        pass.holders.recognize(&read.claims, |it| read.binding(it).is_some());
         let decision = pass
             .holders
-            .decide(&ctx.cluster.spec, &read.claims, ctx.now);
+            .decide(&read.spec(ctx), &read.claims, ctx.now);
         let revoked = revocation::revoked(ctx, &read, &decision.granted, &pass.holders);
         for name in revoked.keys() {
             let holder = pass.holder(name);
@@ -100,6 +109,7 @@ impl Reconciler {
             .drive(Some(Requests::new(&mut pass)))
             .await?;
         self.record_holders(ctx, &mut pass).await?;
+        self.forget_claimed(ctx, &pass).await?;
         if pass.is_applied {
             self.discard_all(&revoked, &mut pass).await;
         }
@@ -131,8 +141,18 @@ impl Reconciler {
         pass: &mut Pass,
     ) {
         let (_, name) = claim.key();
+        if let Some(gap) = &claim.spec.gap {
+            // The bridge and its Secret stay as they are.
+            return pass.problem(name, (gap.reason, gap.message.clone()));
+        }
+
         let readings = self.write_binding(ctx, read, claim, &pass.holders).await;
         if readings.is_ok() {
+            // A Secret that has outlasted the backup wins at once, without an overlap.
+            if read.binding(claim).is_some() && unclaimed::secret(ctx, name, &pass.holders).is_some() {
+                pass.holder(name).generation = None;
+            }
+
             let holder = pass.holder(name);
             holder.is_moving = false;
             holder.has_moved |= holder.moved_to == holder.namespace;

@@ -11,6 +11,7 @@ mod bridges;
 #[cfg(target_os = "linux")]
 mod chat;
 mod copies;
+mod drills;
 #[cfg(target_os = "linux")]
 mod creation;
 #[cfg(target_os = "linux")]
@@ -22,15 +23,25 @@ mod federation;
 #[cfg(target_os = "linux")]
 mod fields;
 #[cfg(target_os = "linux")]
+mod gaps;
+#[cfg(target_os = "linux")]
+mod going_back;
+#[cfg(target_os = "linux")]
 mod grants;
 #[cfg(target_os = "linux")]
 mod groups;
+#[cfg(target_os = "linux")]
+mod health;
 #[cfg(target_os = "linux")]
 mod jitsi;
 #[cfg(target_os = "linux")]
 mod member;
 mod mishaps;
 mod node_ports;
+#[cfg(target_os = "linux")]
+mod records;
+#[cfg(target_os = "linux")]
+mod restored;
 #[cfg(target_os = "linux")]
 mod reverts;
 mod server;

@@ -1,6 +1,9 @@
 """What the chart makes of its values and of the version of Kubernetes. Nothing is installed."""
 
+import json
 import re
+import shutil
+from pathlib import Path
 
 import pytest
 from chart import CHART
@@ -33,6 +36,36 @@ def test_the_notes_name_the_value_that_a_second_release_needs(bed: Bed) -> None:
 def test_members_are_monitored_in_every_namespace_that_is_served(bed: Bed, value: str, selector: str) -> None:
     made = bed.helm("template", CHART, "--kube-version", "1.34.0", "--set", f"monitoring.podMonitor=true,{value}")
     assert f"namespaceSelector: {selector} selector:" in " ".join(made.split())
+
+
+def test_it_takes_the_usual_values_as_a_subchart_with_an_alias(bed: Bed, tmp_path: Path) -> None:
+    shutil.copytree(CHART, tmp_path / "charts/xmpp-operator")
+    dependency = {"name": "xmpp-operator", "version": "*", "alias": "chatOperator", "condition": "chatOperator.enabled"}
+    (tmp_path / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "all", "version": "1.0.0", "dependencies": [dependency]}))
+    values = {
+        "fullnameOverride": "chat",
+        "registry": "",
+        "commonLabels": {"team": "a"},
+        "podLabels": {"mesh": "off", "app.kubernetes.io/name": "other"},
+        "podSecurityContext": {"runAsUser": 1000},
+        "securityContext": {"readOnlyRootFilesystem": False},
+        "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule"}],
+    }
+    shared = {"imageRegistry": "registry.example.test", "imagePullSecrets": [{"name": "private"}]}
+    (tmp_path / "values.yaml").write_text(json.dumps({"chatOperator": values, "global": shared}))
+    template = ["template", tmp_path, "--kube-version", "1.34.0"]
+    assert not bed.helm(*template, "--set", "chatOperator.enabled=false").strip()
+
+    made = bed.helm(*template, "-s", "charts/chatOperator/templates/deployment.yaml")
+    deployment = json.loads(bed.kubectl("create", "--dry-run=server", "-o", "json", "-f", "-", given=made))
+    labels, pod = deployment["spec"]["template"]["metadata"]["labels"], deployment["spec"]["template"]["spec"]
+    assert deployment["metadata"]["name"] == pod["serviceAccountName"] == "chat"
+    assert labels.items() >= {"team": "a", "mesh": "off", "app.kubernetes.io/name": "xmpp-operator"}.items()
+    assert pod["securityContext"].items() >= {"runAsUser": 1000, "runAsNonRoot": True}.items()
+    assert pod["containers"][0]["securityContext"]["readOnlyRootFilesystem"] is False
+    assert pod["containers"][0]["image"].startswith("registry.example.test/")
+    assert pod["imagePullSecrets"] == shared["imagePullSecrets"]
+    assert pod["topologySpreadConstraints"][0]["labelSelector"] == deployment["spec"]["selector"]
 
 
 def test_the_pods_of_helm_test_are_pulled_and_placed_like_the_operator(bed: Bed) -> None:

@@ -1,8 +1,13 @@
-"""Upgrades the chart, CRD, operator and members of the previous release, with chat data. No member restarts before the approval."""
+"""Upgrades the chart, CRD, operator and members of the previous release, with chat data, and rolls the operator back.
+
+No member restarts before the approval, or because of the rollback.
+"""
 
 import json
+import os
 import re
 import shlex
+import subprocess
 import tomllib
 import xml.etree.ElementTree as ET
 from collections.abc import Iterator
@@ -42,7 +47,10 @@ def helm_upgrade(operator: Operator, chart: object, tag: str, *options: str) -> 
     images = f"image.tag={tag},nodeImage=localhost/xmpp-node:{tag}"
     release = ["upgrade", operator.name, chart, *operator.where, "--reset-then-reuse-values", "--set", images]
     operator.bed.helm(*release, *options, "--wait", "--timeout", f"{CHANGE}s", within=2 * CHANGE)
+    wait_for_pods(operator, tag)
 
+
+def wait_for_pods(operator: Operator, tag: str) -> None:
     def has_only_new_pods() -> bool:
         pods = operator.bed.read("pods", namespace=operator.namespace)
         running = (pod for pod in pods if pod["status"]["phase"] == "Running")
@@ -120,6 +128,40 @@ def identity(cluster: Cluster) -> list[object]:
     return [cluster.identities(), cluster.binding("cb1"), *(service["spec"]["ports"] for service in services)]
 
 
+def obstacles(cluster: Cluster, previous: Release) -> set[str]:
+    """The fields that `kubectl xmpp check-rollback` names."""
+    command = [f"{os.environ['XMPP_BIN']}/kubectl-xmpp", "check-rollback", "--to", previous.version, "-n", cluster.namespace, "-o", "json"]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=CHANGE, check=False)
+    found = {it["what"].split()[-1] for it in json.loads(done.stdout)}
+    assert done.returncode == bool(found)
+    return found
+
+
+def roll_back_and_forward(operator: Operator, cluster: Cluster, previous: Release, url: ET.Element) -> None:
+    """The owner corrects the spelling that would stop the earlier operator, but lets its CRD prune the new fields."""
+    fields = {"bridgeResources": {"namespaceSelector": {"matchLabels": {"xmpp": "none"}}}} | NEW_FIELDS
+    lost = {"spec.bridgeResources.namespaceSelector"} if previous.has_new_fields else {f"spec.{it}" for it in fields}
+    cluster.change(expose={"type": "NodePort"}, **fields)
+    assert obstacles(cluster, previous) == lost | {"spec.expose.type"}
+    cluster.change(expose={"type": "nodePort"})
+    running = processes(cluster)
+
+    operator.bed.helm("rollback", operator.name, *operator.where, "--wait", "--timeout", f"{CHANGE}s", within=2 * CHANGE)
+    wait_for_pods(operator, previous.version)
+    cluster.change(bridges=[{"name": "cb1"}, {"name": "cb2"}])
+    eventually(lambda: cluster.bridge("cb2")["state"] == "Absent" and cluster.whole(3), "the earlier operator serves", within=CHANGE)
+    assert "tybalt" in cluster.condition("ErasurePending")["message"]
+    check_chat_data(cluster, "xmpp-2", url)
+
+    helm_upgrade(operator, CHART, "dev")
+    eventually(lambda: cluster.condition("Ready")["reason"] == "FieldsPruned", "the loss is noticed", within=CHANGE)
+    assert all(it in cluster.condition("Ready")["message"] for it in lost)
+    cluster.change(**fields)
+    cluster.change(bridgeResources=None)
+    cluster.becomes_whole(3)
+    assert processes(cluster) == running
+
+
 def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operator: Operator, cluster: Cluster, previous: Release) -> None:
     eventually(lambda: versions(cluster) == {previous.version}, "the members are old", within=CHANGE)
     assert ("secretTemplate" in json.dumps(bed.read("crd", "xmppclusters.xmppcluster.dev")["spec"])) == previous.has_new_fields
@@ -142,6 +184,7 @@ def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operato
     eventually(lambda: versions(cluster) == {CURRENT} and cluster.whole(3), "all are updated", within=3 * CHANGE)
     eventually(lambda: cluster.status()["level"] == previous.level, "a rollback is still possible", within=CHANGE)
     check_chat_data(cluster, "xmpp-1", url)
+    roll_back_and_forward(operator, cluster, previous, url)
 
     eventually(lambda: cluster.xmpp("cluster", "level", "raise", "--yes"), "the level is raised", within=CHANGE)
     cluster.wake_operator()

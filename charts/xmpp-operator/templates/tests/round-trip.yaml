@@ -2,10 +2,7 @@
 # sends itself a message through the replicated log, and ends well when that came back.
 {{- $namespace := index (include "xmpp-operator.namespaces" . | fromJsonArray) 0 }}
 {{- $name := printf "%s-test" (include "xmpp-operator.name" . | trunc 35 | trimSuffix "-") }}
-{{- $secrets := list }}
-{{- range .Values.imagePullSecrets }}
-{{- $secrets = append $secrets (dict "name" .) }}
-{{- end }}
+{{- $secrets := include "xmpp-operator.pullSecrets" . | fromJsonArray }}
 {{- $shared := dict }}
 {{- range $field, $value := dict "imagePullSecrets" $secrets "nodeSelector" .Values.nodeSelector "tolerations" .Values.tolerations }}
 {{- if $value }}
@@ -42,6 +39,10 @@ kind: Pod
 metadata:
   name: {{ $name }}-probe
   namespace: {{ $namespace }}
+  {{- with merge dict (.Values.podLabels | default dict) (.Values.commonLabels | default dict) }}
+  labels:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "1"
@@ -54,14 +55,8 @@ spec:
   {{- toYaml . | nindent 2 }}
   {{- end }}
   securityContext:
-    runAsNonRoot: true
-    {{- if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
-    runAsUser: 65532
-    runAsGroup: 65532
-    fsGroup: 65532
-    {{- end }}
-    seccompProfile:
-      type: RuntimeDefault
+    {{- $context := include "xmpp-operator.podSecurityContext" . | fromYaml }}
+    {{- include "xmpp-operator.override" (list $context (dict "fsGroup" ($context.fsGroup | default $context.runAsGroup))) | nindent 4 }}
   containers:
     - name: callbridge
       image: {{ include "xmpp-operator.nodeImage" . | quote }}
@@ -69,10 +64,7 @@ spec:
       command: ["callbridge"]
       args: ["--binding", "/bindings/xmpp", "--probe"]
       securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities:
-          drop: ["ALL"]
+        {{- include "xmpp-operator.securityContext" . | nindent 8 }}
       volumeMounts:
         - name: binding
           mountPath: /bindings/xmpp
