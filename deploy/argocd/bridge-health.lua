@@ -1,17 +1,17 @@
--- Health of an XmppBridge for Argo CD: the value of `resource.customizations.health.xmppcluster.dev_XmppBridge` in the ConfigMap
--- argocd-cm. It ignores the condition Connected, because the bridge's pods may belong to a later sync wave.
+-- Health of an XmppBridge for Argo CD: see docs/how-to/monitoring.md. The operator decides it in the condition Healthy.
 local status = obj.status or {}
-local ready = { status = "Unknown", message = "no operator has observed this resource" }
+local found = {}
 for _, condition in ipairs(status.conditions or {}) do
-  if condition.type == "Ready" then
-    ready = condition
-  end
+  found[condition.type] = condition
 end
 
-if status.observedGeneration ~= nil and status.observedGeneration ~= obj.metadata.generation then
-  return { status = "Progressing", message = "the operator has not observed the last change yet" }
+if status.observedGeneration == nil or status.observedGeneration ~= obj.metadata.generation then
+  local advice = status.observedGeneration == nil and found.Ready and found.Ready.message
+  return { status = "Progressing", message = advice or "the operator has not observed the last change yet" }
 end
 
-local by_reason = { ClusterPaused = "Suspended", SecretRevoked = "Progressing" }
-local by_status = { True = "Healthy", False = "Degraded", Unknown = "Progressing" }
-return { status = by_reason[ready.reason] or by_status[ready.status], message = ready.message }
+-- Operators before 0.6.0 do not write the condition Healthy.
+local health = found.Healthy or found.Ready
+local suspended = health.reason == "Hibernated" or health.reason == "Paused" or health.reason == "ClusterPaused"
+local words = { True = "Healthy", False = "Degraded", Unknown = "Progressing" }
+return { status = suspended and "Suspended" or words[health.status], message = health.message }

@@ -1,43 +1,26 @@
--- Health of an XmppCluster for Argo CD: the value of `resource.customizations.health.xmppcluster.dev_XmppCluster` in the ConfigMap
--- argocd-cm. docs/how-to/monitoring.md says more.
+-- Health of an XmppCluster for Argo CD: see docs/how-to/monitoring.md. The operator decides it in the condition Healthy.
 local status = obj.status or {}
 local found = {}
 for _, condition in ipairs(status.conditions or {}) do
   found[condition.type] = condition
 end
 
-local function health(word, condition, otherwise)
-  local told = found[condition]
-  return { status = word, message = told and told.message or otherwise }
-end
-local function is(condition, wanted)
-  return found[condition] ~= nil and found[condition].status == wanted
+if status.observedGeneration == nil or status.observedGeneration ~= obj.metadata.generation then
+  local advice = status.observedGeneration == nil and found.Ready and found.Ready.message
+  return { status = "Progressing", message = advice or "the operator has not observed the last change yet" }
 end
 
-if status.observedGeneration == nil then
-  return health("Progressing", "Ready", "no operator has observed this resource")
+-- Operators before 0.6.0 do not write the condition Healthy.
+local function having(name, value)
+  return found[name] and found[name].status == value and found[name]
 end
-if status.observedGeneration ~= obj.metadata.generation then
-  return { status = "Progressing", message = "the operator has not observed the last change yet" }
-end
-if is("Reconciled", "False") and found["Reconciled"].reason ~= "Paused" then
-  return health("Degraded", "Reconciled")
-end
-if is("Degraded", "True") then
-  return health("Degraded", "Degraded")
-end
-for _, backups in ipairs({ "BackupsReady", "BackupsVerified" }) do
-  if is(backups, "False") and not obj.spec.hibernated then
-    return health("Degraded", backups)
-  end
-end
-if obj.spec.paused then
-  return { status = "Suspended", message = "spec.paused is true" }
-end
-if obj.spec.hibernated then
-  return { status = "Suspended", message = "spec.hibernated is true" }
-end
-if is("Ready", "True") then
-  return health("Healthy", "Ready")
-end
-return health("Progressing", "Ready", "the cluster starts")
+local trouble = having("Reconciled", "False") or having("Degraded", "True")
+local health = found.Healthy or {
+  status = trouble and "False" or having("Ready", "True") and "True" or "Unknown",
+  reason = (found.Progressing or {}).reason,
+  message = (trouble or found.Ready or {}).message,
+}
+
+local suspended = health.status ~= "False" and (health.reason == "Hibernated" or health.reason == "Paused")
+local words = { True = "Healthy", False = "Degraded", Unknown = "Progressing" }
+return { status = suspended and "Suspended" or words[health.status], message = health.message }

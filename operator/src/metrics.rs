@@ -1,6 +1,8 @@
 //! The operator's own metrics and health, over plain HTTP for probes and for Prometheus.
 
 mod backups;
+mod certificates;
+mod conditions;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,6 +12,7 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
+use kube::runtime::watcher;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -21,6 +24,8 @@ use tokio_util::sync::CancellationToken;
 use xmpp_web::server::{self, Plain};
 
 pub use self::backups::BackupMetrics;
+pub use self::certificates::CertificateMetrics;
+pub use self::conditions::ConditionMetrics;
 
 /// Most connections at once: the kubelet's probes and a few scrapers need far fewer.
 const MOST_CONNECTIONS: usize = 64;
@@ -36,11 +41,16 @@ struct Kind {
 pub struct Metrics {
     /// The metrics of each cluster's backups.
     pub backups: BackupMetrics,
+    /// The dates of each cluster's certificates.
+    pub certificates: CertificateMetrics,
+    /// The conditions of each resource.
+    pub conditions: ConditionMetrics,
     registry: Arc<Registry>,
     requests: Family<Kind, Counter>,
     writes: Counter,
     passes: Family<Kind, Counter>,
     steps: Family<Kind, Counter>,
+    watch_errors: Family<Kind, Counter>,
     leads: Gauge,
     reached: Arc<AtomicBool>,
 }
@@ -75,15 +85,28 @@ impl Default for Metrics {
             "1 while this replica holds the Lease",
             leads.clone(),
         );
+        let watch_errors = Family::default();
+        registry.register(
+            "watch_errors",
+            "Failed watches, by the kind of resource that depends on them",
+            watch_errors.clone(),
+        );
         let backups = BackupMetrics::default();
         registry.register_collector(Box::new(backups.clone()));
+        let certificates = CertificateMetrics::default();
+        registry.register_collector(Box::new(certificates.clone()));
+        let conditions = ConditionMetrics::default();
+        registry.register_collector(Box::new(conditions.clone()));
         Self {
             backups,
+            certificates,
+            conditions,
             registry: Arc::new(registry),
             requests,
             writes,
             passes,
             steps,
+            watch_errors,
             leads,
             reached: Arc::default(),
         }
@@ -111,6 +134,13 @@ impl Metrics {
         self.steps.get_or_create(&kind(step)).inc();
     }
 
+    /// Counts the failure of a watch on which a kind depends, unless the watch has merely expired.
+    pub fn watch_failed(&self, of: &str, error: &watcher::Error) {
+        if !matches!(error, watcher::Error::WatchError(status) if status.code == 410) {
+            self.watch_errors.get_or_create(&kind(of)).inc();
+        }
+    }
+
     /// Sets whether this replica holds the Lease.
     pub fn leads(&self, leads: bool) {
         self.leads.set(i64::from(leads));
@@ -121,7 +151,7 @@ impl Metrics {
         self.reached.store(true, Ordering::Relaxed);
     }
 
-    fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let mut text = String::new();
         // Writing to a string does not fail.
         let _ = encode(&mut text, &self.registry);

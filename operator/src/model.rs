@@ -3,7 +3,7 @@
 
 mod address;
 pub mod cluster;
-mod condition;
+pub mod condition;
 mod exposure;
 mod failures;
 pub mod grace;
@@ -42,6 +42,8 @@ impl Record {
     pub const ID_KEY: &str = "clusterId";
     /// Key that is `true` once a member has been initialised.
     pub const STARTED_KEY: &str = "started";
+    /// Key that exists while the cluster goes back to a backup.
+    pub const GOING_BACK_KEY: &str = "goingBack";
     /// Key of the cluster's XMPP domain.
     pub const DOMAIN_KEY: &str = "domain";
 

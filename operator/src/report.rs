@@ -16,31 +16,12 @@ use crate::members::view::{Group, Pod, View};
 use crate::model::ExternalAddress;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
+use crate::model::condition::table::row;
+use crate::model::condition::{Effect, Subject};
 use crate::model::{Conflict, Plan};
 use crate::plan::update::{Update, WaitsFor};
 use crate::report::dns::DnsFinding;
 use crate::report::refusals::Refused;
-
-/// The conditions that `Ready` needs, if the spec asks for what they are about.
-pub(crate) const SERVED: [&str; 7] = [
-    "ChatReady",
-    "LimitsReady",
-    "JitsiReady",
-    "DomainsReady",
-    "RoomServicesReady",
-    "FederationReady",
-    "JitsiProxyReady",
-];
-
-/// The reasons of these conditions that leave `Ready` true: the cluster is as the spec says, and
-/// something around it fails.
-const TOLERATED: [&str; 5] = [
-    "DirectoryUnavailable",
-    "KeysUnavailable",
-    "MemoryLimitLow",
-    "NodesWithoutProxy",
-    "RemovedUserListed",
-];
 
 /// The reasons of `JitsiReady` that concern Jitsi's chart.
 const OF_CHART: [&str; 4] = [
@@ -50,10 +31,11 @@ const OF_CHART: [&str; 4] = [
     "UnsupportedInChart",
 ];
 
-/// Whether one of these conditions leaves `Ready` true if it is false for this reason. See
+/// Whether a problem of a domain or of Jitsi leaves `Ready` true. See
 /// [`Findings::jitsi_predates_chart`].
 pub(crate) fn is_tolerated(reason: &str, jitsi_predates_chart: bool) -> bool {
-    TOLERATED.contains(&reason) || (jitsi_predates_chart && OF_CHART.contains(&reason))
+    row(Subject::Cluster, "JitsiReady").effect("False", reason) == Effect::Warning
+        || (jitsi_predates_chart && OF_CHART.contains(&reason))
 }
 
 /// The findings of a reconciliation. A problem is a pair of a reason in one word and a message.
@@ -71,7 +53,9 @@ pub struct Findings<'a> {
     pub conflicts: Vec<Conflict>,
     /// The problem of a certificate or CA that the resource names.
     pub certificate: Option<(&'static str, String)>,
-    /// A warning that the certificate of the resource ends soon.
+    /// The dates of all certificates, and the replacement of a CA.
+    pub certificates: crate::keyring::Survey,
+    /// A warning that a member has not loaded its renewed certificate.
     pub certificate_ends: Option<String>,
     /// Why the cluster cannot accept a bridge, by the bridge's name.
     pub bridge_problems: BTreeMap<String, String>,
@@ -114,10 +98,17 @@ impl Findings<'_> {
     #[must_use]
     pub fn unserved(&self) -> Option<&Verdict> {
         self.backup_findings.conditions.iter().find(|verdict| {
-            SERVED.contains(&verdict.kind)
+            let row = row(Subject::Cluster, verdict.kind);
+            row.is_service
                 && verdict.holds == Some(false)
-                && !is_tolerated(&verdict.reason, self.jitsi_predates_chart)
+                && row.effect("False", &verdict.reason) != Effect::Warning
+                && !self.excuses(&verdict.reason)
         })
+    }
+
+    /// Whether only an upgrade of the operator has made this reason a problem.
+    fn excuses(&self, reason: &str) -> bool {
+        self.jitsi_predates_chart && OF_CHART.contains(&reason)
     }
 
     /// Why there is no leader, in one word and in a sentence.
@@ -210,6 +201,7 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
         backup: found.backup_findings.last.clone(),
         jitsi: jitsi(found),
         federation: federation(found),
+        certificates: found.certificates.list.clone(),
         members,
         bridges,
         refused_bridges: found.claims.refused.clone(),
@@ -236,7 +228,7 @@ pub fn failed(
         step: "Wait".to_owned(),
         message: message.to_owned(),
     });
-    status.conditions = conditions::of_failure(cluster.generation, now, reason, message, before);
+    status.conditions = conditions::of_failure(cluster, now, reason, message, before);
     status
 }
 

@@ -643,3 +643,75 @@ tests:
               summary: The webhook of application shop in the XMPP cluster xmpp is behind.
               runbook_url: how-to/monitoring.md#xmppwebhookbehind
       - {eval_time: 20m, alertname: XmppWebhookBehind}
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_operator_condition{kind="XmppCluster", namespace="operator", xmpp_namespace="calls", name="xmpp", type="Stalled", status="True"}', values: 1x90}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: XmppResourceStalled}
+      - eval_time: 10m
+        alertname: XmppResourceStalled
+        exp_alerts:
+          - exp_labels: {kind: XmppCluster, namespace: calls, name: xmpp, severity: warning}
+            exp_annotations:
+              summary: The XmppCluster calls/xmpp cannot be applied.
+              runbook_url: how-to/monitoring.md#xmppresourcestalled
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_operator_condition{kind="XmppCluster", namespace="operator", xmpp_namespace="calls", name="xmpp", type="Healthy", status="False"}', values: 1x90}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: XmppResourceDegraded}
+      - eval_time: 20m
+        alertname: XmppResourceDegraded
+        exp_alerts:
+          - exp_labels: {kind: XmppCluster, namespace: calls, name: xmpp, severity: warning}
+            exp_annotations:
+              summary: The XmppCluster calls/xmpp has a failing member, store or backup.
+              runbook_url: how-to/monitoring.md#xmppresourcedegraded
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_operator_condition{kind="XmppCluster", namespace="operator", xmpp_namespace="calls", name="xmpp", type="Healthy", status="Unknown"}', values: 1x90}
+    alert_rule_test:
+      - {eval_time: 59m, alertname: XmppResourceNotProgressing}
+      - eval_time: 65m
+        alertname: XmppResourceNotProgressing
+        exp_alerts:
+          - exp_labels: {kind: XmppCluster, namespace: calls, name: xmpp, severity: warning}
+            exp_annotations:
+              summary: The XmppCluster calls/xmpp has been changing or waiting for an hour.
+              runbook_url: how-to/monitoring.md#xmppresourcenotprogressing
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_operator_condition{kind="XmppCluster", namespace="operator", xmpp_namespace="calls", name="xmpp", type="MembersSpread", effect="warning"}', values: 1x90}
+    alert_rule_test:
+      - {eval_time: 59m, alertname: XmppResourceNeedsAttention}
+      - eval_time: 65m
+        alertname: XmppResourceNeedsAttention
+        exp_alerts:
+          - exp_labels: {kind: XmppCluster, namespace: calls, name: xmpp, type: MembersSpread, severity: info}
+            exp_annotations:
+              summary: The XmppCluster calls/xmpp has a warning in its condition MembersSpread.
+              runbook_url: how-to/monitoring.md#xmppresourceneedsattention
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_operator_certificate_warning_timestamp_seconds{namespace="operator", xmpp_namespace="calls", xmpp_cluster="xmpp", certificate="server"}', values: 120x90}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: XmppCertificateChainExpires}
+      - eval_time: 20m
+        alertname: XmppCertificateChainExpires
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, certificate: server, severity: warning}
+            exp_annotations:
+              summary: A certificate in the chain server of the XMPP cluster xmpp expires soon, or has expired.
+              runbook_url: how-to/monitoring.md#xmppcertificatechainexpires
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_operator_watch_errors_total{namespace="operator", job="operator", kind="XmppCluster"}', values: 0+2x90}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: XmppOperatorWatchFails}
+      - eval_time: 20m
+        alertname: XmppOperatorWatchFails
+        exp_alerts:
+          - exp_labels: {namespace: operator, job: operator, kind: XmppCluster, severity: warning}
+            exp_annotations:
+              summary: The XMPP operator in operator cannot watch XmppCluster resources.
+              runbook_url: how-to/monitoring.md#xmppoperatorwatchfails

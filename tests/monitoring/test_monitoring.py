@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
+from condition_table import cases, unobserved
 
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]
@@ -36,6 +37,8 @@ UNUSED |= {"xmpp_acme_certificate_lifetime_seconds", "xmpp_domain_certificate_li
 UNUSED |= {"xmpp_backup_deadline_timestamp_seconds", "xmpp_backup_failing"}
 #: Nor webhooks.
 UNUSED |= {"xmpp_webhook_oldest_event_age_seconds"}
+#: The recording of the operator lacks these. Its own tests check them.
+UNUSED |= {"xmpp_operator_condition", "xmpp_operator_certificate_warning_timestamp_seconds", "xmpp_operator_watch_errors_total"}
 #: Jitsi is set up in the demo, and none of its programs runs.
 FIRING = {"XmppJicofoMissing"}
 #: Ceiling of the start of demo and Prometheus, seconds.
@@ -200,7 +203,7 @@ def recorded() -> list:
 
 @pytest.mark.parametrize(("resource", "health"), recorded())
 def test_argo_cd_shows_the_health_of_a_resource(resource: dict, health: str) -> None:
-    script = (ROOT / "deploy/argocd/health.lua").read_text()
+    script = (ROOT / "deploy/argocd" / ("bridge-health.lua" if resource.get("kind") == "XmppBridge" else "health.lua")).read_text()
     program = f"obj = {lua(resource)}\nlocal said = (function()\n{script}\nend)()\nprint(said.status)\nprint(said.message)\n"
     done = subprocess.run([tool("lua5.4"), "-"], input=program, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
@@ -229,9 +232,35 @@ def test_argo_cd_shows_the_health_of_a_bridge(observed: int | None, status: str,
     assert subprocess.check_output([tool("lua5.4"), "-"], input=program, text=True).strip() == health
 
 
-@pytest.mark.parametrize("kind", ["BackupsReady", "BackupsVerified"])
-@pytest.mark.parametrize(("status", "health"), [("False", "degraded"), ("Unknown", "healthy")])
-def test_argo_cd_shows_failing_backups_of_a_ready_cluster(kind: str, status: str, health: str) -> None:
-    resource = json.loads((HERE / "testdata/healthy-ready.json").read_text())
-    resource["status"]["conditions"].append({"type": kind, "status": status, "message": "there is no backup yet"})
-    test_argo_cd_shows_the_health_of_a_resource(resource, health)
+@pytest.mark.parametrize(("resource", "health"), [pytest.param(it.resource, it.state.argo, id=it.name) for it in cases()])
+def test_argo_cd_judges_each_condition(resource: dict, health: str) -> None:
+    test_argo_cd_shows_the_health_of_a_resource(resource, health.lower())
+
+
+def test_argo_cd_waits_for_the_operator() -> None:
+    for resource in unobserved():
+        test_argo_cd_shows_the_health_of_a_resource(resource, "progressing")
+        test_argo_cd_shows_the_health_of_a_resource(resource | {"status": None}, "progressing")
+
+
+def test_each_condition_causes_its_alert_and_no_other(tmp_path: Path) -> None:
+    series, firing = [], []
+    for case in cases():
+        for it in case.resource["status"]["conditions"]:
+            labels = {"kind": case.resource["kind"], "xmpp_namespace": "calls", "name": case.name}
+            labels |= {key: it[key] for key in ("type", "status", "reason")}
+            labels["effect"] = case.effect if it["type"] == case.type else "none"
+            text = ",".join(f'{key}="{value}"' for key, value in labels.items())
+            series.append({"series": f"xmpp_operator_condition{{{text}}}", "values": "1x15"})
+
+        alert = "XmppResourceNeedsAttention" if case.effect == "warning" else case.state.alert
+        if alert != "-":
+            firing.append({"labels": f'{{alertname="{alert}",name="{case.name}"}}', "value": 1})
+
+    check = {"expr": 'count by (alertname, name) (ALERTS{alertstate="firing"})', "eval_time": "70m", "exp_samples": firing}
+    test = {"interval": "5m", "input_series": series, "promql_expr_test": [check]}
+    path = tmp_path / "test.yaml"
+    path.write_text(json.dumps({"rule_files": [str(FILES / "alerts.yaml")], "evaluation_interval": "5m", "tests": [test]}))
+
+    checked = subprocess.run([tool("promtool"), "test", "rules", path], capture_output=True, text=True)
+    assert checked.returncode == 0, checked.stdout + checked.stderr

@@ -284,3 +284,45 @@ groups:
         annotations:
           summary: The XMPP operator in {{ $labels.namespace }} repeatedly fails to reconcile a cluster.
           runbook_url: how-to/monitoring.md#xmppoperatorpassesfail
+      - alert: XmppResourceStalled
+        expr: max by (namespace, kind, name) (label_replace(xmpp_operator_condition{type="Stalled"}, "namespace", "$1", "xmpp_namespace", "(.+)"))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} cannot be applied.
+          runbook_url: how-to/monitoring.md#xmppresourcestalled
+      - alert: XmppResourceDegraded
+        expr: max by (namespace, kind, name) (label_replace(xmpp_operator_condition{type="Healthy", status="False"} unless on (xmpp_namespace, kind, name) xmpp_operator_condition{type="Stalled"}, "namespace", "$1", "xmpp_namespace", "(.+)"))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has a failing member, store or backup.
+          runbook_url: how-to/monitoring.md#xmppresourcedegraded
+      - alert: XmppResourceNotProgressing
+        expr: max by (namespace, kind, name) (label_replace(xmpp_operator_condition{type="Healthy", status="Unknown", reason!="Paused"}, "namespace", "$1", "xmpp_namespace", "(.+)"))
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has been changing or waiting for an hour.
+          runbook_url: how-to/monitoring.md#xmppresourcenotprogressing
+      - alert: XmppResourceNeedsAttention
+        expr: max by (namespace, kind, name, type) (label_replace(xmpp_operator_condition{effect="warning"}, "namespace", "$1", "xmpp_namespace", "(.+)"))
+        for: 60m
+        labels: {severity: info}
+        annotations:
+          summary: The {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has a warning in its condition {{ $labels.type }}.
+          runbook_url: how-to/monitoring.md#xmppresourceneedsattention
+      - alert: XmppCertificateChainExpires
+        expr: min by (namespace, xmpp_cluster, certificate) (label_replace(xmpp_operator_certificate_warning_timestamp_seconds, "namespace", "$1", "xmpp_namespace", "(.+)")) < time()
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate in the chain {{ $labels.certificate }} of the XMPP cluster {{ $labels.xmpp_cluster }} expires soon, or has expired.
+          runbook_url: how-to/monitoring.md#xmppcertificatechainexpires
+      - alert: XmppOperatorWatchFails
+        expr: sum by (namespace, job, kind) (increase(xmpp_operator_watch_errors_total[10m])) > 5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The XMPP operator in {{ $labels.namespace }} cannot watch {{ $labels.kind }} resources.
+          runbook_url: how-to/monitoring.md#xmppoperatorwatchfails

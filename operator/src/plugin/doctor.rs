@@ -4,6 +4,7 @@
 //! [`xmpp_doctor`] finds the faults that members report, and words their fixes for Kubernetes.
 
 mod conditions;
+mod unobserved;
 
 use std::collections::BTreeMap;
 
@@ -27,7 +28,7 @@ pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
     Answer {
         found: found
             .iter()
-            .any(|it| !conditions::NOTICES.contains(&it.code.as_str())),
+            .any(|it| !conditions::is_notice(it)),
         ..answer
     }
 }
@@ -54,6 +55,7 @@ pub(super) fn findings(picture: &Picture, view: &View) -> Vec<Finding> {
     let now = u64::try_from(picture.now.as_millisecond()).unwrap_or_default();
     let now = Timestamp::from_unix_ms(now);
     let mut found: Vec<Finding> = conditions::findings(picture);
+    found.extend(unobserved::finding(&picture.resource, picture.now));
     found.extend(pods(view));
     found.extend(
         picture

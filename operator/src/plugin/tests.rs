@@ -1,6 +1,8 @@
 //! What the commands print of a cluster that is well and of one that is not; and what the chart's
 //! ClusterRole grants.
 
+mod conditions;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::Pod;

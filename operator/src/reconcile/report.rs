@@ -12,6 +12,8 @@ use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::crd::{XmppCluster, XmppClusterStatus};
 use crate::model::cluster::Cluster;
+use crate::model::condition::Subject;
+use crate::model::condition::summary::is_timed;
 use crate::report::dns::{self, DnsFinding};
 use crate::report::refusals;
 use crate::report::{self, Findings};
@@ -33,7 +35,8 @@ impl Reconciler {
     }
 
     /// *Writes.* Updates the status if it has changed, and writes an event for everything that got
-    /// worse. Returns `false` if a change of bridges has to wait for a later reconciliation.
+    /// worse. Returns `false` if a later reconciliation must report more: a change of bridges that has
+    /// to wait, or the end of a grace period.
     pub(super) async fn report(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -58,7 +61,7 @@ impl Reconciler {
         }
 
         self.report_unknown_bridges(ctx).await;
-        Ok(complete)
+        Ok(complete && !found.claims.is_timed && !is_timed(Subject::Cluster, &status.conditions))
     }
 
     /// *Writes.* Reports that a reconciliation failed.
@@ -68,8 +71,11 @@ impl Reconciler {
         cluster: &Cluster,
         error: &ReconcileError,
     ) {
-        let reason = error.reason();
-        let text = error.to_string();
+        // Whatever fails with an incomplete spec may be a consequence of that.
+        let (reason, text) = match &cluster.spec.gap {
+            Some(gap) => (gap.reason, gap.message.clone()),
+            None => (error.reason(), error.to_string()),
+        };
         let before = resource.status.as_ref();
         let status = report::failed(cluster, reason, &text, before, Timestamp::now());
         if let Err(error) = self.write_status(resource, cluster, &status).await {
@@ -93,6 +99,8 @@ impl Reconciler {
         status: &XmppClusterStatus,
     ) -> Result<bool> {
         self.metrics.backups.observe(cluster, status);
+        self.metrics.certificates.observe(cluster, status);
+        self.metrics.conditions.observe(&resource.metadata, &status.conditions);
         if resource.status.as_ref() == Some(status) {
             return Ok(false);
         }

@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
 use super::refusals::Refused;
 use crate::crd::status::BridgeStatus;
 use crate::crd::{RefusedBridge, XmppBridge, XmppBridgeStatus, XmppClusterSpec};
 use crate::model::Verdict;
+use crate::model::condition::summary::{DERIVED, Mode, is_timed};
+use crate::model::condition::{Conditions, Subject};
 use crate::settings::bridges::holders::Refusal;
 
 /// The type of the cluster's condition.
@@ -27,6 +29,30 @@ pub struct ClaimFindings {
     pub verdict: Option<Verdict>,
     /// A request has failed or was put off, and no watch will tell when to try again.
     pub is_unfinished: bool,
+    /// The grace period of a claim's problem is running.
+    pub is_timed: bool,
+}
+
+impl ClaimFindings {
+    /// Adapts the statuses of claims to a hibernated cluster, and notes their grace periods.
+    pub fn conclude(
+        &mut self,
+        spec: &XmppClusterSpec,
+        statuses: &mut [(&XmppBridge, XmppBridgeStatus)],
+        now: Timestamp,
+    ) {
+        for (claim, status) in statuses {
+            if spec.hibernated {
+                let mut conditions = begin(claim, now);
+                let found = status.conditions.iter();
+                for condition in found.filter(|it| !DERIVED.contains(&it.type_.as_str())) {
+                    conditions.keep(condition.clone());
+                }
+                status.conditions = conditions.finish(Mode::Hibernated, |_| true);
+            }
+            self.is_timed |= is_timed(Subject::Bridge, &status.conditions);
+        }
+    }
 }
 
 /// The cluster's condition. `trouble` says why an allowed namespace cannot be read.
@@ -65,7 +91,7 @@ pub fn verdict(
 pub fn without_bridge(claim: &XmppBridge, why: &Refusal, now: Timestamp) -> XmppBridgeStatus {
     XmppBridgeStatus {
         observed_generation: claim.metadata.generation,
-        conditions: vec![condition(claim, "Ready", why, now)],
+        conditions: conditions(claim, &[("Ready", why)], now),
         ..XmppBridgeStatus::default()
     }
 }
@@ -102,10 +128,7 @@ pub fn with_bridge(
 
     XmppBridgeStatus {
         observed_generation: claim.metadata.generation,
-        conditions: vec![
-            condition(claim, "Ready", ready, now),
-            condition(claim, "Connected", &connected, now),
-        ],
+        conditions: conditions(claim, &[("Ready", ready), ("Connected", &connected)], now),
         address: Some(format!("{}.{domain}", bridge.name)),
         secret_name: Some(bridge.secret_name.clone()),
         connections: bridge.connections,
@@ -113,32 +136,27 @@ pub fn with_bridge(
     }
 }
 
-fn condition(
-    claim: &XmppBridge,
-    kind: &str,
-    (reason, message): &Refusal,
-    now: Timestamp,
-) -> Condition {
-    let status = match *reason {
-        "Accepted" | "Registered" => "True",
-        CLUSTER_PAUSED | CLUSTER_UNAVAILABLE => "Unknown",
-        _ => "False",
-    };
-    let observed = claim
-        .status
-        .iter()
-        .filter(|it| it.observed_generation.is_some());
-    let mut before = observed.flat_map(|it| &it.conditions);
-    let before = before.find(|it| it.type_ == kind && it.status == status);
-
-    Condition {
-        type_: kind.to_owned(),
-        status: status.to_owned(),
-        reason: (*reason).to_owned(),
-        message: message.clone(),
-        observed_generation: claim.metadata.generation,
-        last_transition_time: before.map_or(Time(now), |it| it.last_transition_time.clone()),
+fn conditions(claim: &XmppBridge, found: &[(&str, &Refusal)], now: Timestamp) -> Vec<Condition> {
+    let mut conditions = begin(claim, now);
+    for (kind, (reason, message)) in found {
+        let holds = match *reason {
+            "Accepted" | "Registered" => Some(true),
+            CLUSTER_PAUSED | CLUSTER_UNAVAILABLE => None,
+            _ => Some(false),
+        };
+        conditions.set(kind, holds, reason, message);
     }
+
+    let is_paused = found.iter().any(|(_, why)| why.0 == CLUSTER_PAUSED);
+    let mode = if is_paused { Mode::Paused } else { Mode::Running };
+    conditions.finish(mode, |_| true)
+}
+
+fn begin(claim: &XmppBridge, now: Timestamp) -> Conditions<'_> {
+    let status = claim.status.as_ref();
+    let observed = status.filter(|it| it.observed_generation.is_some());
+    let before = observed.map(|it| it.conditions.as_slice()).unwrap_or_default();
+    Conditions::new(Subject::Bridge, claim.metadata.generation, before, now)
 }
 
 /// Reason of a claim whose cluster is paused.

@@ -2,12 +2,15 @@
 //! to correct.
 
 use jiff::Timestamp;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
-use self::types::{KEPT, ON_REQUEST};
-use super::{Findings, SERVED, UsersState};
+use super::{Findings, UsersState};
 use crate::crd::status::XmppClusterStatus;
 use crate::members::view::Group;
+use crate::model::cluster::Cluster;
+use crate::model::condition::summary::{DERIVED, Mode};
+use crate::model::condition::table::{SPEC_NOT_APPLIED, STARTING, rows};
+use crate::model::condition::{Conditions, Subject};
 use crate::model::{Step, Waiting, pod_message};
 use crate::plan::disruption::first_obstacle;
 use crate::plan::state_differs;
@@ -15,7 +18,7 @@ use crate::settings::chat::lasting_store_problem;
 
 mod capacity;
 mod spread;
-mod types;
+mod starting;
 mod updates;
 mod users;
 
@@ -26,12 +29,7 @@ pub(super) fn all(
     good: usize,
     before: Option<&XmppClusterStatus>,
 ) -> Vec<Condition> {
-    let mut conditions = Conditions {
-        generation: found.cluster.generation,
-        now: found.now,
-        before,
-        made: Vec::new(),
-    };
+    let mut conditions = begin(found.cluster, before, found.now);
 
     match &found.refused_object {
         Some((reason, message)) => conditions.set("Reconciled", Some(false), reason, message),
@@ -91,9 +89,13 @@ pub(super) fn all(
             &verdict.message,
         );
     }
+    starting::excuse_missed_jobs(&mut conditions);
 
     let trouble = trouble(found);
     match &trouble {
+        Some((reason, message)) if starting::explains(reason, &conditions) => {
+            conditions.set("Degraded", Some(false), STARTING, message);
+        }
         Some((reason, message)) => conditions.set("Degraded", Some(true), reason, message),
         None => conditions.set(
             "Degraded",
@@ -104,25 +106,19 @@ pub(super) fn all(
     }
     ready(found, good, trouble, &mut conditions);
 
-    conditions.made.sort_by(|a, b| a.type_.cmp(&b.type_));
-    conditions.made
+    finish(found.cluster, conditions, |it| !found.excuses(&it.reason))
 }
 
 /// The conditions after a failed reconciliation. The cluster is not as its resource says, whatever
 /// state its members are in.
 pub(super) fn of_failure(
-    generation: i64,
+    cluster: &Cluster,
     now: Timestamp,
     reason: &str,
     message: &str,
     before: Option<&XmppClusterStatus>,
 ) -> Vec<Condition> {
-    let mut conditions = Conditions {
-        generation,
-        now,
-        before,
-        made: Vec::new(),
-    };
+    let mut conditions = begin(cluster, before, now);
 
     conditions.set("Reconciled", Some(false), reason, message);
     conditions.set("Ready", Some(false), reason, message);
@@ -131,26 +127,24 @@ pub(super) fn of_failure(
     let unknown = "the last reconciliation failed before it could report the state of the members";
     conditions.set("Available", None, "NotKnown", unknown);
 
-    for kind in KEPT {
-        let old = before.and_then(|before| before.conditions.iter().find(|old| old.type_ == kind));
-        match old {
-            Some(old) => conditions.made.push(old.clone()),
-            None => conditions.set(
-                kind,
-                None,
-                "NotKnown",
-                "the first reconciliation of this resource failed",
-            ),
+    for row in rows(Subject::Cluster) {
+        if DERIVED.contains(&row.name) || conditions.get(row.name).is_some() {
+            continue;
+        }
+        match conditions.old(row.name).filter(|it| it.reason != SPEC_NOT_APPLIED) {
+            Some(old) => conditions.keep(old.clone()),
+            None if row.is_permanent => conditions.set(row.name, None, "NotKnown", unknown),
+            None => {}
         }
     }
 
-    let on_request = ON_REQUEST.iter().chain(&SERVED);
-    let on_request = on_request.filter_map(|kind| conditions.old(kind));
-    let on_request: Vec<_> = on_request.cloned().collect();
-    conditions.made.extend(on_request);
-
-    conditions.made.sort_by(|a, b| a.type_.cmp(&b.type_));
-    conditions.made
+    // What was not checked again may have been corrected, so it cannot begin to stall the cluster.
+    let was_stalled = conditions.was_true("Stalled");
+    finish(cluster, conditions, |it| {
+        let blocks = Subject::Cluster.effect(it).grace().is_some();
+        let is_current = was_stalled && it.observed_generation == Some(cluster.generation);
+        it.type_ == "Reconciled" || !blocks || is_current
+    })
 }
 
 fn progress(step: &Step) -> (bool, &'static str) {
@@ -175,6 +169,7 @@ const fn waiting_reason(waiting: Waiting) -> &'static str {
         Waiting::Confirmation => "AllVolumesEmpty",
         Waiting::ForeignVolume => "ForeignVolume",
         Waiting::Hibernated => "Hibernated",
+        Waiting::GoingBack => "GoingBack",
         Waiting::Restore => "Restoring",
         Waiting::RestoreFailed => "RestoreFailed",
         Waiting::Recovery => "MajorityLost",
@@ -187,7 +182,11 @@ fn certificates(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     let (holds, reason, message) = match (&found.certificate, &found.certificate_ends) {
         (Some((reason, message)), _) => (false, *reason, message.as_str()),
         (None, Some(message)) => (true, "ExpiresSoon", message.as_str()),
-        (None, None) => (true, "Valid", "all certificates are valid"),
+        (None, None) => match (&found.certificates.progress, &found.certificates.warning) {
+            (Some(message), _) => (true, "ReplacingCa", message.as_str()),
+            (None, Some((reason, message))) => (true, *reason, message.as_str()),
+            (None, None) => (true, "Valid", "all certificates are valid"),
+        },
     };
     conditions.set("CertificatesReady", Some(holds), reason, message);
 }
@@ -237,10 +236,10 @@ fn dns(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     match (&found.dns, old) {
         (Some(dns), Some(old)) if dns.holds.is_none() && old.status != "Unknown" => {
             // A name server that does not answer once is no reason to doubt the records.
-            conditions.made.push(old);
+            conditions.keep(old);
         }
         (Some(dns), _) => conditions.set(kind, dns.holds, dns.reason, &dns.message),
-        (None, Some(old)) => conditions.made.push(old),
+        (None, Some(old)) => conditions.keep(old),
         (None, None) => conditions.set(
             kind,
             None,
@@ -362,43 +361,27 @@ fn ready(
     conditions.set("Ready", Some(holds), &reason, &message);
 }
 
-struct Conditions<'a> {
-    generation: i64,
-    now: Timestamp,
+fn begin<'a>(
+    cluster: &Cluster,
     before: Option<&'a XmppClusterStatus>,
-    made: Vec<Condition>,
+    now: Timestamp,
+) -> Conditions<'a> {
+    let before = before.map(|it| it.conditions.as_slice()).unwrap_or_default();
+    Conditions::new(Subject::Cluster, Some(cluster.generation), before, now)
 }
 
-impl Conditions<'_> {
-    fn old(&self, kind: &str) -> Option<&Condition> {
-        let mut known = self.before?.conditions.iter();
-        known.find(|old| old.type_ == kind)
-    }
+fn finish(
+    cluster: &Cluster,
+    conditions: Conditions<'_>,
+    counts: impl Fn(&Condition) -> bool,
+) -> Vec<Condition> {
+    let mode = match (cluster.spec.paused, cluster.spec.hibernated) {
+        (true, _) => Mode::Paused,
+        (false, true) => Mode::Hibernated,
+        (false, false) => Mode::Running,
+    };
 
-    /// Adds a condition, whose status is unknown if `holds` is `None`. The transition time changes
-    /// only together with the status.
-    fn set(&mut self, kind: &str, holds: Option<bool>, reason: &str, message: &str) {
-        let status = match holds {
-            Some(true) => "True",
-            Some(false) => "False",
-            None => "Unknown",
-        };
-        let same = self.old(kind).filter(|old| old.status == status);
-        // The API server accepts only one word as a reason.
-        let word: String = reason.chars().filter(char::is_ascii_alphanumeric).collect();
-
-        self.made.push(Condition {
-            type_: kind.to_owned(),
-            status: status.to_owned(),
-            reason: if word.is_empty() {
-                "Unknown".to_owned()
-            } else {
-                word
-            },
-            message: message.chars().take(2_000).collect(),
-            observed_generation: Some(self.generation),
-            last_transition_time: same
-                .map_or(Time(self.now), |old| old.last_transition_time.clone()),
-        });
-    }
+    let mut all = conditions.finish(mode, counts);
+    all.sort_by(|a, b| a.type_.cmp(&b.type_));
+    all
 }

@@ -3,6 +3,7 @@
 use super::Findings;
 use crate::api::{NewEvent, hash};
 use crate::crd::status::XmppClusterStatus;
+use crate::model::condition::table::ends_by_itself;
 use crate::model::{is_problem, pod_in_message};
 
 /// `Ready` repeats the problem of another condition, and each bridge has its own events.
@@ -43,7 +44,7 @@ pub fn events(
             // needs its own.
             let list = (kind == "ErasurePending").then(|| hash(&new.message.as_str().into()));
             events.push(NewEvent {
-                warning: true,
+                warning: !ends_by_itself(&new.reason),
                 reason: new.reason,
                 subject: list.or(pod).unwrap_or_default(),
                 note: new.message,

@@ -6,11 +6,14 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use xmpp_doctor::Severity;
 
 use super::{Finding, moment, snake};
+use crate::model::condition::{Effect, Subject, table};
 use crate::model::is_problem;
 use crate::plugin::picture::Picture;
 
-/// These findings are part of normal operation, so they do not change the exit code.
-pub(super) const NOTICES: [&str; 2] = ["condition_erasure_scheduled", "condition_has_data"];
+/// Whether a finding is part of normal operation, so that it does not change the exit code.
+pub(super) fn is_notice(finding: &Finding) -> bool {
+    finding.severity == Severity::Notice && finding.code.starts_with("condition_")
+}
 
 /// These usually repeat the problem of a pod, a member or another condition.
 const SUMMARIES: [&str; 5] = [
@@ -94,41 +97,34 @@ fn finding(picture: &Picture, condition: &Condition) -> Finding {
     let code = format!("condition_{}", snake(reason));
 
     Finding {
-        severity: if NOTICES.contains(&code.as_str()) {
-            Severity::Notice
-        } else {
-            severity(type_)
-        },
+        severity: severity(picture, condition),
         code,
         what: format!("{reason}: {message}"),
         object: format!("XmppCluster {name}"),
         evidence: vec![format!("condition {type_} is {status}")],
-        fix: fix(type_).replace("NAME", name),
+        fix: fix(type_, reason).replace("NAME", name),
         since: moment(&condition.last_transition_time.0.to_string()),
     }
 }
 
-fn severity(kind: &str) -> Severity {
-    match kind {
-        "ApplicationsReady"
-        | "BridgeResourcesReady"
-        | "CapacityAvailable"
-        | "Conflict"
-        | "DnsPublished"
-        | "ErasurePending"
-        | "GroupsReady"
-        | "LimitsReady"
-        | "MembersSpread"
-        | "Ready"
-        | "VolumesReady"
-        | "WebReady" => Severity::Warning,
-        _ => Severity::Fault,
+fn severity(picture: &Picture, condition: &Condition) -> Severity {
+    let effect = Subject::Cluster.effect(condition);
+    let stalls = effect.grace().is_some() && picture.condition("Stalled").is_some();
+    let row = table::row(Subject::Cluster, &condition.type_);
+
+    if effect == Effect::Notice {
+        Severity::Notice
+    } else if (row.is_minor && !stalls) || condition.status != row.bad {
+        Severity::Warning
+    } else {
+        Severity::Fault
     }
 }
 
 /// The remedy beside the one in the message.
-fn fix(kind: &str) -> &'static str {
+fn fix(kind: &str, reason: &str) -> &'static str {
     match kind {
+        _ if table::ends_by_itself(reason) => "wait; this ends by itself",
         "Available" => {
             "follow the advice in the message, or restore a majority of the members: `kubectl xmpp status NAME` shows which ones are missing"
         }
@@ -160,7 +156,8 @@ fn fix(kind: &str) -> &'static str {
         }
         "ErasurePending" => "to keep the data, revert the edit",
         "Ready" => "`kubectl xmpp plan NAME` shows what the operator is waiting for",
-        "Restored" => "if no restore is intended, remove spec.restoreFrom",
+        "RecordsRestored" | "SecretsRestored" => "follow the advice in the message",
+        "Restored" if reason == "HasData" => "if no restore is intended, remove spec.restoreFrom",
         _ => "fix the problem described in the message; the operator retries automatically",
     }
 }

@@ -31,7 +31,7 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
     let old = conditions.old(KIND).filter(|old| old.status == "False");
     let is_worse = |reason: &str| worst == Pressure::Critical && reason != CRITICAL;
     if let Some(old) = old.filter(|old| !are_all_known && !is_worse(&old.reason)) {
-        return conditions.made.push(old.clone());
+        return conditions.keep(old.clone());
     }
 
     let message = Vec::from_iter(low).join("; ") + "; run `kubectl xmpp doctor` for details";

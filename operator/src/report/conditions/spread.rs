@@ -26,7 +26,7 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
             // The last finding stays while a pod is replaced, or each restart would repeat its
             // event.
             return match conditions.old(KIND).filter(|old| old.status != "Unknown") {
-                Some(old) => conditions.made.push(old.clone()),
+                Some(old) => conditions.keep(old.clone()),
                 None => conditions.set(KIND, None, "NotScheduled", "a pod is not scheduled yet"),
             };
         };

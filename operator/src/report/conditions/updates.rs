@@ -32,9 +32,9 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
             conditions.set(kind, Some(true), "WaitsForOwner", &message);
         }
         (Some(None), _) => conditions.set(kind, Some(false), "UpToDate", "the pods are up to date"),
-        (None, Some(old)) => conditions.made.push(old),
+        (None, Some(old)) => conditions.keep(old),
         (None, None) if found.cluster.spec.paused => {
-            conditions.set(kind, None, "Paused", "spec.paused is true");
+            conditions.set(kind, None, "Paused", "reconciliation is paused");
         }
         (None, None) => conditions.set(kind, None, "NotKnown", "the spec is not valid"),
     }

@@ -10,7 +10,7 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
             "NotAsked",
             "spec.clients.usersFrom is not set".to_owned(),
         ),
-        UsersState::Paused => (None, "Paused", "spec.paused is true".to_owned()),
+        UsersState::Paused => (None, "Paused", "reconciliation is paused".to_owned()),
         UsersState::NoQuorum => {
             let (reason, message) = found.leaderless();
             (None, reason, message.to_owned())
