@@ -15,9 +15,9 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use futures::channel::mpsc;
 use futures::stream::FuturesUnordered;
+use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::batch::v1::{CronJob, Job};
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Secret, Service};
@@ -189,7 +189,10 @@ pub async fn run(
             Ok(_) => {}
             Err(Error::QueueError(error)) => {
                 warn!(%error, "a watch was interrupted");
-                context.reconciler.metrics.watch_failed("XmppCluster", &error);
+                context
+                    .reconciler
+                    .metrics
+                    .watch_failed("XmppCluster", &error);
             }
             Err(error) => debug!(%error, "a reconciliation failed"),
         });
@@ -214,7 +217,9 @@ fn of_clusters(client: &Client, namespace: Option<&str>) -> Controller<XmppClust
 }
 
 /// A watch that no single resource can stop.
-fn watch_tolerantly<K>(api: Api<Tolerant<K>>) -> impl Stream<Item = watcher::Result<Event<K>>> + Send
+fn watch_tolerantly<K>(
+    api: Api<Tolerant<K>>,
+) -> impl Stream<Item = watcher::Result<Event<K>>> + Send
 where
     K: OwnKind + Clone + Debug + Send + 'static,
 {

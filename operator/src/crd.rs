@@ -22,9 +22,9 @@ mod forms;
 mod groups;
 mod jitsi;
 mod network;
-mod requirements;
 mod pruned;
 pub mod released;
+mod requirements;
 mod resources;
 pub mod status;
 mod storage;
@@ -69,13 +69,13 @@ pub use self::jitsi::{
 };
 pub use self::network::{IpBlock, NetworkPolicySpec, Peer, PeerRequirement, PeerSelector};
 
+pub use self::pruned::{ACCEPT_PRUNED, NEWER_FIELDS, accepts_pruned, newer_fields};
 pub use self::requirements::{Quantities, ResourcesSpec};
 pub use self::resources::MemoryDefaults;
 pub use self::status::XmppClusterStatus;
 pub use self::storage::{Retention, StorageSpec};
 pub use self::template::{ObjectTemplate, PodTemplate, ServiceTemplate, TemplateMetadata};
 pub use self::tls::{Generated, IssuerRef, SecretRef, TlsSpec};
-pub use self::pruned::{ACCEPT_PRUNED, NEWER_FIELDS, accepts_pruned, newer_fields};
 pub use self::tolerant::{Gap, OwnKind, Tolerant};
 pub use self::updates::{UpdatePolicy, UpdateWindow};
 pub use self::web::{WebAccountsFrom, WebSpec};
@@ -263,10 +263,11 @@ pub struct XmppClusterSpec {
     #[schemars(range(min = 1, max = 1_000_000))]
     pub expected_users: Option<i32>,
 
-    /// Resources of each member, as in a container. The default requests are 100m of CPU and 128Mi of memory.
-    /// The default memory limit is 1Gi, or 1900Mi with `clients`, and at least the memory
-    /// request. These defaults follow `expectedUsers`. A cluster that has served clients with
-    /// the former default of 1Gi keeps it until you set a limit or `expectedUsers`.
+    /// Resources of each member, as in a container. The default requests are 100m of CPU and 128Mi
+    /// of memory. The default memory limit is 1Gi, or 1900Mi with `clients`, and at least the
+    /// memory request. These defaults follow `expectedUsers`. A cluster that has served
+    /// clients with the former default of 1Gi keeps it until you set a limit or
+    /// `expectedUsers`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourcesSpec>,
 

@@ -335,12 +335,11 @@ mod users;
 pub(crate) use self::browsers::content;
 pub use self::browsers::{ClientKeys, client_keys, relay_file, token_file};
 pub use self::cas::{Ca, Cas, ca_problem, cas, read_ca};
+pub(crate) use self::fleet::{Fleet, Loaded};
 pub(crate) use self::given::readings;
 pub use self::given::{
-    NOT_ISSUED, certificate_problem, domain_certificate, is_other_ca,
-    secret_name, wanted_secret,
+    NOT_ISSUED, certificate_problem, domain_certificate, is_other_ca, secret_name, wanted_secret,
 };
-pub(crate) use self::fleet::{Fleet, Loaded};
 pub use self::rollover::trust;
 pub(crate) use self::rollover::{Rollover, application_trust, bridge_trust};
 pub use self::secrets::Secrets;

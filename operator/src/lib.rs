@@ -30,6 +30,7 @@ pub mod backup;
 pub mod build;
 pub mod controller;
 #[expect(
+    dead_code,
     unreachable_pub,
     reason = "KubeSchema repeats each type inside a function"
 )]
@@ -55,7 +56,9 @@ use kube::CustomResourceExt as _;
 /// # Errors
 /// It cannot be written, which a test rules out.
 pub fn crd_yaml() -> anyhow::Result<String> {
-    Ok(serde_saphyr::to_string(&crd::for_explain(crd::XmppCluster::crd()))?)
+    Ok(serde_saphyr::to_string(&crd::for_explain(
+        crd::XmppCluster::crd(),
+    ))?)
 }
 
 /// The CRD of `XmppBridge` as YAML.
@@ -63,5 +66,7 @@ pub fn crd_yaml() -> anyhow::Result<String> {
 /// # Errors
 /// It cannot be written, which a test rules out.
 pub fn bridge_crd_yaml() -> anyhow::Result<String> {
-    Ok(serde_saphyr::to_string(&crd::for_explain(crd::XmppBridge::crd()))?)
+    Ok(serde_saphyr::to_string(&crd::for_explain(
+        crd::XmppBridge::crd(),
+    ))?)
 }

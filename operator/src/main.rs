@@ -57,7 +57,12 @@ struct Arguments {
     #[arg(long, value_name = "NAME", env = "XMPP_OPERATOR_BRIDGE_ROLE")]
     bridge_role: Option<String>,
     /// Name of that ServiceAccount.
-    #[arg(long, value_name = "NAME", env = "XMPP_OPERATOR_SERVICE_ACCOUNT", default_value = "xmpp-operator")]
+    #[arg(
+        long,
+        value_name = "NAME",
+        env = "XMPP_OPERATOR_SERVICE_ACCOUNT",
+        default_value = "xmpp-operator"
+    )]
     service_account: String,
     /// Namespace in which the operator runs and keeps its leader election Lease.
     #[arg(long, value_name = "NAMESPACE", env = "POD_NAMESPACE")]
@@ -184,10 +189,12 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     });
 
     let listed = arguments.bridge_namespaces;
-    let scope = arguments.bridge_namespace_selector.map(|selector| BridgeScope {
-        listed: listed.clone(),
-        selector,
-    });
+    let scope = arguments
+        .bridge_namespace_selector
+        .map(|selector| BridgeScope {
+            listed: listed.clone(),
+            selector,
+        });
     let role = arguments.bridge_role.map(|name| BridgeRole {
         name,
         account: arguments.service_account,

@@ -25,11 +25,11 @@
 //! write, it stays so. The operator stops at most one member at a time. A voter leaves the Raft
 //! group before its pod is deleted.
 //!
-//! **Unless a backup replaces it, a volume is deleted only** by the steps 8 and 9, and only when the leader says that its
-//! member has left. Anybody may lower the StatefulSet's number of replicas, or delete it. While
-//! there is no leader, there is a pod for every volume, since any of them may hold the member that
-//! is missing for a majority. Kubernetes keeps a deleted claim until its pod ends, so such a pod is
-//! neither restarted nor hibernated before its member has left.
+//! **Unless a backup replaces it, a volume is deleted only** by the steps 8 and 9, and only when
+//! the leader says that its member has left. Anybody may lower the StatefulSet's number of
+//! replicas, or delete it. While there is no leader, there is a pod for every volume, since any of
+//! them may hold the member that is missing for a majority. Kubernetes keeps a deleted claim until
+//! its pod ends, so such a pod is neither restarted nor hibernated before its member has left.
 //!
 //! **A member whose state differs** is neither removed nor replaced before an administrator
 //! confirms that its stanzas are saved.

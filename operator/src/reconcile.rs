@@ -25,10 +25,10 @@
 //! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`](crate::report::Findings) |
 //! | 14 | report | `report` | *writes* status and events | `Findings` | |
 //!
-//! Before *build*, `timeline` imports or rewinds the operator's records if they do not fit the data;
-//! the reconciliation then ends. Only *apply* writes a StatefulSet, except that *retain* corrects
-//! its owners. While `spec.paused` is true, only certificates are renewed, and that label and the
-//! status are written. `gaps` pauses a cluster whose spec is unreadable or was pruned.
+//! Before *build*, `timeline` imports or rewinds the operator's records if they do not fit the
+//! data; the reconciliation then ends. Only *apply* writes a StatefulSet, except that *retain*
+//! corrects its owners. While `spec.paused` is true, only certificates are renewed, and that label
+//! and the status are written. `gaps` pauses a cluster whose spec is unreadable or was pruned.
 //!
 //! A reconciliation may end after any write, and the next one goes on from what it then finds. At
 //! most one step that cannot be undone is taken, and none in a reconciliation that has just changed
@@ -216,7 +216,9 @@ impl Reconciler {
         self.memory.keep_only(uids);
         self.metrics.backups.keep_only(namespace, uids);
         self.metrics.certificates.keep_only(namespace, uids);
-        self.metrics.conditions.refresh(namespace, uids, &self.bridges.all());
+        self.metrics
+            .conditions
+            .refresh(namespace, uids, &self.bridges.all());
     }
 
     /// Runs one reconciliation. If it fails, the resource's status says so.
@@ -234,7 +236,7 @@ impl Reconciler {
     }
 
     async fn try_run(&self, resource: &XmppCluster, cluster: &Cluster) -> Result<Outcome> {
-        self.forget_pruned(resource, cluster).await?;
+        self.trace_fields(resource, cluster).await?;
 
         let now = Timestamp::now();
         let (cluster, observed) = Box::pin(self.observe_pinned(cluster)).await?;
@@ -272,11 +274,16 @@ impl Reconciler {
         view.surviving = recovery::ask(cluster, &members, &view).await;
         view.copy_waits = crate::plan::copies::obstacle(cluster, &observed);
         view.failures = self.memory.of(cluster, |memory| memory.failures.clone());
-        if self.decide_drill(cluster, &observed, &backup_jobs, &mut view).await? {
+        if self
+            .decide_drill(cluster, &observed, &backup_jobs, &mut view)
+            .await?
+        {
             return Ok(Outcome::incomplete());
         }
 
-        let going_back = self.judge_going_back(cluster, &observed, &backup_jobs, &view).await?;
+        let going_back = self
+            .judge_going_back(cluster, &observed, &backup_jobs, &view)
+            .await?;
         view.going_back.clone_from(&going_back.next);
         view.is_replaced = going_back.stops_pods;
 
@@ -421,7 +428,9 @@ impl ReconcileContext<'_> {
     /// data: only then may bridges and settings change.
     fn started_leader(&self) -> Option<&NodeStatus> {
         let started = matches!(self.view.record, Record::Started(_));
-        self.view.leader().filter(|_| started && !self.awaits_records())
+        self.view
+            .leader()
+            .filter(|_| started && !self.awaits_records())
     }
 }
 

@@ -12,7 +12,7 @@ use serde_json::json;
 use super::error::failed;
 use super::events::of_bridge;
 use super::{Access, ApiError};
-use crate::crd::{Tolerant, PeerSelector, XmppBridge, XmppBridgeStatus};
+use crate::crd::{PeerSelector, Tolerant, XmppBridge, XmppBridgeStatus};
 use crate::model::names::MANAGER;
 
 /// The watched `XmppBridge`s, by namespace; `*` stands for all. The cache may be behind, so it

@@ -24,9 +24,14 @@ impl Access {
         let kind = "XmppCluster";
         let items = match api.list(&ListParams::default()).await {
             // The operator's Role is deleted with its namespace.
-            Err(kube::Error::Api(status)) if status.code == 403 && namespace.is_some() => Vec::new(),
+            Err(kube::Error::Api(status)) if status.code == 403 && namespace.is_some() => {
+                Vec::new()
+            }
             found => found.map_err(failed("list", kind, ""))?.items,
         };
-        Ok(items.into_iter().map(|it| Object::received(kind, it)).collect())
+        Ok(items
+            .into_iter()
+            .map(|it| Object::received(kind, it))
+            .collect())
     }
 }

@@ -60,7 +60,11 @@ impl Access {
     /// Writes an event about a resource. Events with the same reason and subject within some
     /// minutes become one event with a count. A failure is only logged, since nothing depends
     /// on an event.
-    pub async fn publish(&self, resource: &(impl Resource<DynamicType = ()> + Sync), notice: NewEvent) {
+    pub async fn publish(
+        &self,
+        resource: &(impl Resource<DynamicType = ()> + Sync),
+        notice: NewEvent,
+    ) {
         let NewEvent {
             warning,
             reason,

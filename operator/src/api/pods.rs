@@ -71,7 +71,8 @@ impl Access {
         now: Timestamp,
     ) -> Result<(), ApiError> {
         let period = (now.as_second() / 10).to_string();
-        let metadata = json!({ "uid": uid, "annotations": { "xmppcluster.dev/refreshed": period } });
+        let metadata =
+            json!({ "uid": uid, "annotations": { "xmppcluster.dev/refreshed": period } });
         self.patch_pod(namespace, name, metadata).await
     }
 

@@ -173,8 +173,14 @@ mod tests {
         for (text, expected) in [
             (format!("{name}.backup"), Some(id)),
             (format!("{name}.after-20261220T030000Z.backup"), Some(id)),
-            (format!("1 backup(s) up to {name}.backup can be decrypted"), Some(id)),
-            (format!("/backups/a.backup, created at 03:00 UTC by cluster {id}, has"), Some(id)),
+            (
+                format!("1 backup(s) up to {name}.backup can be decrypted"),
+                Some(id),
+            ),
+            (
+                format!("/backups/a.backup, created at 03:00 UTC by cluster {id}, has"),
+                Some(id),
+            ),
             (format!("{name}-copy.backup"), None),
             ("monday.backup".to_owned(), None),
         ] {

@@ -10,8 +10,8 @@
 //! Before step 3, a failure or a withdrawn confirmation lets the members serve again. From then on,
 //! the note has all that the restore needs, so a reverted manifest cannot start an empty cluster.
 //!
-//! The confirmation is bound to the resource's uid and to the cluster's id. So it has no effect in a
-//! copy, nor a second time.
+//! The confirmation is bound to the resource's uid and to the cluster's id. So it has no effect in
+//! a copy, nor a second time.
 
 mod consent;
 mod jobs;

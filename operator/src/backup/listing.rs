@@ -90,7 +90,9 @@ impl Location<'_> {
         let mut pod = PodBuilder::new(cluster);
         pod.args(["backup", "list"]);
         match self {
-            Self::Claim(name, read_only) => pod.location(None, Some((name.clone(), *read_only)), None),
+            Self::Claim(name, read_only) => {
+                pod.location(None, Some((name.clone(), *read_only)), None)
+            }
             Self::Bucket(s3) => pod.location(Some(s3), None, None),
         }
 
@@ -177,10 +179,22 @@ mod tests {
     #[test]
     fn a_backup_is_complete_only_with_its_whole_chain() {
         let expected = [
-            ("xmpp-20261226T030000Z-b.after-20261222T030000Z.backup", false),
-            ("xmpp-20261225T030000Z-a.after-20261224T030000Z.backup", false),
-            ("xmpp-20261224T030000Z-a.after-20261223T030000Z.backup", false),
-            ("xmpp-20261222T030000Z-a.after-20261221T030000Z.backup", true),
+            (
+                "xmpp-20261226T030000Z-b.after-20261222T030000Z.backup",
+                false,
+            ),
+            (
+                "xmpp-20261225T030000Z-a.after-20261224T030000Z.backup",
+                false,
+            ),
+            (
+                "xmpp-20261224T030000Z-a.after-20261223T030000Z.backup",
+                false,
+            ),
+            (
+                "xmpp-20261222T030000Z-a.after-20261221T030000Z.backup",
+                true,
+            ),
             ("xmpp-20261221T030000Z-a.backup", true),
         ];
         let output = expected.map(|it| it.0).join("\n") + "\nWarning: no name\n";
@@ -195,20 +209,34 @@ mod tests {
     fn each_location_is_listed_once_and_without_the_key() {
         let mut cluster = cluster("small");
         let key = json!({ "name": "the-passphrase" });
-        let backup = json!({ "schedule": "@daily", "volume": { "size": "1Gi" }, "passphraseRef": key });
+        let backup =
+            json!({ "schedule": "@daily", "volume": { "size": "1Gi" }, "passphraseRef": key });
         cluster.spec.backup = serde_json::from_value(backup).ok();
 
         for (source, count, argument) in [
-            (json!({ "volume": { "claimName": "xmpp-backups" } }), 1, "/backups"),
-            (json!({ "s3": { "bucket": "b", "prefix": "p" } }), 2, "s3://b/p"),
+            (
+                json!({ "volume": { "claimName": "xmpp-backups" } }),
+                1,
+                "/backups",
+            ),
+            (
+                json!({ "s3": { "bucket": "b", "prefix": "p" } }),
+                2,
+                "s3://b/p",
+            ),
         ] {
             cluster.spec.restore_from = serde_json::from_value(source).ok();
             let all = locations(&cluster);
             assert_eq!(all.len(), count);
 
-            let job = all[count - 1].job(&cluster, Timestamp::UNIX_EPOCH).expect("a Job");
+            let job = all[count - 1]
+                .job(&cluster, Timestamp::UNIX_EPOCH)
+                .expect("a Job");
             let pod = &job.raw_pod_template()["spec"];
-            assert_eq!(pod["containers"][0]["args"], json!(["backup", "list", argument]));
+            assert_eq!(
+                pod["containers"][0]["args"],
+                json!(["backup", "list", argument])
+            );
             assert!(!pod.to_string().contains("the-passphrase"));
         }
     }

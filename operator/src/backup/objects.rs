@@ -168,7 +168,11 @@ fn cron_job(
     Ok(Object::new(&cron_job))
 }
 
-pub(super) fn metadata(cluster: &Cluster, name: &str, component: &str) -> anyhow::Result<ObjectMeta> {
+pub(super) fn metadata(
+    cluster: &Cluster,
+    name: &str,
+    component: &str,
+) -> anyhow::Result<ObjectMeta> {
     let mut metadata = cluster.owned_meta(name);
     metadata.labels = Some(cluster.names.backup_labels(component));
     add_metadata(&cluster.spec, &mut metadata)?;

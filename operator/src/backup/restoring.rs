@@ -156,7 +156,10 @@ pub fn outdated<'a>(cluster: &Cluster, found: &'a BackupJobs, record: &Record) -
     let restore = cluster.spec.restore_from.as_ref();
     let wanted = restore.zip(record.id());
     let wanted = wanted.into_iter().flat_map(|(restore, id)| {
-        [objects::restore(cluster, restore, id), objects::inspection(cluster, restore, id)]
+        [
+            objects::restore(cluster, restore, id),
+            objects::inspection(cluster, restore, id),
+        ]
     });
     // A mistake in the template must not end a restore that is running.
     let Ok(wanted) = wanted.collect::<anyhow::Result<Vec<_>>>() else {

@@ -74,7 +74,11 @@ impl External {
 
         let is_internal = self.kind == Expose::ClusterIp;
         let ports = self.ports.iter().map(|&(name, number)| ServicePort {
-            node_port: self.node_ports.get(name).map(|it| it.0).filter(|_| !is_internal),
+            node_port: self
+                .node_ports
+                .get(name)
+                .map(|it| it.0)
+                .filter(|_| !is_internal),
             ..service_port(name, number)
         });
         let mut spec = ServiceSpec {

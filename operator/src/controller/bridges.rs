@@ -45,8 +45,8 @@ pub struct BridgeWatch {
 type Changes = broadcast::Sender<Option<ObjectRef<XmppCluster>>>;
 
 impl BridgeWatch {
-    /// Watches these namespaces, or with `*` all, for as long as the runtime lasts. With `selected`,
-    /// it watches all, but their Secrets only where it has bound the role.
+    /// Watches these namespaces, or with `*` all, for as long as the runtime lasts. With
+    /// `selected`, it watches all, but their Secrets only where it has bound the role.
     #[must_use]
     pub fn start(
         client: &Client,
@@ -71,7 +71,12 @@ impl BridgeWatch {
             let writer = Writer::<XmppBridge>::default();
             let claims = writer.as_reader();
             cache.0.push((namespace.to_owned(), claims.clone()));
-            tokio::spawn(watch_bridges(bridges, writer, changes.clone(), metrics.clone()));
+            tokio::spawn(watch_bridges(
+                bridges,
+                writer,
+                changes.clone(),
+                metrics.clone(),
+            ));
 
             let only = (!all).then_some(namespace);
             let namespaces = watch_namespaces(client, only, claims.clone(), changes.clone());
@@ -87,7 +92,11 @@ impl BridgeWatch {
                 };
                 tokio::spawn(binder.run());
             } else {
-                tokio::spawn(watch_secrets(metadata_api(client, only), claims, changes.clone()));
+                tokio::spawn(watch_secrets(
+                    metadata_api(client, only),
+                    claims,
+                    changes.clone(),
+                ));
             }
         }
         Self { cache, changes }
@@ -113,7 +122,12 @@ impl BridgeWatch {
     }
 }
 
-async fn watch_bridges(api: Api<Tolerant<XmppBridge>>, writer: Writer<XmppBridge>, changes: Changes, metrics: Metrics) {
+async fn watch_bridges(
+    api: Api<Tolerant<XmppBridge>>,
+    writer: Writer<XmppBridge>,
+    changes: Changes,
+    metrics: Metrics,
+) {
     let events = paced(super::watch_tolerantly(api)).modify(|it| {
         it.metadata.managed_fields = None;
         it.metadata.annotations = None;
@@ -165,7 +179,9 @@ fn watch_namespaces(
                     }
                 }
                 // A recreated namespace has no Role, so the cache knows none of its claims.
-                Ok(Event::Apply(_) | Event::Delete(_) | Event::InitDone) => drop(changes.send(None)),
+                Ok(Event::Apply(_) | Event::Delete(_) | Event::InitDone) => {
+                    drop(changes.send(None))
+                }
                 Ok(Event::Init | Event::InitApply(_)) => {}
                 Err(error) => warn!(%error, "cannot watch the namespaces of XmppBridges"),
             }
@@ -274,7 +290,9 @@ async fn is_missing(reconciler: &Reconciler, namespace: &str, cluster: &str) -> 
 
 fn is_observed(claim: &XmppBridge) -> bool {
     let observed = claim.status.as_ref().and_then(|it| it.observed_generation);
-    observed == claim.metadata.generation && claim.metadata.deletion_timestamp.is_none() && claim.spec.gap.is_none()
+    observed == claim.metadata.generation
+        && claim.metadata.deletion_timestamp.is_none()
+        && claim.spec.gap.is_none()
 }
 
 fn cluster_of(claim: &XmppBridge) -> ObjectRef<XmppCluster> {

@@ -199,8 +199,8 @@ pub struct RestoreSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase_ref: Option<SecretKeyRef>,
     /// Restore as an isolated drill, even if the operator cannot see the original, as in another
-    /// Kubernetes cluster. A restore beside its running original is always isolated. The annotation
-    /// `xmppcluster.dev/take-over` ends the isolation. Default: false.
+    /// Kubernetes cluster. A restore beside its running original is always isolated. The
+    /// annotation `xmppcluster.dev/take-over` ends the isolation. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub isolated: Option<bool>,
     /// The volume that contains the backup.

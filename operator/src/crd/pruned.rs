@@ -27,7 +27,10 @@ pub const ACCEPT_PRUNED: &str = "xmppcluster.dev/accept-pruned";
 /// Whether the resource has a current [`ACCEPT_PRUNED`].
 #[must_use]
 pub fn accepts_pruned(meta: &ObjectMeta) -> bool {
-    let given = meta.annotations.as_ref().and_then(|it| it.get(ACCEPT_PRUNED));
+    let given = meta
+        .annotations
+        .as_ref()
+        .and_then(|it| it.get(ACCEPT_PRUNED));
     given.is_some_and(|it| *it == meta.generation.unwrap_or_default().to_string())
 }
 
@@ -43,7 +46,10 @@ pub fn newer_fields(cluster: &XmppCluster) -> Option<String> {
     let misfits = RELEASES.into_iter().flat_map(|release| {
         Schema::of(release).fit("XmppCluster", "spec", &mut resource["spec"].clone())
     });
-    let fields: BTreeSet<_> = misfits.map(|it| it.field).filter(|it| has(&resource, it)).collect();
+    let fields: BTreeSet<_> = misfits
+        .map(|it| it.field)
+        .filter(|it| has(&resource, it))
+        .collect();
     let uid = cluster.metadata.uid.as_ref()?;
     (!fields.is_empty()).then(|| format!("{uid} {}", Vec::from_iter(fields).join(" ")))
 }
@@ -51,13 +57,16 @@ pub fn newer_fields(cluster: &XmppCluster) -> Option<String> {
 /// The fields in [`NEWER_FIELDS`], if the managed fields were erased after it was written.
 fn unmanaged_list(resource: &Value) -> Option<&str> {
     let meta = &resource["metadata"];
-    let (uid, list) = meta["annotations"][NEWER_FIELDS].as_str()?.split_once(' ')?;
+    let (uid, list) = meta["annotations"][NEWER_FIELDS]
+        .as_str()?
+        .split_once(' ')?;
 
     // Kubernetes invents this manager for whatever it finds without one.
     let managers = meta["managedFields"].as_array().into_iter().flatten();
     let mut managers = managers.filter(|it| it["manager"] != "before-first-apply");
     let key = format!("f:{NEWER_FIELDS}");
-    let is_managed = managers.any(|it| it["fieldsV1"]["f:metadata"]["f:annotations"][&key].is_object());
+    let is_managed =
+        managers.any(|it| it["fieldsV1"]["f:metadata"]["f:annotations"][&key].is_object());
     (meta["uid"] == uid && !is_managed).then_some(list)
 }
 
@@ -68,8 +77,13 @@ fn has(resource: &Value, field: &str) -> bool {
 
 /// Removes the pruned fields from the managed fields of a resource, and returns their paths.
 pub(super) fn take(resource: &mut Value) -> BTreeSet<String> {
-    let listed = unmanaged_list(resource).unwrap_or_default().split_whitespace();
-    let mut pruned: BTreeSet<_> = listed.filter(|it| !has(resource, it)).map(str::to_owned).collect();
+    let listed = unmanaged_list(resource)
+        .unwrap_or_default()
+        .split_whitespace();
+    let mut pruned: BTreeSet<_> = listed
+        .filter(|it| !has(resource, it))
+        .map(str::to_owned)
+        .collect();
 
     let spec = resource["spec"].clone();
     let managers = resource.pointer_mut("/metadata/managedFields");

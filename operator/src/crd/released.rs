@@ -189,7 +189,10 @@ mod tests {
             }
         }
 
-        let derived: BTreeSet<_> = since.iter().map(|it| format!("{} {}", it.1, it.0)).collect();
+        let derived: BTreeSet<_> = since
+            .iter()
+            .map(|it| format!("{} {}", it.1, it.0))
+            .collect();
         let listed: BTreeSet<_> = FORMS.lines().map(str::to_owned).collect();
         let wrong = Vec::from_iter(&derived ^ &listed).join("\n");
         assert!(wrong.is_empty(), "add to released.txt, or remove:\n{wrong}");
@@ -208,7 +211,10 @@ mod tests {
                         assert!(is_read, "the last operator cannot read {path}");
                     }
                     None if !is_status && !path.ends_with("[]") && last.contains_key(parent) => {
-                        assert!(schema["default"].is_null(), "all resources would get {path}");
+                        assert!(
+                            schema["default"].is_null(),
+                            "all resources would get {path}"
+                        );
                         assert!(!is_atomic, "{path} could be pruned unnoticed");
                     }
                     _ => {}

@@ -94,11 +94,12 @@ impl ResourcesSpec {
             let request = quantity(&request.0);
             let limit = limits.get(name).and_then(|it| quantity(&it.0));
             if !STANDARD.contains(&name.as_str()) && request != limit {
-                return Some(format!("requests.{name}: set limits.{name} to the same value"));
+                return Some(format!(
+                    "requests.{name}: set limits.{name} to the same value"
+                ));
             }
-            (limit.is_some() && request > limit).then(|| {
-                format!("requests.{name}: must be less than or equal to limits.{name}")
-            })
+            (limit.is_some() && request > limit)
+                .then(|| format!("requests.{name}: must be less than or equal to limits.{name}"))
         })
     }
 }
@@ -180,7 +181,9 @@ fn is_extended(name: &str) -> bool {
     let is_word = |word: &str, marks: &str| {
         (1..=63).contains(&word.len())
             && word.trim_matches(|c| marks.contains(c)) == word
-            && word.chars().all(|c| c.is_ascii_alphanumeric() || marks.contains(c))
+            && word
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || marks.contains(c))
     };
 
     name.split_once('/').is_some_and(|(domain, name)| {

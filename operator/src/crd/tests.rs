@@ -173,7 +173,8 @@ fn check(schema: &Value, value: &Value, at: &str, faults: &mut Vec<String>) {
         for (key, one) in map {
             match known.get(key) {
                 Some(schema) => check(schema, one, &format!("{at}.{key}"), faults),
-                None if at.is_empty() || schema["x-kubernetes-preserve-unknown-fields"] == true => {}
+                None if at.is_empty() || schema["x-kubernetes-preserve-unknown-fields"] == true => {
+                }
                 None => faults.push(format!("{at}.{key}: no such field")),
             }
         }

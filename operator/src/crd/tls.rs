@@ -102,15 +102,21 @@ impl XmppClusterSpec {
         let single = [
             ("tls.bridgeCA", self.bridge_ca()),
             ("clients.clientCA", self.client_ca()),
-            ("chat.postgresql.ca", self.postgresql().and_then(|it| it.ca.as_ref())),
+            (
+                "chat.postgresql.ca",
+                self.postgresql().and_then(|it| it.ca.as_ref()),
+            ),
             ("chat.upload.s3.ca", self.upload_ca()),
             ("federation.ca", federation.and_then(|it| it.ca.as_ref())),
             ("backup.s3.ca", bucket.and_then(|it| it.ca.as_ref())),
         ];
-        let single = single.into_iter().filter_map(|(field, ca)| Some((format!("spec.{field}"), ca?)));
+        let single = single
+            .into_iter()
+            .filter_map(|(field, ca)| Some((format!("spec.{field}"), ca?)));
 
         let partners = federation.into_iter().flat_map(|it| &it.trusted);
-        let partners = partners.map(|it| (format!("spec.federation.trusted[{}].ca", it.domain), &it.ca));
+        let partners =
+            partners.map(|it| (format!("spec.federation.trusted[{}].ca", it.domain), &it.ca));
         let webhooks = self.applications.iter().filter_map(|it| {
             let ca = it.webhook.as_ref()?.ca.as_ref()?;
             Some((format!("spec.applications[{}].webhook.ca", it.name), ca))

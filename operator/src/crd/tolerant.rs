@@ -147,7 +147,8 @@ fn read<K: OwnKind>(mut value: Value) -> serde_json::Result<(K, BTreeSet<String>
         }
 
         // An object that fails because its required field was omitted is no further finding.
-        if path.starts_with("spec") && !unread.iter().any(|it| it.starts_with(&format!("{path}."))) {
+        if path.starts_with("spec") && !unread.iter().any(|it| it.starts_with(&format!("{path}.")))
+        {
             unread.insert(path);
         }
     }
@@ -160,7 +161,10 @@ fn read<K: OwnKind>(mut value: Value) -> serde_json::Result<(K, BTreeSet<String>
         unread.insert("spec".to_owned());
     }
     let resource = serde_path_to_error::deserialize(&value);
-    Ok((resource.map_err(serde_path_to_error::Error::into_inner)?, unread))
+    Ok((
+        resource.map_err(serde_path_to_error::Error::into_inner)?,
+        unread,
+    ))
 }
 
 /// Removes the deepest part on the path that exists, and returns whether there was one.
@@ -227,10 +231,18 @@ mod tests {
     fn each_unreadable_part_of_a_spec_is_named() {
         for (key, value, fields) in [
             ("next", json!(true), "spec.next"),
-            ("chat", json!({ "a": 1, "b": {} }), "spec.chat.a, spec.chat.b"),
+            (
+                "chat",
+                json!({ "a": 1, "b": {} }),
+                "spec.chat.a, spec.chat.b",
+            ),
             ("updatePolicy", json!("Next"), "spec.updatePolicy"),
             ("replicas", json!("auto"), "spec.replicas"),
-            ("bridges", json!([{ "name": "a" }, { "name": 1 }]), "spec.bridges[1].name"),
+            (
+                "bridges",
+                json!([{ "name": "a" }, { "name": 1 }]),
+                "spec.bridges[1].name",
+            ),
             ("bridges", json!([{}]), "spec.bridges[0]"),
             ("domain", json!(["a.test"]), "spec.domain"),
         ] {
@@ -280,12 +292,18 @@ mod tests {
         for (managed, fields) in [
             (json!({ ".": {}, "f:domain": {}, "f:web": {} }), None),
             (json!({ "f:groups": {} }), Some("spec.groups")),
-            (json!({ "f:chat": { "f:next": {} } }), Some("spec.chat.next")),
+            (
+                json!({ "f:chat": { "f:next": {} } }),
+                Some("spec.chat.next"),
+            ),
             (
                 json!({ "f:bridges": { r#"k:{"name":"a"}"#: { "f:gateway": {} } } }),
                 Some("spec.bridges[0].gateway"),
             ),
-            (json!({ "f:bridges": { r#"k:{"name":"b"}"#: { "f:name": {} } } }), None),
+            (
+                json!({ "f:bridges": { r#"k:{"name":"b"}"#: { "f:name": {} } } }),
+                None,
+            ),
         ] {
             let managed = json!({ "f:spec": managed, "f:status": { "f:next": {} } });
             let metadata = json!({ "managedFields": [{}, { "fieldsV1": managed }] });

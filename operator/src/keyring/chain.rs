@@ -8,7 +8,9 @@
 
 use jiff::{SignedDuration, Timestamp};
 use rustls::pki_types::{CertificateDer, UnixTime};
-use x509_parser::prelude::{FromDer as _, GeneralName, ParsedExtension, X509Certificate, X509Error};
+use x509_parser::prelude::{
+    FromDer as _, GeneralName, ParsedExtension, X509Certificate, X509Error,
+};
 use x509_parser::public_key::PublicKey;
 use xmpp_files::pem;
 
@@ -117,9 +119,15 @@ impl Link {
         };
 
         if at > self.not_after {
-            Some((late, format!("{} expired at {}", self.title(), self.not_after)))
+            Some((
+                late,
+                format!("{} expired at {}", self.title(), self.not_after),
+            ))
         } else if at < self.not_before {
-            Some((early, format!("{} is not valid before {}", self.title(), self.not_before)))
+            Some((
+                early,
+                format!("{} is not valid before {}", self.title(), self.not_before),
+            ))
         } else {
             None
         }
@@ -232,14 +240,20 @@ impl<'a> Node<'a> {
     }
 
     fn has_other_key_id(&self, issued: &Self) -> bool {
-        let own = self.parsed.iter_extensions().find_map(|it| match it.parsed_extension() {
-            ParsedExtension::SubjectKeyIdentifier(id) => Some(id.0),
-            _ => None,
-        });
-        let named = issued.parsed.iter_extensions().find_map(|it| match it.parsed_extension() {
-            ParsedExtension::AuthorityKeyIdentifier(id) => Some(id.key_identifier.as_ref()?.0),
-            _ => None,
-        });
+        let own = self
+            .parsed
+            .iter_extensions()
+            .find_map(|it| match it.parsed_extension() {
+                ParsedExtension::SubjectKeyIdentifier(id) => Some(id.0),
+                _ => None,
+            });
+        let named = issued
+            .parsed
+            .iter_extensions()
+            .find_map(|it| match it.parsed_extension() {
+                ParsedExtension::AuthorityKeyIdentifier(id) => Some(id.key_identifier.as_ref()?.0),
+                _ => None,
+            });
         own.zip(named).is_some_and(|(own, named)| own != named)
     }
 }
@@ -285,7 +299,9 @@ fn violation(path: &[&Node<'_>]) -> Option<&'static str> {
     let start = path.iter().map(|it| it.link.not_before).max()?;
     let leaf = webpki::EndEntityCert::try_from(leaf.der).ok()?;
     let verdict = leaf.verify_for_usage(
-        xmpp_node_client::tls::provider().signature_verification_algorithms.all,
+        xmpp_node_client::tls::provider()
+            .signature_verification_algorithms
+            .all,
         &anchors,
         &between,
         UnixTime::since_unix_epoch(start.as_duration().unsigned_abs()),

@@ -51,7 +51,10 @@ impl Fleet {
 
     /// A member whose release ignores the certificate for the Service.
     pub(super) fn without_service_certificate(&self) -> Option<&str> {
-        self.find(|it| it.release.is_some_and(|it| it < Release::SERVICE_CERTIFICATE))
+        self.find(|it| {
+            it.release
+                .is_some_and(|it| it < Release::SERVICE_CERTIFICATE)
+        })
     }
 
     fn find(&self, is_behind: impl Fn(&Loaded) -> bool) -> Option<&str> {

@@ -45,8 +45,7 @@ impl Keyring {
     }
 
     fn overlaps(&self) -> bool {
-        self.replaces_internal_ca()
-            && !self.fleet.is_empty()
+        self.replaces_internal_ca() && !self.fleet.is_empty()
     }
 
     pub(super) fn node_certificates(

@@ -1,8 +1,8 @@
 //! The Secret `<cluster>-restored-secrets`, which tracks how generated Secrets are filled from a
 //! restore. Pure, but for new keys.
 //!
-//! It is created only if a cluster with `restoreFrom` has lost its record or all its Secrets. At any
-//! other time, a missing Secret was deleted in order to rotate it, and gets a new value.
+//! It is created only if a cluster with `restoreFrom` has lost its record or all its Secrets. At
+//! any other time, a missing Secret was deleted in order to rotate it, and gets a new value.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -145,7 +145,11 @@ pub(crate) fn ca_secret(
     }
 
     let meta = cluster.retained_meta(&cluster.names.public_ca());
-    Ok(secret(meta, "Opaque", &pair_data(&pair, "ca.crt", "ca.key")))
+    Ok(secret(
+        meta,
+        "Opaque",
+        &pair_data(&pair, "ca.crt", "ca.key"),
+    ))
 }
 
 const KEY: &str = "state";

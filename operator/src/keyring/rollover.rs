@@ -39,7 +39,9 @@ impl Rollover {
     pub(crate) const KEY: &str = "rollover.json";
 
     pub(crate) fn read(data: &Data) -> Self {
-        let state = data.get(Self::KEY).and_then(|it| serde_json::from_slice(it).ok());
+        let state = data
+            .get(Self::KEY)
+            .and_then(|it| serde_json::from_slice(it).ok());
         state.unwrap_or_default()
     }
 
@@ -59,7 +61,9 @@ impl Rollover {
     pub(super) fn progress(data: &Data, fleet: &Fleet) -> Option<String> {
         let this = Self::read(data);
         if this.next.is_some() {
-            let at = this.published.and_then(|it| it.checked_add(KUBELET_DELAY).ok());
+            let at = this
+                .published
+                .and_then(|it| it.checked_add(KUBELET_DELAY).ok());
             let when = at.map_or_else(
                 || "after all Secrets have it".to_owned(),
                 |at| format!("after {at:.0}"),
@@ -71,7 +75,9 @@ impl Rollover {
 
         this.previous?;
         let who = fleet.without_certificate(data).unwrap_or("every member");
-        Some(format!("the old CA stays published until {who} presents the new certificate"))
+        Some(format!(
+            "the old CA stays published until {who} presents the new certificate"
+        ))
     }
 
     fn for_bridges(&self, data: &Data) -> String {
@@ -80,8 +86,16 @@ impl Rollover {
     }
 
     fn for_applications(&self, data: &Data) -> String {
-        let extra = self.previous.iter().chain(&self.next).map(|it| &*it.service);
-        joined([&*self.for_bridges(data), &*SERVICE.ca(data)].into_iter().chain(extra))
+        let extra = self
+            .previous
+            .iter()
+            .chain(&self.next)
+            .map(|it| &*it.service);
+        joined(
+            [&*self.for_bridges(data), &*SERVICE.ca(data)]
+                .into_iter()
+                .chain(extra),
+        )
     }
 
     /// Whether somebody who accepts `held` would reject `wanted` until a new CA arrives.
@@ -128,7 +142,10 @@ impl Rollover {
     /// The key is never removed: after a restore of the Secret, it has another field manager.
     fn store(&self, mut data: Data, held: &Data) -> Data {
         if *self != Self::default() || held.contains_key(Self::KEY) {
-            data.insert(Self::KEY.to_owned(), serde_json::to_vec(self).unwrap_or_default());
+            data.insert(
+                Self::KEY.to_owned(),
+                serde_json::to_vec(self).unwrap_or_default(),
+            );
         }
         data
     }
@@ -165,11 +182,17 @@ pub(super) fn advance(
 
     if after.must_announce(cluster, held, &wanted, now) {
         let (domain, service) = (DOMAIN.ca(&wanted), SERVICE.ca(&wanted));
-        let same = before.next.filter(|it| it.domain == domain && it.service == service);
+        let same = before
+            .next
+            .filter(|it| it.domain == domain && it.service == service);
         let published = before.published.filter(|_| same.is_some());
         if !published.is_some_and(has_arrived) {
             let since = same.map_or(now, |it| it.since);
-            after.next = Some(Extra { domain, service, since });
+            after.next = Some(Extra {
+                domain,
+                service,
+                since,
+            });
             after.published = published;
             return after.store(held.clone(), held);
         }

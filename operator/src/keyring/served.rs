@@ -105,7 +105,9 @@ impl Keyring {
         let host = Some(cluster.names.service_host());
         let mut names = cluster.spec.certificate_names();
         names.extend(host.filter(|it| chain::permits(public.certificate(), it)));
-        DOMAIN.issue(public, &names, held(cluster, secrets), now).map(Some)
+        DOMAIN
+            .issue(public, &names, held(cluster, secrets), now)
+            .map(Some)
     }
 
     /// What members should have now; empty if there has never been a certificate.
@@ -136,14 +138,23 @@ impl Keyring {
             let names = [host, cluster.spec.domain.clone()];
             wanted.extend(SERVICE.issue(&self.internal, &names, held, now)?);
         }
-        Ok(super::rollover::advance(cluster, held, wanted, &self.fleet, now))
+        Ok(super::rollover::advance(
+            cluster,
+            held,
+            wanted,
+            &self.fleet,
+            now,
+        ))
     }
 }
 
 /// What members have been given so far.
 pub(super) fn held<'a>(cluster: &Cluster, secrets: &'a Secrets) -> &'a Data {
     static NOTHING: Data = Data::new();
-    secrets.own.get(&cluster.names.certificate()).unwrap_or(&NOTHING)
+    secrets
+        .own
+        .get(&cluster.names.certificate())
+        .unwrap_or(&NOTHING)
 }
 
 /// Whether Secrets have URLs with TLS.

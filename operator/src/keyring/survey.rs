@@ -63,12 +63,20 @@ impl Keyring {
                 "{pod} is too old to present a certificate for the url of applications: update the \
                  members, or verify that url against the XMPP domain"
             );
-            survey.warning.get_or_insert(("ServiceNameNotServed", message));
+            survey
+                .warning
+                .get_or_insert(("ServiceNameNotServed", message));
         }
         survey
     }
 
-    fn survey_served(&self, survey: &mut Survey, cluster: &Cluster, secrets: &Secrets, now: Timestamp) {
+    fn survey_served(
+        &self,
+        survey: &mut Survey,
+        cluster: &Cluster,
+        secrets: &Secrets,
+        now: Timestamp,
+    ) {
         let source = match cluster.spec.tls_secret() {
             Some(name) => Source::secret(Some(given::field(cluster)), name),
             None => Source::secret(None, &cluster.names.public_ca()),
@@ -92,14 +100,29 @@ impl Keyring {
         survey.progress = Rollover::progress(&data, &self.fleet);
     }
 
-    fn survey_own(&self, survey: &mut Survey, cluster: &Cluster, secrets: &Secrets, now: Timestamp) {
+    fn survey_own(
+        &self,
+        survey: &mut Survey,
+        cluster: &Cluster,
+        secrets: &Secrets,
+        now: Timestamp,
+    ) {
         let names = &cluster.names;
-        let data = self.node_certificates(cluster, secrets, now).unwrap_or_default();
+        let data = self
+            .node_certificates(cluster, secrets, now)
+            .unwrap_or_default();
         let first = data.get(&format!("{}.crt", names.pod(0)));
         if let Some(chain) = first.and_then(|it| Chain::of(it, &DOMAIN.ca(&data), now)) {
-            survey.add_chain("members", &Source::secret(None, &names.internal_ca()), &chain, now);
+            survey.add_chain(
+                "members",
+                &Source::secret(None, &names.internal_ca()),
+                &chain,
+                now,
+            );
         }
-        survey.progress = self.internal_progress(&data).or_else(|| survey.progress.take());
+        survey.progress = self
+            .internal_progress(&data)
+            .or_else(|| survey.progress.take());
 
         for (name, secret, authority) in [
             ("internal-ca", names.internal_ca(), Some(&self.internal)),
@@ -139,7 +162,9 @@ impl Survey {
     /// Members ignore the dates of the CAs that they trust, so these only cause warnings.
     fn add_trusted(&mut self, cluster: &Cluster, secrets: &Secrets, now: Timestamp) {
         for (field, asked) in cluster.spec.trusted_cas() {
-            let link = read_ca(asked, secrets).ok().and_then(|it| Link::best_of(&it, now));
+            let link = read_ca(asked, secrets)
+                .ok()
+                .and_then(|it| Link::best_of(&it, now));
             let (kind, name, _) = asked.source();
             let source = Source {
                 field: Some(field.clone()),
@@ -159,8 +184,12 @@ impl Survey {
     fn add(&mut self, name: &str, source: &Source, links: &[Link], now: Timestamp) {
         let warning = |link: &Link| match link.fault(now) {
             Some((_, what)) => Some(("CaOutOfDate", what)),
-            None => (now >= link.warn_after())
-                .then(|| ("ExpiresSoon", format!("{} expires at {}", link.title(), link.not_after))),
+            None => (now >= link.warn_after()).then(|| {
+                (
+                    "ExpiresSoon",
+                    format!("{} expires at {}", link.title(), link.not_after),
+                )
+            }),
         };
         if self.warning.is_none() {
             self.warning = links.iter().find_map(warning).map(|it| source.message(it));

@@ -61,7 +61,8 @@ impl ConditionMetrics {
 
 fn entry(subject: Subject, meta: &ObjectMeta, home: &str, all: &[Condition]) -> (Key, Series) {
     // The encoder does not escape, and others may be allowed to write the status of a bridge.
-    let word = |text: &str| -> String { text.chars().filter(char::is_ascii_alphanumeric).collect() };
+    let word =
+        |text: &str| -> String { text.chars().filter(char::is_ascii_alphanumeric).collect() };
     let labels = |it: &Condition| {
         let effect = subject.effect(it).name();
         [it.type_.as_str(), &it.status, &it.reason, effect].map(word)

@@ -1,6 +1,6 @@
 //! The one model of conditions. [`table`] gives each type and reason an [`Effect`], and [`summary`]
-//! derives `Healthy`, `Reconciling` and `Stalled` from the effects. kstatus, Argo CD, `kubectl wait`
-//! and the alerts read these three; events, the gauge and the doctor read the effects.
+//! derives `Healthy`, `Reconciling` and `Stalled` from the effects. kstatus, Argo CD, `kubectl
+//! wait` and the alerts read these three; events, the gauge and the doctor read the effects.
 
 pub mod summary;
 pub mod table;

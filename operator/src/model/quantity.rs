@@ -59,7 +59,10 @@ mod tests {
             ("2.", "2"),
             ("0.0001", "1m"),
         ] {
-            assert!(quantity(one).is_some() && quantity(one) == quantity(same), "{one}");
+            assert!(
+                quantity(one).is_some() && quantity(one) == quantity(same),
+                "{one}"
+            );
         }
         for wrong in ["xmpp", "", ".", "-1", "Gi", "1e", "1e99", "1K"] {
             assert_eq!(quantity(wrong), None, "{wrong}");

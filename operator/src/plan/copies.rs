@@ -152,5 +152,6 @@ fn is_initializing(pod: &Pod) -> bool {
 fn refuses_option(pod: &Pod, image: &str) -> bool {
     let last = observe::container(pod).and_then(|it| it.last_state.as_ref());
     let output = last.and_then(|it| it.terminated.as_ref()?.message.as_ref());
-    output.is_some_and(|it| it.contains(COPY_OPTION) || it.contains(ISOLATED_OPTION)) && update::image(pod.spec.as_ref()) == image
+    output.is_some_and(|it| it.contains(COPY_OPTION) || it.contains(ISOLATED_OPTION))
+        && update::image(pod.spec.as_ref()) == image
 }

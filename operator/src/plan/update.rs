@@ -97,7 +97,8 @@ pub fn build(
 
     // Another spelling of the same quantity is no change.
     if let Some(running) = running.filter(|it| !it.was_built_for(&asked_hash(&possible), &possible))
-        && let Some(present) = container(running.set.pod_spec()).and_then(|it| it.resources.as_ref())
+        && let Some(present) =
+            container(running.set.pod_spec()).and_then(|it| it.resources.as_ref())
         && let Some(resources) = &mut possible.spec.resources
     {
         resources.spell_like(present);

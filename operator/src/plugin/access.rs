@@ -130,7 +130,9 @@ impl Access {
         if let Some(name) = name.or(self.default_cluster.as_deref()) {
             let what = self.describe_request("get", &format!("XmppCluster {name}"));
             let found = self.api::<Tolerant<XmppCluster>>().get(name).await;
-            return found.map(|it| it.0).map_err(|error| Failure::of(&what, &error));
+            return found
+                .map(|it| it.0)
+                .map_err(|error| Failure::of(&what, &error));
         }
         let what = self.describe_request("list", "XmppClusters");
         let params = ListParams::default().limit(LIST);
@@ -175,7 +177,10 @@ impl Access {
             Err(kube::Error::Api(status)) if status.code == 404 => Ok(Vec::new()),
             Err(error) => {
                 let place = namespace.unwrap_or("all namespaces (-n selects one)");
-                Err(Failure::of(&format!("list {}s in {place}", resource.kind), &error))
+                Err(Failure::of(
+                    &format!("list {}s in {place}", resource.kind),
+                    &error,
+                ))
             }
         }
     }

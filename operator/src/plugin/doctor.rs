@@ -26,9 +26,7 @@ pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
     let told: Vec<Finding> = found.iter().cloned().chain(not_seen(picture)).collect();
     let answer = Answer::of(output, &told, || render(picture, &found));
     Answer {
-        found: found
-            .iter()
-            .any(|it| !conditions::is_notice(it)),
+        found: found.iter().any(|it| !conditions::is_notice(it)),
         ..answer
     }
 }

@@ -43,7 +43,10 @@ pub(super) fn answer(picture: &Picture, output: Output) -> Answer {
     let (now, unknown) = match picture.unseen.first() {
         // An object that could not be read would look like a missing one.
         Some(failure) => (None, Some(failure.message.clone())),
-        None if goes_back => (None, Some("the cluster is going back to a backup".to_owned())),
+        None if goes_back => (
+            None,
+            Some("the cluster is going back to a backup".to_owned()),
+        ),
         None => {
             let plan = plan(&picture.cluster.names, &picture.view());
             let now = Now {

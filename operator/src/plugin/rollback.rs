@@ -36,7 +36,10 @@ pub(super) async fn check(
         xmpp_doctor::report::text(&found),
         clusters.len(),
         bridges.len(),
-        namespace.map_or_else(|| "all namespaces".to_owned(), |it| format!("namespace {it}")),
+        namespace.map_or_else(
+            || "all namespaces".to_owned(),
+            |it| format!("namespace {it}")
+        ),
     );
     Ok(Answer {
         found: is_blocked,
@@ -50,7 +53,11 @@ fn findings(kind: &str, resource: &DynamicObject, release: &str) -> Vec<Finding>
     let mut add = |code: &str, what: &str, fix: &str| {
         found.push(Finding {
             code: code.to_owned(),
-            severity: if code == LOST_FEATURE { Severity::Warning } else { Severity::Fault },
+            severity: if code == LOST_FEATURE {
+                Severity::Warning
+            } else {
+                Severity::Fault
+            },
             what: format!("operator {release} {what}"),
             object: format!("{kind} {namespace}/{}", resource.name_any()),
             evidence: Vec::new(),
@@ -71,7 +78,9 @@ fn findings(kind: &str, resource: &DynamicObject, release: &str) -> Vec<Finding>
     }
 
     let status = &resource.data["status"];
-    let conditions = status["conditions"].as_array().map_or(&[][..], Vec::as_slice);
+    let conditions = status["conditions"]
+        .as_array()
+        .map_or(&[][..], Vec::as_slice);
     let earlier = Release::of_version(release);
     for (since, condition, reason, what, fix) in STATES {
         let mut all = conditions.iter();
@@ -86,13 +95,21 @@ fn findings(kind: &str, resource: &DynamicObject, release: &str) -> Vec<Finding>
     let mut certificates = status["certificates"].as_array().into_iter().flatten();
     if earlier < Release::of_version("0.6.0") && certificates.any(|it| it["name"] == "service") {
         let what = "issues no certificate for the `url` in the Secrets of applications";
-        add(LOST_FEATURE, what, "let the applications use a name in your own certificate");
+        add(
+            LOST_FEATURE,
+            what,
+            "let the applications use a name in your own certificate",
+        );
     }
 
     let most = earlier.and_then(Release::most_level).map(i64::from);
     if let Some(level) = status["level"].as_i64().filter(|it| Some(*it) > most) {
         let what = format!("does not support level {level}");
-        add("newer_level", &what, "keep this release: the level cannot be lowered");
+        add(
+            "newer_level",
+            &what,
+            "keep this release: the level cannot be lowered",
+        );
     }
     found
 }
@@ -109,16 +126,70 @@ const DELETE: &str = "delete this XmppCluster";
 /// The first release that knows a state, its condition and reason, what an earlier operator does,
 /// and the remedy.
 const STATES: &[(&str, &str, &str, &str, &str)] = &[
-    ("0.5.0", "Isolated", "RestoredCopy", "would let this copy act as its original", DELETE),
+    (
+        "0.5.0",
+        "Isolated",
+        "RestoredCopy",
+        "would let this copy act as its original",
+        DELETE,
+    ),
     ("0.6.0", "Isolated", "Drill", "cannot run a drill", DELETE),
-    ("0.6.0", "Reconciled", "FieldsPruned", "would apply the pruned spec", "apply the manifest again"),
-    ("0.6.0", "Restored", "Waiting", "would not isolate a drill", FINISH),
-    ("0.6.0", "Restored", "GoingBack", "cannot finish the return to a backup", FINISH),
-    ("0.6.0", "Restored", "CannotGoBack", "cannot finish the return to a backup", FINISH),
-    ("0.6.0", "RecordsRestored", "Importing", "cannot finish the restore", FINISH),
-    ("0.6.0", "RecordsRestored", "BridgesAwaited", "would remove restored bridges", FINISH),
-    ("0.6.0", "SecretsRestored", "Waiting", "would replace the restored credentials", FINISH),
-    ("0.6.0", "CertificatesReady", "ReplacingCa", "would withdraw the old CA at once", FINISH),
+    (
+        "0.6.0",
+        "Reconciled",
+        "FieldsPruned",
+        "would apply the pruned spec",
+        "apply the manifest again",
+    ),
+    (
+        "0.6.0",
+        "Restored",
+        "Waiting",
+        "would not isolate a drill",
+        FINISH,
+    ),
+    (
+        "0.6.0",
+        "Restored",
+        "GoingBack",
+        "cannot finish the return to a backup",
+        FINISH,
+    ),
+    (
+        "0.6.0",
+        "Restored",
+        "CannotGoBack",
+        "cannot finish the return to a backup",
+        FINISH,
+    ),
+    (
+        "0.6.0",
+        "RecordsRestored",
+        "Importing",
+        "cannot finish the restore",
+        FINISH,
+    ),
+    (
+        "0.6.0",
+        "RecordsRestored",
+        "BridgesAwaited",
+        "would remove restored bridges",
+        FINISH,
+    ),
+    (
+        "0.6.0",
+        "SecretsRestored",
+        "Waiting",
+        "would replace the restored credentials",
+        FINISH,
+    ),
+    (
+        "0.6.0",
+        "CertificatesReady",
+        "ReplacingCa",
+        "would withdraw the old CA at once",
+        FINISH,
+    ),
     (
         "0.6.0",
         "ApplicationsReady",
@@ -147,15 +218,33 @@ mod tests {
         for (spec, expected) in [
             (limits(json!({ "cpu": "0.5", "memory": "1.5Gi" })), ""),
             (json!({ "config": { "a": { "b": 1 } }, "web": null }), ""),
-            (json!({ "secretTemplate": { "metadata": { "labels": { "a.b": "c" } } } }), ""),
+            (
+                json!({ "secretTemplate": { "metadata": { "labels": { "a.b": "c" } } } }),
+                "",
+            ),
             (json!({ "expose": { "type": "nodePort" } }), ""),
-            (json!({ "expose": { "type": "NodePort" } }), r#"type: write "nodePort""#),
+            (
+                json!({ "expose": { "type": "NodePort" } }),
+                r#"type: write "nodePort""#,
+            ),
             (json!({ "expose": { "type": "ClusterIP" } }), "type: remove"),
             (limits(json!({ "cpu": 0.5 })), r#"cpu: write "500m""#),
-            (limits(json!({ "memory": "1e9" })), r#"memory: write "1000000000""#),
-            (limits(json!({ "ephemeral-storage": "1Gi" })), "ephemeral-storage: remove"),
-            (json!({ "restoreFrom": { "isolated": null } }), "isolated: remove"),
-            (json!({ "bridges": [{}, { "next": 1 }] }), "spec.bridges[1].next: remove"),
+            (
+                limits(json!({ "memory": "1e9" })),
+                r#"memory: write "1000000000""#,
+            ),
+            (
+                limits(json!({ "ephemeral-storage": "1Gi" })),
+                "ephemeral-storage: remove",
+            ),
+            (
+                json!({ "restoreFrom": { "isolated": null } }),
+                "isolated: remove",
+            ),
+            (
+                json!({ "bridges": [{}, { "next": 1 }] }),
+                "spec.bridges[1].next: remove",
+            ),
         ] {
             let found = told("XmppCluster", json!({ "spec": spec }), "0.5.0");
             assert_eq!(found.len(), usize::from(!expected.is_empty()), "{found:?}");
@@ -170,8 +259,16 @@ mod tests {
             ("XmppBridge", json!({ "spec": { "shared": true } }), [1, 0]),
             ("XmppCluster", json!({ "spec": { "groups": [] } }), [1, 0]),
             ("XmppCluster", json!({ "status": { "level": 7 } }), [1, 0]),
-            ("XmppCluster", json!({ "status": isolated("RestoredCopy") }), [1, 0]),
-            ("XmppCluster", json!({ "status": isolated("Drill") }), [1, 1]),
+            (
+                "XmppCluster",
+                json!({ "status": isolated("RestoredCopy") }),
+                [1, 0],
+            ),
+            (
+                "XmppCluster",
+                json!({ "status": isolated("Drill") }),
+                [1, 1],
+            ),
         ] {
             let found = ["0.4.0", "0.5.0"].map(|it| told(kind, resource.clone(), it).len());
             assert_eq!(found, counts, "{resource}");

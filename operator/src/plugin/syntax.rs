@@ -35,7 +35,10 @@ const GROUPS: [(&str, &[&str]); 4] = [
             "user", "group", "room", "announce", "import", "backup", "store", "erasure", "abuse",
         ],
     ),
-    ("Troubleshooting", &["doctor", "plan", "report", "check-rollback"]),
+    (
+        "Troubleshooting",
+        &["doctor", "plan", "report", "check-rollback"],
+    ),
     ("Other", &["completions"]),
 ];
 

@@ -147,7 +147,10 @@ pub(super) fn backup_findings(
 
     let mut before = ctx.resource.status.iter().flat_map(|it| &it.conditions);
     let before = before.find(|condition| condition.type_ == "Restored");
-    let report = restoring::report(&ctx.backup_jobs, before.map(|it| without_appendix(&it.message)));
+    let report = restoring::report(
+        &ctx.backup_jobs,
+        before.map(|it| without_appendix(&it.message)),
+    );
     let restored = restoring::condition(
         cluster,
         &ctx.view.record,
@@ -155,7 +158,9 @@ pub(super) fn backup_findings(
         report.as_deref(),
         &plan.why,
     );
-    let restored = ctx.going_back.condition(cluster, &ctx.observed, restored, plan);
+    let restored = ctx
+        .going_back
+        .condition(cluster, &ctx.observed, restored, plan);
 
     BackupFindings {
         may_change: may_change(&ctx.backup_jobs, last.as_ref(), ctx.now),

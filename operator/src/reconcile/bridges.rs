@@ -84,10 +84,9 @@ impl Reconciler {
             return Ok(self.postpone_claims(ctx, &read).await);
         }
 
-        pass.holders.recognize(&read.claims, |it| read.binding(it).is_some());
-        let decision = pass
-            .holders
-            .decide(&read.spec(ctx), &read.claims, ctx.now);
+        pass.holders
+            .recognize(&read.claims, |it| read.binding(it).is_some());
+        let decision = pass.holders.decide(&read.spec(ctx), &read.claims, ctx.now);
         let revoked = revocation::revoked(ctx, &read, &decision.granted, &pass.holders);
         for name in revoked.keys() {
             let holder = pass.holder(name);
@@ -149,7 +148,9 @@ impl Reconciler {
         let readings = self.write_binding(ctx, read, claim, &pass.holders).await;
         if readings.is_ok() {
             // A Secret that has outlasted the backup wins at once, without an overlap.
-            if read.binding(claim).is_some() && unclaimed::secret(ctx, name, &pass.holders).is_some() {
+            if read.binding(claim).is_some()
+                && unclaimed::secret(ctx, name, &pass.holders).is_some()
+            {
                 pass.holder(name).generation = None;
             }
 

@@ -43,8 +43,12 @@ pub(super) fn conclude<'a>(
         .conditions
         .extend(store_condition(&cluster.names, &ctx.view));
     backup_findings.conditions.extend(copies::conditions(ctx));
-    backup_findings.conditions.extend(super::timeline::condition(ctx));
-    backup_findings.conditions.extend(super::restored::condition(ctx));
+    backup_findings
+        .conditions
+        .extend(super::timeline::condition(ctx));
+    backup_findings
+        .conditions
+        .extend(super::restored::condition(ctx));
     backup_findings.conditions.extend(done.proxy);
     backup_findings.conditions.extend(done.integrations.route);
 

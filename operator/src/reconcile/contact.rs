@@ -34,7 +34,8 @@ impl Reconciler {
         }
 
         let present = (keyring.internal_ca().to_owned(), caller);
-        self.memory.of(cluster, |memory| memory.caller = Some(present));
+        self.memory
+            .of(cluster, |memory| memory.caller = Some(present));
         Ok(members)
     }
 }
@@ -45,7 +46,10 @@ pub(super) fn fleet(view: &View, members: &Members) -> Fleet {
     let running = view.pods.iter().filter(|pod| has_started && pod.running);
     let loaded = running.map(|pod| Loaded {
         pod: pod.name.clone(),
-        release: pod.node.as_ref().and_then(|it| Release::of_version(&it.version)),
+        release: pod
+            .node
+            .as_ref()
+            .and_then(|it| Release::of_version(&it.version)),
         certificate: pod.node.as_ref().map(|it| it.certificate.clone()),
         peer_certificate: pod.node.as_ref().map(|it| it.peer_certificate.clone()),
         trusts_internal_ca: pod.node.is_some() && !members.has_fallen_back(&pod.name),
@@ -57,7 +61,10 @@ pub(super) fn fleet(view: &View, members: &Members) -> Fleet {
 /// *Pure.* Corrects the diagnosis of serving members that reject an operator which has started
 /// during the replacement.
 pub(super) fn explain_silence(view: &mut View, keyring: &Keyring) {
-    let silent = view.pods.iter_mut().filter(|pod| pod.ready && pod.node.is_none());
+    let silent = view
+        .pods
+        .iter_mut()
+        .filter(|pod| pod.ready && pod.node.is_none());
     for diagnosis in silent.filter_map(|pod| pod.diagnosis.as_mut()) {
         if keyring.replaces_internal_ca() && diagnosis.reason == "NotAnswering" {
             "ReplacingCa".clone_into(&mut diagnosis.reason);

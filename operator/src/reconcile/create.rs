@@ -36,7 +36,9 @@ impl Reconciler {
             // must not start empty in silence.
             let former = cluster.annotations.get(CLUSTER_ID);
             let record = match former.filter(|id| is_id(id)) {
-                Some(id) if !self.has_copied_id(cluster, id).await? => record(cluster, id, true, false),
+                Some(id) if !self.has_copied_id(cluster, id).await? => {
+                    record(cluster, id, true, false)
+                }
                 _ => record(cluster, &keyring::cluster_id()?, false, false),
             };
             missing.insert(0, record);
@@ -77,8 +79,9 @@ impl Reconciler {
         result.map_err(ReconcileError::Api)
     }
 
-    /// *Writes.* Notes that the missing Secrets were lost, and are to be [`restored`]. This precedes
-    /// all other objects, whose existence hides the loss. Returns whether it has written.
+    /// *Writes.* Notes that the missing Secrets were lost, and are to be [`restored`]. This
+    /// precedes all other objects, whose existence hides the loss. Returns whether it has
+    /// written.
     async fn await_restore(&self, cluster: &Cluster, observed: &Observed) -> Result<bool> {
         let secrets = &observed.secrets;
         let record = observed.record(cluster);
@@ -100,7 +103,9 @@ impl Reconciler {
         match observed.object("Secret", &names.restored_secrets()) {
             Some(earlier) => {
                 let what = ("Secret", names.namespace.as_str(), earlier.name());
-                self.access.patch(what, earlier.uid(), stage.patch()).await?;
+                self.access
+                    .patch(what, earlier.uid(), stage.patch())
+                    .await?;
             }
             None => self.create_once(cluster, stage.secret(cluster)).await?,
         }

@@ -46,7 +46,8 @@ impl Reconciler {
         let namespace = &cluster.names.namespace;
         let neighbors = self.neighbors(cluster).await?;
         let own = observed.recorded(cluster, LINEAGE);
-        let find = |maker: Option<&str>| drill::original(namespace, restore, own, &neighbors, maker);
+        let find =
+            |maker: Option<&str>| drill::original(namespace, restore, own, &neighbors, maker);
 
         let mut original = find(restore.name.as_deref().and_then(drill::maker));
         if original == Original::Unknown {
@@ -71,7 +72,11 @@ impl Reconciler {
             return Ok(false);
         };
         Ok(restore.isolated == Some(true)
-            || self.neighbors(cluster).await?.iter().any(|it| it.has_id(id)))
+            || self
+                .neighbors(cluster)
+                .await?
+                .iter()
+                .any(|it| it.has_id(id)))
     }
 
     pub(super) async fn neighbors(&self, cluster: &Cluster) -> Result<Vec<Neighbor>> {
@@ -89,7 +94,10 @@ impl Reconciler {
                 zone: cluster.names.zone.clone(),
             };
             let name = names.record();
-            let record = self.access.find("ConfigMap", &names.namespace, &name).await?;
+            let record = self
+                .access
+                .find("ConfigMap", &names.namespace, &name)
+                .await?;
             if let Some(record) = record.or_else(|| drill::record_from_status(&resource)) {
                 neighbors.push(Neighbor {
                     names,
@@ -117,15 +125,17 @@ impl Reconciler {
 
         let now = jiff::Timestamp::now();
         let name = job.name();
-        Ok(match restoring::inspection(restore, name, jobs, &observed.secrets, now) {
-            Ok(maker) => Ok(maker),
-            Err(Restoring::Failed(why)) => Err((Waiting::RestoreFailed, why)),
-            Err(Restoring::Running(why)) => Err((Waiting::Restore, why)),
-            Err(Restoring::Due) => {
-                self.access.create(&job).await?;
-                Err((Waiting::Restore, format!("Job {name} {INSPECTING}")))
-            }
-        })
+        Ok(
+            match restoring::inspection(restore, name, jobs, &observed.secrets, now) {
+                Ok(maker) => Ok(maker),
+                Err(Restoring::Failed(why)) => Err((Waiting::RestoreFailed, why)),
+                Err(Restoring::Running(why)) => Err((Waiting::Restore, why)),
+                Err(Restoring::Due) => {
+                    self.access.create(&job).await?;
+                    Err((Waiting::Restore, format!("Job {name} {INSPECTING}")))
+                }
+            },
+        )
     }
 
     async fn record_decision(
@@ -181,7 +191,10 @@ impl ReconcileContext<'_> {
 
         let known = self.observed.recorded(self.cluster, LINEAGE);
         let ids = source.into_iter().chain(self.view.record.id());
-        (LINEAGE.to_owned(), drill::extended(known.unwrap_or_default(), ids))
+        (
+            LINEAGE.to_owned(),
+            drill::extended(known.unwrap_or_default(), ids),
+        )
     }
 }
 

@@ -36,7 +36,11 @@ impl Reconciler {
 
     /// *Writes.* Updates the traces by which pruned fields are found. Those of fields that the
     /// owner has given up must not hold the next generation.
-    pub(super) async fn trace_fields(&self, resource: &XmppCluster, cluster: &Cluster) -> Result<()> {
+    pub(super) async fn trace_fields(
+        &self,
+        resource: &XmppCluster,
+        cluster: &Cluster,
+    ) -> Result<()> {
         let meta = &resource.metadata;
         let metadata = if accepts_pruned(meta) {
             json!({
@@ -56,7 +60,11 @@ impl Reconciler {
 
         let names = &cluster.names;
         let what = ("XmppCluster", names.namespace.as_str(), names.cluster());
-        match self.access.patch(what, &cluster.uid, json!({ "metadata": metadata })).await {
+        match self
+            .access
+            .patch(what, &cluster.uid, json!({ "metadata": metadata }))
+            .await
+        {
             // A policy that protects the resource must not stop its reconciliation.
             Err(error) if error.is_refusal() => warn!(%error, "cannot annotate the XmppCluster"),
             other => other?,
@@ -66,7 +74,10 @@ impl Reconciler {
 }
 
 fn expires_soon(node: &NodeStatus, now: Timestamp) -> bool {
-    let end = node.certificate.not_after.min(node.peer_certificate.not_after);
+    let end = node
+        .certificate
+        .not_after
+        .min(node.peer_certificate.not_after);
     i64::try_from(end.unix_ms()).is_ok_and(|end| end - now.as_millisecond() < SOON_MS)
 }
 

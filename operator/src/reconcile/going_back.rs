@@ -5,18 +5,20 @@ use xmpp_node_api::admin::Request;
 
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::Object;
-use crate::backup::going_back::{Action, Note, Progress, Scheduled, WENT_BACK, confirmed, pinned, progress};
 use crate::backup::drill::{self, LINEAGE, Original};
+use crate::backup::going_back::{
+    Action, Note, Progress, Scheduled, WENT_BACK, confirmed, pinned, progress,
+};
 use crate::backup::{BackupJobs, objects};
-use crate::members::view::View;
 use crate::crd::BackupSpec;
+use crate::members::view::View;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::observe::{Observed, observe};
 
 impl Reconciler {
-    /// *Reads.* The cluster with the backup to which it is going back, and its objects. The manifest
-    /// may no longer name the Secrets of that backup.
+    /// *Reads.* The cluster with the backup to which it is going back, and its objects. The
+    /// manifest may no longer name the Secrets of that backup.
     pub(super) async fn observe_pinned(&self, cluster: &Cluster) -> Result<(Cluster, Observed)> {
         let observed = observe(&self.access, cluster).await?;
         let Some(cluster) = pinned(cluster, &observed) else {
@@ -42,11 +44,19 @@ impl Reconciler {
             let own = observed.recorded(cluster, LINEAGE);
             let maker = restore.name.as_deref().and_then(drill::maker);
             let namespace = &cluster.names.namespace;
-            if let Original::Runs(it) = drill::original(namespace, &restore, own, &neighbors, maker) {
+            if let Original::Runs(it) = drill::original(namespace, &restore, own, &neighbors, maker)
+            {
                 original = Some(it);
             }
         }
-        Ok(progress(cluster, observed, jobs, view, original, Timestamp::now()))
+        Ok(progress(
+            cluster,
+            observed,
+            jobs,
+            view,
+            original,
+            Timestamp::now(),
+        ))
     }
 
     /// *Writes.* Takes the step [`GoBack`](crate::model::Step::GoBack).

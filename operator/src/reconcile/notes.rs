@@ -30,7 +30,10 @@ impl ReconcileContext<'_> {
     pub(super) fn local_records(&self) -> Records {
         let value = |name: &str| match name {
             USERS => self.users_text(self.user_record()?),
-            _ => self.observed.recorded(self.cluster, name).map(str::to_owned),
+            _ => self
+                .observed
+                .recorded(self.cluster, name)
+                .map(str::to_owned),
         };
         records::names()
             .filter_map(|name| Some((name.to_owned(), value(name)?)))
@@ -50,7 +53,9 @@ impl ReconcileContext<'_> {
     pub(super) async fn stored_records(&self, leader: &str) -> Result<Records> {
         let found = self.request(leader, call::ListOperatorRecords {}).await?;
         let all = found.records.into_iter();
-        Ok(all.map(|(name, it)| (name, it.expose().to_owned())).collect())
+        Ok(all
+            .map(|(name, it)| (name, it.expose().to_owned()))
+            .collect())
     }
 
     /// *Writes.* Sets or removes a record in the data.

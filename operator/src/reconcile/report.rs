@@ -35,8 +35,8 @@ impl Reconciler {
     }
 
     /// *Writes.* Updates the status if it has changed, and writes an event for everything that got
-    /// worse. Returns `false` if a later reconciliation must report more: a change of bridges that has
-    /// to wait, or the end of a grace period.
+    /// worse. Returns `false` if a later reconciliation must report more: a change of bridges that
+    /// has to wait, or the end of a grace period.
     pub(super) async fn report(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -100,7 +100,9 @@ impl Reconciler {
     ) -> Result<bool> {
         self.metrics.backups.observe(cluster, status);
         self.metrics.certificates.observe(cluster, status);
-        self.metrics.conditions.observe(&resource.metadata, &status.conditions);
+        self.metrics
+            .conditions
+            .observe(&resource.metadata, &status.conditions);
         if resource.status.as_ref() == Some(status) {
             return Ok(false);
         }

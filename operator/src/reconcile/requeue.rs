@@ -3,8 +3,8 @@
 use super::settings::applications_wait;
 use super::{Requeue, route};
 use crate::model::Verdict;
-use crate::model::{Step, Waiting};
 use crate::model::condition::{Subject, table};
+use crate::model::{Step, Waiting};
 use crate::report::Findings;
 
 /// *Pure.* Decides when the next reconciliation is due. `complete` tells whether everything was

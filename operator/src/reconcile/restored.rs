@@ -146,11 +146,11 @@ impl Reconciler {
             return Ok(Some("members before release 0.6.0 cannot restore the CA"));
         }
 
-        let secret = match restored::ca_secret(cluster, revealed.secrets.domain_ca.as_ref(), ctx.now)
-        {
-            Ok(secret) => secret,
-            Err(why) => return Ok(Some(why)),
-        };
+        let secret =
+            match restored::ca_secret(cluster, revealed.secrets.domain_ca.as_ref(), ctx.now) {
+                Ok(secret) => secret,
+                Err(why) => return Ok(Some(why)),
+            };
         if restored::awaits_ca(cluster, secrets) {
             secrets.own.insert(name, content(&secret));
             self.create_once(cluster, secret).await?;
@@ -287,7 +287,10 @@ async fn reveal(ctx: &ReconcileContext<'_>, member: &NodeStatus) -> Result<Revea
     let mut secrets = RestoredSecrets::default();
     if !ctx.cluster.spec.applications.is_empty() {
         let answer = ctx.request(&member.name, call::ListApplications {});
-        for held in unless_unknown(answer.await).transpose()?.unwrap_or_default() {
+        for held in unless_unknown(answer.await)
+            .transpose()?
+            .unwrap_or_default()
+        {
             let unknown = ApplicationSecrets::default();
             secrets.applications.insert(held.application.name, unknown);
         }

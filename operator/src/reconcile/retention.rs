@@ -111,7 +111,12 @@ fn is_kept(cluster: &Cluster, object: &Object) -> bool {
         "PersistentVolumeClaim" => names.ordinal_of_claim(name).is_some(),
         "ConfigMap" => name == names.record(),
         "Secret" => {
-            let own = [names.internal_ca(), names.public_ca(), names.restored_secrets(), names.user_record()];
+            let own = [
+                names.internal_ca(),
+                names.public_ca(),
+                names.restored_secrets(),
+                names.user_record(),
+            ];
             own.iter().any(|own| own == name)
                 || bridge_of(cluster, object).is_some()
                 || application_of(cluster, object).is_some()

@@ -11,11 +11,11 @@ mod bridges;
 #[cfg(target_os = "linux")]
 mod chat;
 mod copies;
-mod drills;
 #[cfg(target_os = "linux")]
 mod creation;
 #[cfg(target_os = "linux")]
 mod domains;
+mod drills;
 #[cfg(target_os = "linux")]
 mod erasure;
 #[cfg(target_os = "linux")]

@@ -94,13 +94,18 @@ impl Reconciler {
             && ctx.user_record().is_some_and(|it| !it.users.is_empty());
         if begins || matches!(plan.step, Step::Recover { .. }) {
             if noted != Some(Mark::default()) {
-                self.write_note(ctx, TIMELINE, Some(&Mark::default())).await?;
+                self.write_note(ctx, TIMELINE, Some(&Mark::default()))
+                    .await?;
             }
             return Ok(false);
         }
 
         // A draining leader is never ready, but its changes belong in the backup that may follow.
-        let has_mark = |it: &NodeStatus| noted.as_ref().is_some_and(|at| !at.is_lost_at(&mark(ctx, it)));
+        let has_mark = |it: &NodeStatus| {
+            noted
+                .as_ref()
+                .is_some_and(|at| !at.is_lost_at(&mark(ctx, it)))
+        };
         let is_current = |it: &NodeStatus| knows_its_log(it) || (it.draining && has_mark(it));
         let is_started = matches!(ctx.view.record, Record::Started(_));
         let Some(leader) = ctx.view.leader().filter(|it| is_started && is_current(it)) else {

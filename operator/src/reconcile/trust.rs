@@ -43,8 +43,8 @@ impl Reconciler {
         Ok(())
     }
 
-    /// *Writes.* Replaces or removes each `ca.crt` in the cluster's namespace with which a bridge or
-    /// an application would refuse the members.
+    /// *Writes.* Replaces or removes each `ca.crt` in the cluster's namespace with which a bridge
+    /// or an application would refuse the members.
     pub(super) async fn correct_trust(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
         let cluster = ctx.cluster;
         let is_applied =
@@ -52,7 +52,8 @@ impl Reconciler {
 
         for (object, wanted) in outdated(ctx) {
             if !is_applied || application_of(cluster, object).is_some() {
-                self.write_trust(&cluster.names.namespace, object, wanted).await?;
+                self.write_trust(&cluster.names.namespace, object, wanted)
+                    .await?;
             }
         }
         Ok(())
@@ -68,7 +69,9 @@ impl Reconciler {
         };
         let data = content(secret);
         let version = &secret.meta().resource_version;
-        let is_done = self.memory.of(cluster, |it| version.is_some() && it.published_trust == *version);
+        let is_done = self.memory.of(cluster, |it| {
+            version.is_some() && it.published_trust == *version
+        });
         if is_done || !(cluster.spec.paused || data.contains_key(Rollover::KEY)) {
             return Ok(());
         }
@@ -95,12 +98,18 @@ impl Reconciler {
             self.access.patch(what, secret.uid(), patch).await?;
         }
         if is_complete {
-            self.memory.of(cluster, |it| it.published_trust.clone_from(version));
+            self.memory
+                .of(cluster, |it| it.published_trust.clone_from(version));
         }
         Ok(())
     }
 
-    async fn write_trust(&self, namespace: &str, object: &Object, ca: Option<String>) -> Result<()> {
+    async fn write_trust(
+        &self,
+        namespace: &str,
+        object: &Object,
+        ca: Option<String>,
+    ) -> Result<()> {
         let value = match object.kind() {
             "Secret" => ca.map(|it| STANDARD.encode(it)),
             _ => ca,
@@ -122,7 +131,12 @@ fn outdated<'a>(ctx: &'a ReconcileContext<'_>) -> Vec<(&'a Object, Option<String
     let for_applications = keyring::application_trust(cluster, secrets, published.as_deref());
 
     let mut all = Vec::from_iter(map.map(|it| (it, published)));
-    for secret in ctx.observed.objects.values().filter(|it| it.kind() == "Secret") {
+    for secret in ctx
+        .observed
+        .objects
+        .values()
+        .filter(|it| it.kind() == "Secret")
+    {
         let kept = || for_bridge(trust_of(secret));
         if application_of(cluster, secret).is_some() {
             all.push((secret, for_applications.clone().or_else(kept)));

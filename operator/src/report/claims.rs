@@ -148,14 +148,20 @@ fn conditions(claim: &XmppBridge, found: &[(&str, &Refusal)], now: Timestamp) ->
     }
 
     let is_paused = found.iter().any(|(_, why)| why.0 == CLUSTER_PAUSED);
-    let mode = if is_paused { Mode::Paused } else { Mode::Running };
+    let mode = if is_paused {
+        Mode::Paused
+    } else {
+        Mode::Running
+    };
     conditions.finish(mode, |_| true)
 }
 
 fn begin(claim: &XmppBridge, now: Timestamp) -> Conditions<'_> {
     let status = claim.status.as_ref();
     let observed = status.filter(|it| it.observed_generation.is_some());
-    let before = observed.map(|it| it.conditions.as_slice()).unwrap_or_default();
+    let before = observed
+        .map(|it| it.conditions.as_slice())
+        .unwrap_or_default();
     Conditions::new(Subject::Bridge, claim.metadata.generation, before, now)
 }
 

@@ -131,7 +131,10 @@ pub(super) fn of_failure(
         if DERIVED.contains(&row.name) || conditions.get(row.name).is_some() {
             continue;
         }
-        match conditions.old(row.name).filter(|it| it.reason != SPEC_NOT_APPLIED) {
+        match conditions
+            .old(row.name)
+            .filter(|it| it.reason != SPEC_NOT_APPLIED)
+        {
             Some(old) => conditions.keep(old.clone()),
             None if row.is_permanent => conditions.set(row.name, None, "NotKnown", unknown),
             None => {}
@@ -366,7 +369,9 @@ fn begin<'a>(
     before: Option<&'a XmppClusterStatus>,
     now: Timestamp,
 ) -> Conditions<'a> {
-    let before = before.map(|it| it.conditions.as_slice()).unwrap_or_default();
+    let before = before
+        .map(|it| it.conditions.as_slice())
+        .unwrap_or_default();
     Conditions::new(Subject::Cluster, Some(cluster.generation), before, now)
 }
 

@@ -43,7 +43,12 @@ pub(crate) struct Kept {
 
 impl Entry {
     /// The entry that follows `old` once the cluster has accepted these credentials.
-    pub(crate) fn after(old: Option<&Self>, credentials: &Credentials, restored: Option<Vec<String>>, now: Timestamp) -> Self {
+    pub(crate) fn after(
+        old: Option<&Self>,
+        credentials: &Credentials,
+        restored: Option<Vec<String>>,
+        now: Timestamp,
+    ) -> Self {
         let fingerprint = credentials.fingerprint();
         let rotating_since = old.and_then(|old| {
             if old.fingerprint == fingerprint {
@@ -54,7 +59,8 @@ impl Entry {
         });
 
         // Restored tokens get the overlap of the first rotation, and of no later one.
-        let overlaps = |old: &&Self| (old.fingerprint == fingerprint) == old.rotating_since.is_some();
+        let overlaps =
+            |old: &&Self| (old.fingerprint == fingerprint) == old.rotating_since.is_some();
         let restored = restored.or_else(|| old.filter(overlaps)?.restored.clone());
         Self {
             fingerprint,
@@ -70,7 +76,11 @@ impl Entry {
 
     /// What stays valid beside the credentials, for a member that knows the IDs of tokens or not.
     pub(crate) fn kept(&self, has_ids: bool) -> Kept {
-        let ids = self.restored.clone().filter(|_| has_ids).unwrap_or_default();
+        let ids = self
+            .restored
+            .clone()
+            .filter(|_| has_ids)
+            .unwrap_or_default();
         Kept {
             previous: self.rotating_since.is_some() || (self.restored.is_some() && ids.is_empty()),
             ids,
@@ -132,11 +142,7 @@ fn webhook(at: &str, asked: &WebhookSpec, secrets: &Secrets) -> Result<Webhook, 
 }
 
 /// The request that gives an application these settings and credentials.
-pub(crate) fn put(
-    mut settings: Application,
-    credentials: &Credentials,
-    kept: Kept,
-) -> Request {
+pub(crate) fn put(mut settings: Application, credentials: &Credentials, kept: Kept) -> Request {
     if let Some(webhook) = &mut settings.webhook {
         webhook.secrets = Some(vec![credentials.signing_secret.clone()]);
     }

@@ -83,7 +83,8 @@ pub(crate) fn duplicates(spec: &XmppClusterSpec) -> Option<String> {
         }
     }
 
-    let advice = "the members of all its entries share all their rooms; combine or rename the entries";
+    let advice =
+        "the members of all its entries share all their rooms; combine or rename the entries";
     (!repeated.is_empty()).then(|| format!("{}: {advice}", repeated.join(", ")))
 }
 

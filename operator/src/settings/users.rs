@@ -203,7 +203,10 @@ fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Ch
         is_pending.then(|| erasure::cancel(ErasureTarget::User { name: name.clone() })),
         (exists && entry.disabled).then(|| Request::EnableUser { name: name.clone() }),
     ];
-    let reason = match (exists, is_pending || entry.removal.is_some() || entry.restored) {
+    let reason = match (
+        exists,
+        is_pending || entry.removal.is_some() || entry.restored,
+    ) {
         (false, _) => "UsersAdded",
         (true, true) => "UsersReturned",
         (true, false) => "PasswordsChanged",

@@ -33,9 +33,9 @@ pub mod merge;
 #[cfg(feature = "v0_5")]
 mod names;
 #[cfg(feature = "internal")]
-mod restored;
-#[cfg(feature = "internal")]
 mod operator_records;
+#[cfg(feature = "internal")]
+mod restored;
 mod rooms;
 #[cfg(feature = "v0_5")]
 mod roster;

@@ -164,10 +164,14 @@ impl Facts<'_> {
         // Going back never isolates a cluster, and without that it would act as the original.
         let fix = "for a drill, restore the backup into a new XmppCluster";
         if let Some(original) = &self.original {
-            return Err(format!("the backup belongs to XmppCluster {original}, which is running: {fix}"));
+            return Err(format!(
+                "the backup belongs to XmppCluster {original}, which is running: {fix}"
+            ));
         }
         if restore.isolated == Some(true) && self.cluster.origin.is_none() {
-            return Err(format!("spec.restoreFrom.isolated cannot isolate a cluster that has data: {fix}"));
+            return Err(format!(
+                "spec.restoreFrom.isolated cannot isolate a cluster that has data: {fix}"
+            ));
         }
 
         let spec = &self.cluster.spec;
@@ -243,10 +247,12 @@ impl Facts<'_> {
 
     /// Step 3.
     fn erase(&self, decision: &Decision) -> Progress {
-        let next = self.next_erasure(decision).unwrap_or_else(|problem| Progress {
-            problem: Some(problem.clone()),
-            ..Progress::step(Step::Wait(Waiting::RestoreFailed), problem)
-        });
+        let next = self
+            .next_erasure(decision)
+            .unwrap_or_else(|problem| Progress {
+                problem: Some(problem.clone()),
+                ..Progress::step(Step::Wait(Waiting::RestoreFailed), problem)
+            });
         Progress {
             stops_pods: true,
             ..next.with(Scheduled::Suspended)
@@ -310,7 +316,11 @@ impl Facts<'_> {
     fn reopen(&self) -> Option<Progress> {
         self.note.as_ref()?;
         let drains = self.view.statuses().iter().any(|it| it.draining);
-        let all_answer = self.view.pods.iter().all(|it| !it.running || it.node.is_some());
+        let all_answer = self
+            .view
+            .pods
+            .iter()
+            .all(|it| !it.running || it.node.is_some());
 
         let why = "the cluster does not go back to a backup, so its members serve again";
         (drains || all_answer).then(|| Progress::act(Action::Reopen, why))

@@ -93,9 +93,12 @@ impl Binder {
         }
 
         served.retain(|name, _| {
-            self.namespaces.get(&ObjectRef::new(name)).is_some_and(|it| {
-                it.metadata.deletion_timestamp.is_none() && self.scope.includes(name, it.labels())
-            })
+            self.namespaces
+                .get(&ObjectRef::new(name))
+                .is_some_and(|it| {
+                    it.metadata.deletion_timestamp.is_none()
+                        && self.scope.includes(name, it.labels())
+                })
         });
         served
     }
@@ -104,13 +107,19 @@ impl Binder {
     async fn unbind(&self, served: &Served, bindings: &Store<RoleBinding>) {
         for found in bindings.state() {
             let namespace = found.namespace().unwrap_or_default();
-            let is_own = found.subjects.as_ref().is_some_and(|it| it.contains(&self.role.subject()));
+            let is_own = found
+                .subjects
+                .as_ref()
+                .is_some_and(|it| it.contains(&self.role.subject()));
             if is_own && served.contains_key(&namespace) {
                 continue;
             }
 
             let uid = found.uid().unwrap_or_default();
-            let deleted = self.access.delete(RoleBinding::KIND, &namespace, &self.role.name, &uid).await;
+            let deleted = self
+                .access
+                .delete(RoleBinding::KIND, &namespace, &self.role.name, &uid)
+                .await;
             if let Some(error) = deleted.err().filter(|it| !it.is_race()) {
                 warn!(namespace, %error, "cannot give up the access to Secrets");
             }
@@ -119,7 +128,10 @@ impl Binder {
 
     async fn bind(&self, served: &Served, bindings: &Store<RoleBinding>) {
         for (namespace, claims) in served {
-            if bindings.get(&ObjectRef::new(&self.role.name).within(namespace)).is_some() {
+            if bindings
+                .get(&ObjectRef::new(&self.role.name).within(namespace))
+                .is_some()
+            {
                 continue;
             }
             let created = self.access.create(&self.role.binding(namespace)).await;
@@ -153,7 +165,11 @@ impl Binder {
         for namespace in served.keys() {
             watches.entry(namespace.clone()).or_insert_with(|| {
                 let api = metadata_api(&self.client, Some(namespace));
-                tokio::spawn(watch_secrets(api, self.claims.clone(), self.changes.clone()))
+                tokio::spawn(watch_secrets(
+                    api,
+                    self.claims.clone(),
+                    self.changes.clone(),
+                ))
             });
         }
     }
@@ -165,7 +181,13 @@ impl BridgeRole {
             metadata: ObjectMeta {
                 name: Some(self.name.clone()),
                 namespace: Some(namespace.to_owned()),
-                labels: Some([("app.kubernetes.io/managed-by".to_owned(), MANAGER.to_owned())].into()),
+                labels: Some(
+                    [(
+                        "app.kubernetes.io/managed-by".to_owned(),
+                        MANAGER.to_owned(),
+                    )]
+                    .into(),
+                ),
                 ..ObjectMeta::default()
             },
             role_ref: RoleRef {

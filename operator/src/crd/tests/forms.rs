@@ -10,7 +10,9 @@ fn spec(field: &str, yaml: &str) -> Result<XmppClusterSpec, String> {
     }
 
     let spec: XmppClusterSpec = serde_json::from_value(resource["spec"].take()).expect("a spec");
-    let problem = spec.resources_problem().or_else(|| spec.job_resources_problem());
+    let problem = spec
+        .resources_problem()
+        .or_else(|| spec.job_resources_problem());
     problem.map_or(Ok(spec), Err)
 }
 
@@ -19,18 +21,43 @@ fn both_spellings_give_the_same_spec() {
     let bytes = ("1073741824", "'1073741824'");
     for (field, yaml, (new, released)) in [
         ("resources", "{requests: {cpu: X}}", ("0.5", "'0.5'")),
-        ("jobTemplate", "{resources: {limits: {cpu: X}}}", ("1", "'1'")),
-        ("resources", "{limits: {memory: X, ephemeral-storage: X, cpu: null}}", bytes),
+        (
+            "jobTemplate",
+            "{resources: {limits: {cpu: X}}}",
+            ("1", "'1'"),
+        ),
+        (
+            "resources",
+            "{limits: {memory: X, ephemeral-storage: X, cpu: null}}",
+            bytes,
+        ),
         ("storage", "{size: X}", bytes),
         ("limits", "{budgets: {roster: X}}", bytes),
-        ("chat", "{archiveDailySize: X, upload: {fileSize: X, dailySize: X, totalSize: X}}", bytes),
-        ("backup", "{schedule: '@daily', passphraseRef: {name: a}, volume: {size: X}}", bytes),
+        (
+            "chat",
+            "{archiveDailySize: X, upload: {fileSize: X, dailySize: X, totalSize: X}}",
+            bytes,
+        ),
+        (
+            "backup",
+            "{schedule: '@daily', passphraseRef: {name: a}, volume: {size: X}}",
+            bytes,
+        ),
         ("expose", "{type: X}", ("None", "none")),
         ("expose", "{type: X}", ("NodePort", "nodePort")),
-        ("expose", "{type: X, clientService: {type: X}}", ("LoadBalancer", "loadBalancer")),
-        ("clients", "{enabled: true, relays: [{type: stun, host: a, transport: X}]}", ("UDP", "udp")),
+        (
+            "expose",
+            "{type: X, clientService: {type: X}}",
+            ("LoadBalancer", "loadBalancer"),
+        ),
+        (
+            "clients",
+            "{enabled: true, relays: [{type: stun, host: a, transport: X}]}",
+            ("UDP", "udp"),
+        ),
     ] {
-        let [new, released] = [new, released].map(|it| spec(field, &yaml.replace('X', it)).expect(yaml));
+        let [new, released] =
+            [new, released].map(|it| spec(field, &yaml.replace('X', it)).expect(yaml));
         assert_eq!(new, released);
     }
 }
@@ -41,7 +68,10 @@ fn what_kubernetes_would_refuse_in_a_pod_is_refused() {
         ("{limits: {cpu: -1}}", "at least"),
         ("{limits: {cpu: true}}", "must not validate"),
         ("{limits: {memory: 512m}}", "must match"),
-        ("{limits: {memroy: 1Gi}}", "spec.resources.limits.memroy: containers have no such"),
+        (
+            "{limits: {memroy: 1Gi}}",
+            "spec.resources.limits.memroy: containers have no such",
+        ),
         ("{limits: {Example.test/card: 1}}", "no such resource"),
         ("{limits: {example.test/card: [1]}}", "must be a quantity"),
         ("{limits: {example.test/card: 0.5}}", "whole number"),
@@ -79,8 +109,15 @@ fn descriptions_have_whole_sentences_and_name_the_choices() {
     assert!(!SCHEMA.to_string().replace(r"\n\n", "").contains(r"\n"));
 
     let fields = &SCHEMA["properties"]["spec"]["properties"]["applications"]["items"]["properties"];
-    assert!(fields["scopes"]["description"].to_string().contains("`send_as`"));
+    assert!(
+        fields["scopes"]["description"]
+            .to_string()
+            .contains("`send_as`")
+    );
     for name in xmpp_node_api::admin::EVENT_TYPES {
-        assert!(fields["events"]["description"].to_string().contains(name), "{name}");
+        assert!(
+            fields["events"]["description"].to_string().contains(name),
+            "{name}"
+        );
     }
 }

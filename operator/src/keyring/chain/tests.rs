@@ -93,13 +93,22 @@ fn the_best_path_decides() {
         (via(60), "rubbish".to_owned(), untrusted),
         // Constraints.
         (server.by(&limited, 50), limited.root(70), untrusted),
-        (server.by(&no_ca, 50) + &no_ca.by(&root, 60), good(), untrusted),
+        (
+            server.by(&no_ca, 50) + &no_ca.by(&root, 60),
+            good(),
+            untrusted,
+        ),
         (client.by(&root, 50), good(), untrusted),
     ];
 
     for (row, (shown, ca, expected)) in table.into_iter().enumerate() {
         let chain = Chain::of(shown.as_bytes(), &ca, now()).expect("a chain");
-        let end = chain.links.iter().map(|it| it.not_after).min().expect("a link");
+        let end = chain
+            .links
+            .iter()
+            .map(|it| it.not_after)
+            .min()
+            .expect("a link");
         let days = (end.duration_since(now()).as_hours() + 12) / 24;
         let verdict = chain.fault(now()).map_or(Ok(days), |it| Err(it.0));
         assert_eq!(verdict, expected, "row {row}");

@@ -46,7 +46,8 @@ impl Site {
             ("ca.crt".to_owned(), ca.into()),
         ]);
         self.secrets.given.insert("own".to_owned(), Some(data));
-        self.cluster.spec.tls = serde_json::from_value(json!({ "secretRef": { "name": "own" } })).ok();
+        self.cluster.spec.tls =
+            serde_json::from_value(json!({ "secretRef": { "name": "own" } })).ok();
         certificate
     }
 
@@ -67,13 +68,19 @@ impl Site {
             pod: "xmpp-0".to_owned(),
             certificate: status(SERVED, "tls.crt"),
             peer_certificate: status(INTERNAL, "xmpp-0.crt"),
-            trusts_internal_ca: DOMAIN.ca(&self.mounted[INTERNAL]).contains(keyring.internal_ca()),
+            trusts_internal_ca: DOMAIN
+                .ca(&self.mounted[INTERNAL])
+                .contains(keyring.internal_ca()),
             ..Loaded::default()
         }]);
 
         let survey = keyring.survey(&self.cluster, &self.secrets, self.now);
-        let written = keyring.renewed(&self.cluster, &self.secrets, self.now).expect("issued");
-        self.secrets.own.retain(|name, _| written.iter().all(|it| it.name() != name));
+        let written = keyring
+            .renewed(&self.cluster, &self.secrets, self.now)
+            .expect("issued");
+        self.secrets
+            .own
+            .retain(|name, _| written.iter().all(|it| it.name() != name));
         store(&mut self.secrets, written);
 
         let data = self.secrets.own.get_mut(SERVED).expect("made");
@@ -106,17 +113,26 @@ impl Site {
             };
             let data = &server[SERVED];
             let host = self.cluster.names.service_host();
-            let url = [SERVICE, DOMAIN].into_iter().find(|it| it.covers(data, &host));
+            let url = [SERVICE, DOMAIN]
+                .into_iter()
+                .find(|it| it.covers(data, &host));
             let of_applications = application_trust(&self.cluster, &secrets, None).expect("a CA");
-            assert!(is_issued_by(url.expect("the host").certificate(data), &of_applications));
-            if let Some(ca) = trust(&self.cluster, &secrets).filter(|_| !DOMAIN.ca(data).is_empty()) {
+            assert!(is_issued_by(
+                url.expect("the host").certificate(data),
+                &of_applications
+            ));
+            if let Some(ca) = trust(&self.cluster, &secrets).filter(|_| !DOMAIN.ca(data).is_empty())
+            {
                 assert!(is_issued_by(&data["tls.crt"], &ca));
             }
 
             let (job, member) = ("xmpp-backup-certificate", &server[INTERNAL]["xmpp-0.crt"]);
             assert!(is_issued_by(member, &DOMAIN.ca(&client[INTERNAL])));
             assert!(is_issued_by(member, &DOMAIN.ca(&client[job])));
-            assert!(is_issued_by(&server[job]["tls.crt"], &DOMAIN.ca(&client[INTERNAL])));
+            assert!(is_issued_by(
+                &server[job]["tls.crt"],
+                &DOMAIN.ca(&client[INTERNAL])
+            ));
         }
     }
 }
@@ -135,7 +151,10 @@ fn nobody_is_refused_while_a_ca_is_replaced() {
         |site| site.cluster.spec.tls = None,
         |site| {
             let ca = Party::ca("of hosts").limited_to(&site.cluster.spec.domain);
-            let pair = Pair { certificate: ca.root(70), key: ca.key.serialize_pem() };
+            let pair = Pair {
+                certificate: ca.root(70),
+                key: ca.key.serialize_pem(),
+            };
             let data = pair_data(&pair, "ca.crt", "ca.key");
             site.secrets.own.insert("xmpp-public-ca".to_owned(), data);
         },
@@ -158,7 +177,10 @@ fn nobody_is_refused_while_a_ca_is_replaced() {
         assert!(site.mounted[SERVED] != before[SERVED], "row {row}");
         let published = trust(&site.cluster, &site.secrets).unwrap_or_default();
         assert_eq!(published, DOMAIN.ca(&site.mounted[SERVED]), "row {row}");
-        assert_eq!(DOMAIN.ca(&site.mounted[INTERNAL]), DOMAIN.ca(&site.mounted["xmpp-internal-ca"]));
+        assert_eq!(
+            DOMAIN.ca(&site.mounted[INTERNAL]),
+            DOMAIN.ca(&site.mounted["xmpp-internal-ca"])
+        );
     }
 }
 
@@ -172,7 +194,10 @@ fn a_revert_during_the_delay_leaves_no_trace() {
     site.cluster.spec.tls = None;
     assert_eq!(site.reconcile().progress, None);
     assert_eq!(trust(&site.cluster, &site.secrets), before);
-    assert_eq!(site.secrets.own[SERVED]["tls.crt"], site.mounted[SERVED]["tls.crt"]);
+    assert_eq!(
+        site.secrets.own[SERVED]["tls.crt"],
+        site.mounted[SERVED]["tls.crt"]
+    );
 }
 
 #[test]
@@ -183,11 +208,17 @@ fn an_expiring_ca_is_reported_and_never_costs_members_their_certificate() {
     let survey = site.settle();
     assert_eq!(survey.warning.expect("it ends").0, "ExpiresSoon");
     let server = &survey.list[0];
-    assert_eq!((&*server.subject, &*server.not_after), ("CN=own", "2026-03-03T00:00:00Z"));
+    assert_eq!(
+        (&*server.subject, &*server.not_after),
+        ("CN=own", "2026-03-03T00:00:00Z")
+    );
 
     let second = site.give(&ca, 60, &ca.root(-1));
     let (reason, message) = site.reconcile().problem.expect("it has expired");
-    assert!(reason == "CaExpired" && message.contains("keep using"), "{message}");
+    assert!(
+        reason == "CaExpired" && message.contains("keep using"),
+        "{message}"
+    );
     assert!(has(&site, &first));
 
     site.now = later(3);
@@ -208,18 +239,37 @@ fn an_expiring_ca_is_reported_and_never_costs_members_their_certificate() {
 fn own_cas_trusted_cas_and_further_domains_are_judged_too() {
     let (mut site, ca) = (Site::new(), Party::ca("own"));
     site.now = later(3600);
-    assert!(site.reconcile().warning.expect("it ends").1.contains("xmpp-public-ca"));
+    assert!(
+        site.reconcile()
+            .warning
+            .expect("it ends")
+            .1
+            .contains("xmpp-public-ca")
+    );
     site.now = later(3651);
-    assert_eq!(site.reconcile().problem.expect("it has ended").0, "CaExpired");
+    assert_eq!(
+        site.reconcile().problem.expect("it has ended").0,
+        "CaExpired"
+    );
 
     let mut site = Site::new();
     site.give(&ca, 50, &ca.root(-1));
     let own = json!({ "secretRef": { "name": "own" } });
-    site.cluster.spec.tls = serde_json::from_value(json!({ "generated": {}, "bridgeCA": own })).ok();
+    site.cluster.spec.tls =
+        serde_json::from_value(json!({ "generated": {}, "bridgeCA": own })).ok();
     let survey = site.reconcile();
-    assert_eq!((survey.problem, survey.warning.expect("one").0), (None, "CaOutOfDate"));
+    assert_eq!(
+        (survey.problem, survey.warning.expect("one").0),
+        (None, "CaOutOfDate")
+    );
 
     let domains = json!([{ "name": site.cluster.spec.domain, "tls": own }]);
     site.cluster.spec.domains = serde_json::from_value(domains).expect("a list");
-    assert!(site.reconcile().problem.expect("one").1.starts_with("spec.domains["));
+    assert!(
+        site.reconcile()
+            .problem
+            .expect("one")
+            .1
+            .starts_with("spec.domains[")
+    );
 }

@@ -1,7 +1,8 @@
 //! Derives `Healthy`, `Reconciling` and `Stalled` from all other conditions.
 //!
-//! The last two follow kstatus. They exclude each other, since it obeys the first that it finds. They
-//! are absent unless true, since the plugin of earlier releases calls any false condition a fault.
+//! The last two follow kstatus. They exclude each other, since it obeys the first that it finds.
+//! They are absent unless true, since the plugin of earlier releases calls any false condition a
+//! fault.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -84,7 +85,10 @@ impl Mode {
     /// A suspended cluster makes no progress, so nobody should wait for any. Its spec can still be
     /// refused.
     fn heeds(self, condition: &Condition, effect: Effect) -> bool {
-        let is_expiry = matches!(condition.reason.as_str(), "CaExpired" | "CertificateExpired");
+        let is_expiry = matches!(
+            condition.reason.as_str(),
+            "CaExpired" | "CertificateExpired"
+        );
         match (self, effect) {
             // Nobody has edited anything, and no client sees the certificate.
             (Self::Hibernated, _) if is_expiry => false,

@@ -1,11 +1,14 @@
 //! Every type of condition, and the effect of each of its reasons.
 //!
 //! A new type needs a row here, in `tests/monitoring/conditions.txt` and in
-//! `docs/reference/conditions.md`. A new reason needs one only if its effect is not that of its type.
+//! `docs/reference/conditions.md`. A new reason needs one only if its effect is not that of its
+//! type.
 
 use jiff::SignedDuration;
 
-use super::Effect::{self, Blocked, BlockedAtRest, Failing, Fine, Notice, Unready, Warning, Working};
+use super::Effect::{
+    self, Blocked, BlockedAtRest, Failing, Fine, Notice, Unready, Warning, Working,
+};
 use super::Subject;
 
 /// One type of condition.
@@ -72,7 +75,9 @@ const CLUSTER: &[Row] = &[
         ("False", "Hibernated", Fine),
         ("False", "StoreFilling", Working),
     ]),
-    of("Available", Unready).permanent().except(&[("False", "Hibernated", Fine)]),
+    of("Available", Unready)
+        .permanent()
+        .except(&[("False", "Hibernated", Fine)]),
     of("Progressing", Working).if_true().permanent(),
     of("Degraded", Failing).if_true().permanent().except(&[
         ("False", STARTING, Working),
@@ -101,9 +106,13 @@ const CLUSTER: &[Row] = &[
         ("True", "CertificateUntrusted", Warning),
     ]),
     // A program that connects with a wrong secret must not fail the cluster's deployment.
-    of("BridgesReady", Warning).permanent().except(&[("False", "BridgeFaulty", AWAITED)]),
+    of("BridgesReady", Warning)
+        .permanent()
+        .except(&[("False", "BridgeFaulty", AWAITED)]),
     // Nor must a team that deletes its namespace.
-    applied("BridgeResourcesReady").minor().except(&[("False", "NamespaceUnreadable", Warning)]),
+    applied("BridgeResourcesReady")
+        .minor()
+        .except(&[("False", "NamespaceUnreadable", Warning)]),
     applied("UsersReady").permanent(),
     // `Degraded` reports a member that lacks its volume.
     of("VolumesReady", Warning).permanent().minor().except(&[
@@ -116,9 +125,15 @@ const CLUSTER: &[Row] = &[
     of("DnsPublished", Warning).permanent().minor(),
     of("Conflict", Warning).if_true().permanent().minor(),
     of("UpdateAvailable", Fine).permanent(),
-    of("ErasurePending", Warning).if_true().minor().except(&[("True", "ErasureScheduled", Notice)]),
+    of("ErasurePending", Warning)
+        .if_true()
+        .minor()
+        .except(&[("True", "ErasureScheduled", Notice)]),
     of("Isolated", Warning).if_true(),
-    applied("LimitsReady").service().minor().except(&[("False", "MemoryLimitLow", Warning)]),
+    applied("LimitsReady")
+        .service()
+        .minor()
+        .except(&[("False", "MemoryLimitLow", Warning)]),
     applied("FederationReady").service().except(&[
         ("False", "CertificateWrongName", ROLLED_OUT),
         ("False", "PortClosed", ROLLED_OUT),
@@ -135,8 +150,12 @@ const CLUSTER: &[Row] = &[
     of("JitsiConnected", Warning),
     applied("RoomsReady"),
     applied("RouteReady"),
-    applied("ApplicationsReady").minor().except(&[("Unknown", "Waiting", Working)]),
-    applied("GroupsReady").minor().except(&[("True", "DuplicateGroups", Warning)]),
+    applied("ApplicationsReady")
+        .minor()
+        .except(&[("Unknown", "Waiting", Working)]),
+    applied("GroupsReady")
+        .minor()
+        .except(&[("True", "DuplicateGroups", Warning)]),
     applied("WebReady").minor(),
     of("StoreReady", Failing).except(&[
         ("False", "StoreFilling", Fine),
@@ -160,8 +179,12 @@ const CLUSTER: &[Row] = &[
         ("False", "HasData", Notice),
         ("Unknown", "GoingBack", Working),
     ]),
-    of("RecordsRestored", Warning).minor().except(&[("Unknown", "Importing", Working)]),
-    of("SecretsRestored", Warning).minor().except(&[("Unknown", "Waiting", Working)]),
+    of("RecordsRestored", Warning)
+        .minor()
+        .except(&[("Unknown", "Importing", Working)]),
+    of("SecretsRestored", Warning)
+        .minor()
+        .except(&[("Unknown", "Waiting", Working)]),
 ];
 
 const BRIDGE: &[Row] = &[

@@ -311,11 +311,18 @@ fn another_spelling_of_a_quantity_restarts_nothing() {
     let with = |cpu: Value, memory: Value| {
         let mut cluster = cluster("small");
         let limits = json!({ "cpu": cpu, "memory": memory, "example.test/card": 1 });
-        cluster.spec.resources = serde_json::from_value(json!({ "limits": limits })).expect("resources");
+        cluster.spec.resources =
+            serde_json::from_value(json!({ "limits": limits })).expect("resources");
         cluster
     };
     let mut world = World::started(&with(json!("500m"), json!("1Gi")));
-    assert!(world.set.raw_pod_template().to_string().contains("example.test/card"));
+    assert!(
+        world
+            .set
+            .raw_pod_template()
+            .to_string()
+            .contains("example.test/card")
+    );
 
     let same = with(json!(0.5), json!(1 << 30));
     assert_eq!(world.reconcile(&same, false, objects), (None, false));

@@ -29,7 +29,10 @@ pub(super) async fn execute(remote: &Remote<'_>) -> Result<u8, Failure> {
     let locations = listing::locations(&cluster);
     if locations.is_empty() {
         return Err(Failure::refused(
-            format!("XmppCluster {} names no location of backups", cluster.names.cluster),
+            format!(
+                "XmppCluster {} names no location of backups",
+                cluster.names.cluster
+            ),
             "set spec.backup or spec.restoreFrom",
         ));
     }
@@ -75,7 +78,11 @@ async fn read(
 
     let output = output(remote, &job).await;
     // Without the permission, the Job expires.
-    let _ = capture(kubectl(remote, &["delete", "job", job.name(), "--wait=false"])).await;
+    let _ = capture(kubectl(
+        remote,
+        &["delete", "job", job.name(), "--wait=false"],
+    ))
+    .await;
     Ok(location.backups(&output?))
 }
 
@@ -94,7 +101,9 @@ async fn with_settings(remote: &Remote<'_>, cluster: &Cluster) -> Result<Cluster
     if let Some(pod) = &built {
         let container = update::container(Some(pod)).or_else(|| pod.containers.first());
         let user = pod.security_context.as_ref().and_then(|it| it.run_as_user);
-        cluster.settings.image = container.and_then(|it| it.image.clone()).unwrap_or_default();
+        cluster.settings.image = container
+            .and_then(|it| it.image.clone())
+            .unwrap_or_default();
         cluster.settings.assigns_users = user.is_none();
     }
     if cluster.image().is_empty() {
@@ -119,7 +128,8 @@ async fn output(remote: &Remote<'_>, job: &Object) -> Result<String, Failure> {
 
         if Instant::now() >= deadline {
             let mut problem = format!("Job {name} has not finished within {TIMEOUT_SECONDS} s");
-            problem.extend(listing::delay(job, &pods, Timestamp::now()).map(|it| format!(": {it}")));
+            problem
+                .extend(listing::delay(job, &pods, Timestamp::now()).map(|it| format!(": {it}")));
             return Err(Failure::late(problem, "see `kubectl events`"));
         }
         sleep(POLL).await;
@@ -173,7 +183,10 @@ async fn capture(command: Command) -> Result<String, Failure> {
     let done = done
         .map_err(|it| Failure::usage(format!("cannot run kubectl: {it}"), "add kubectl to PATH"))?;
     if !done.status.success() {
-        return Err(Failure::refused(String::from_utf8_lossy(&done.stderr).trim(), ""));
+        return Err(Failure::refused(
+            String::from_utf8_lossy(&done.stderr).trim(),
+            "",
+        ));
     }
     Ok(String::from_utf8_lossy(&done.stdout).into_owned())
 }

@@ -20,7 +20,9 @@ pub(super) fn finding(resource: &XmppCluster, now: Timestamp) -> Option<Finding>
         severity: Severity::Fault,
         what: "no operator has processed the last edit, so the status is out of date".to_owned(),
         object: format!("XmppCluster {}", resource.name_any()),
-        evidence: vec![format!("the status describes generation {observed} of {generation}")],
+        evidence: vec![format!(
+            "the status describes generation {observed} of {generation}"
+        )],
         fix: "check that the operator is running; up to 0.5.0, it serves no cluster while any \
               resource has a newer field, which `kubectl xmpp check-rollback` lists"
             .to_owned(),
@@ -44,7 +46,10 @@ mod tests {
                 "status": { "observedGeneration": observed },
             }));
             let now = Timestamp::from_second(seconds).expect("a time");
-            assert_eq!(finding(&resource.expect("a resource"), now).is_some(), is_fault);
+            assert_eq!(
+                finding(&resource.expect("a resource"), now).is_some(),
+                is_fault
+            );
         }
     }
 }

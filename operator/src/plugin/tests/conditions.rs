@@ -21,7 +21,11 @@ const SUBJECTS: [Subject; 2] = [Subject::Cluster, Subject::Bridge];
 /// The other columns of the lines that begin with this word.
 fn lines(first: &'static str) -> impl Iterator<Item = [&'static str; 7]> {
     let found = TABLE.lines().filter_map(move |it| it.strip_prefix(first));
-    found.map(|it| Vec::from_iter(it.split_whitespace()).try_into().expect("seven columns"))
+    found.map(|it| {
+        Vec::from_iter(it.split_whitespace())
+            .try_into()
+            .expect("seven columns")
+    })
 }
 
 /// The conditions after the condition of a line has lasted so many seconds.
@@ -35,7 +39,12 @@ fn after(subject: Subject, line: [&str; 7], reason: &str, seconds: i64) -> Vec<C
     let pass = |before: &[Condition], second| {
         let now = Timestamp::from_second(second).expect("a time");
         let mut conditions = Conditions::new(subject, Some(1), before, now);
-        conditions.set("Ready", Some((kind, status) != ("Degraded", "True")), reason, "why");
+        conditions.set(
+            "Ready",
+            Some((kind, status) != ("Degraded", "True")),
+            reason,
+            "why",
+        );
         conditions.set(kind, status.to_lowercase().parse().ok(), reason, "why");
         conditions.finish(mode, |_| true)
     };
@@ -87,7 +96,8 @@ fn each_condition_means_the_same_to_each_consumer() {
     let view = picture.view();
 
     for subject in SUBJECTS {
-        for line @ [kind, status, reasons, state, stalls, effect, severity] in lines(subject.name()) {
+        for line @ [kind, status, reasons, state, stalls, effect, severity] in lines(subject.name())
+        {
             for reason in reasons.split(',') {
                 let last = after(subject, line, reason, stalls.parse().unwrap_or(86_400));
                 assert_state(&last, if stalls == "-" { state } else { "stalled" }, reason);
@@ -125,17 +135,30 @@ fn the_table_and_the_manual_have_each_type_and_each_exception() {
         for row in table::rows(subject) {
             let name = row.name;
             let is_listed = lines(subject.name()).any(|it| it[0] == name);
-            assert!(is_listed || DERIVED.contains(&name), "add {name} to conditions.txt");
-            assert!(MANUAL.contains(&format!("`{name}`")), "add {name} to conditions.md");
+            assert!(
+                is_listed || DERIVED.contains(&name),
+                "add {name} to conditions.txt"
+            );
+            assert!(
+                MANUAL.contains(&format!("`{name}`")),
+                "add {name} to conditions.md"
+            );
 
             for &(status, reason, _) in row.exceptions {
-                let is_listed = has(Some(name), status, reason) || reason == table::SPEC_NOT_APPLIED;
+                let is_listed =
+                    has(Some(name), status, reason) || reason == table::SPEC_NOT_APPLIED;
                 assert!(is_listed, "add {name} with {reason} to conditions.txt");
-                assert!(MANUAL.contains(&format!("`{reason}`")), "add {reason} to conditions.md");
+                assert!(
+                    MANUAL.contains(&format!("`{reason}`")),
+                    "add {reason} to conditions.md"
+                );
             }
         }
         for &(status, reason, _) in table::COMMON {
-            assert!(subject == Subject::Bridge || has(None, status, reason), "{reason}");
+            assert!(
+                subject == Subject::Bridge || has(None, status, reason),
+                "{reason}"
+            );
         }
     }
 }

@@ -17,9 +17,14 @@ impl Reconciler {
         let bindings = read.claims.all.iter().filter_map(|claim| {
             let (namespace, name) = claim.key();
             let holder = holders.names.get(name)?.namespace.clone();
-            holder.filter(|it| it == namespace).zip(read.binding(claim).cloned())
+            holder
+                .filter(|it| it == namespace)
+                .zip(read.binding(claim).cloned())
         });
-        let mut namespaces = holders.names.values().filter_map(|it| it.namespace.as_ref());
+        let mut namespaces = holders
+            .names
+            .values()
+            .filter_map(|it| it.namespace.as_ref());
         let is_complete = !namespaces.any(|it| read.claims.unreadable.contains(it));
         (bindings.collect(), is_complete)
     }

@@ -51,7 +51,10 @@ impl Namespaces {
         let (field, end) = if spec.allows_bridges_of(namespace) {
             ("allowedNamespaces", "remove it from this list")
         } else {
-            ("namespaceSelector", "assign their names to another namespace")
+            (
+                "namespaceSelector",
+                "assign their names to another namespace",
+            )
         };
 
         let mut message = format!("spec.bridgeResources.{field}: {namespace}: {what}");
@@ -82,7 +85,10 @@ impl Reconciler {
         let mut read = Namespaces::default();
         let mut cached = self.bridges.all();
         cached.retain(|it| refers_to(ctx, it));
-        let used = holders.names.iter().filter(|it| it.1.unused_since.is_none());
+        let used = holders
+            .names
+            .iter()
+            .filter(|it| it.1.unused_since.is_none());
         let held: BTreeSet<(&str, &str)> = used
             .filter_map(|(name, it)| Some((it.namespace.as_deref()?, name.as_str())))
             .collect();

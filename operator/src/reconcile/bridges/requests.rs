@@ -60,7 +60,8 @@ impl Setting for Requests<'_> {
         }
         pass.result.rotating = changes.rotating;
         if run.leader.ready.ok {
-            run.note(NOTE, (!starts.is_empty()).then_some(&rotations)).await?;
+            run.note(NOTE, (!starts.is_empty()).then_some(&rotations))
+                .await?;
         }
         Ok(())
     }

@@ -14,7 +14,11 @@ pub(super) fn secret(ctx: &ReconcileContext<'_>, name: &str, holders: &Holders) 
 
 impl Reconciler {
     /// *Writes.* Forgets the restored secrets whose holders have a Secret, or have lost the name.
-    pub(super) async fn forget_claimed(&self, ctx: &ReconcileContext<'_>, pass: &Pass) -> Result<()> {
+    pub(super) async fn forget_claimed(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        pass: &Pass,
+    ) -> Result<()> {
         let Some(mut filled) = ctx.filled_secrets() else {
             return Ok(());
         };

@@ -39,7 +39,8 @@ pub(super) async fn adopt(ctx: &ReconcileContext<'_>, leader: &NodeStatus) -> Re
         };
 
         let wanted = wanted_secret(ctx.cluster, &ctx.observed.secrets, name).unwrap_or_default();
-        let is_replaced = holder.namespace.is_none() && wanted.iter().all(|it| it != secret.expose());
+        let is_replaced =
+            holder.namespace.is_none() && wanted.iter().all(|it| it != secret.expose());
         let replacement = wanted.into_iter().next().filter(|_| is_replaced);
         end_old_secrets(ctx, &leader.name, &bridge, replacement).await?;
 

@@ -244,7 +244,10 @@ async fn restored_tokens(run: &Run<'_>, secret: &Object) -> Result<Option<Vec<St
     if kept.is_none() && secret.annotation(RESTORED_TOKENS).is_some() {
         let what = ("Secret", secret.namespace(), secret.name());
         let patch = json!({ "metadata": { "annotations": { RESTORED_TOKENS: null } } });
-        run.reconciler.access.patch(what, secret.uid(), patch).await?;
+        run.reconciler
+            .access
+            .patch(what, secret.uid(), patch)
+            .await?;
     }
     Ok(kept)
 }
@@ -292,7 +295,11 @@ async fn revoke(run: &mut Run<'_>, secret: &Object, held: Option<&ApplicationSta
     if let Some(held) = held.filter(|it| !run.remembers(&it.application.name, &marker)) {
         // With credentials that nobody knows, its events are still recorded.
         let name = &held.application.name;
-        let lock = put(held.application.clone(), &Credentials::generate()?, Kept::default());
+        let lock = put(
+            held.application.clone(),
+            &Credentials::generate()?,
+            Kept::default(),
+        );
         if run.refusal(&lock).await?.is_some() && !remove(run, name).await? {
             return Ok(());
         }

@@ -71,14 +71,27 @@ async fn members_switch_to_a_new_ca_only_after_every_team_has_it() {
     claim(&world, "a", "alerts", json!({}));
     claim(&world, "b", "faulty", json!({}));
     settle(&mut world).await;
-    claim(&world, "b", "faulty", json!({ "secretRef": { "name": "none" } }));
+    claim(
+        &world,
+        "b",
+        "faulty",
+        json!({ "secretRef": { "name": "none" } }),
+    );
 
-    let served = |world: &World| world.server.get("secrets", "xmpp-certificate")["data"]["tls.crt"].take();
+    let served =
+        |world: &World| world.server.get("secrets", "xmpp-certificate")["data"]["tls.crt"].take();
     let cas = |world: &World| {
         let own = world.server.get("secrets", "xmpp-bridge-cb1");
-        [own, binding(world, "a", "alerts"), binding(world, "b", "faulty")].map(|it| {
+        [
+            own,
+            binding(world, "a", "alerts"),
+            binding(world, "b", "faulty"),
+        ]
+        .map(|it| {
             let pem = STANDARD.decode(it["data"]["ca.crt"].as_str().expect("a CA"));
-            xmpp_files::pem::certificates(&pem.expect("base64")).expect("PEM").len()
+            xmpp_files::pem::certificates(&pem.expect("base64"))
+                .expect("PEM")
+                .len()
         })
     };
     let old = served(&world);
@@ -420,12 +433,17 @@ async fn a_selector_follows_labels_and_removes_nothing_that_it_cannot_see() {
     seen["apiVersion"] = "xmppcluster.dev/v1alpha1".into();
     seen["kind"] = "XmppBridge".into();
     let (cache, mut writer) = reflector::store();
-    writer.apply_watcher_event(&watcher::Event::Apply(serde_json::from_value(seen).expect("a claim")));
+    writer.apply_watcher_event(&watcher::Event::Apply(
+        serde_json::from_value(seen).expect("a claim"),
+    ));
     world.reconciler.bridges.0.push(("*".to_owned(), cache));
 
     label(&world, "no");
     let asked = json!({ "namespaceSelector": { "matchLabels": { "team": "yes" } } });
-    assert_eq!(requests(&mut world, &json!({ "bridgeResources": asked })).await, [""; 0]);
+    assert_eq!(
+        requests(&mut world, &json!({ "bridgeResources": asked })).await,
+        [""; 0]
+    );
     assert_eq!(reason(&world, "a", "x"), "NamespaceNotAllowed");
 
     label(&world, "yes");
@@ -448,7 +466,10 @@ async fn a_selector_follows_labels_and_removes_nothing_that_it_cannot_see() {
     for hidden in ["namespaces", "a/secrets", "a/xmppbridges"] {
         world.server.hide(hidden, 403);
         assert_eq!(settle(&mut world).await, [""; 0]);
-        assert_eq!(world.condition("BridgeResourcesReady").1, "NamespaceUnreadable");
+        assert_eq!(
+            world.condition("BridgeResourcesReady").1,
+            "NamespaceUnreadable"
+        );
     }
 
     label(&world, "no");
@@ -466,7 +487,8 @@ async fn a_rotation_keeps_its_start_and_the_next_one_gets_its_own() {
         new["generation"] = generation.into();
         *secrets = json!([{ "generation": generation - 1, "secret": "old" }, new]);
     };
-    let since = async |world: &mut World| cluster_status(world).await["bridges"][0]["rotatingSince"].take();
+    let since =
+        async |world: &mut World| cluster_status(world).await["bridges"][0]["rotatingSince"].take();
 
     rotate(2);
     let start = since(&mut world).await;

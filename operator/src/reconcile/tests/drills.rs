@@ -46,7 +46,9 @@ fn beside(restore: &Value, spec: &Value, record: &Value) -> World {
     let other = json!({ "metadata": { "namespace": "prod", "labels": {} }, "spec": spec });
     let record = extended(json!({ "clusterId": ID, "started": "true" }), record);
     world.server.put("prod/xmppclusters", "chat", other);
-    world.server.put("prod/configmaps", "chat-cluster", json!({ "data": record }));
+    world
+        .server
+        .put("prod/configmaps", "chat-cluster", json!({ "data": record }));
     world
 }
 
@@ -62,8 +64,13 @@ async fn claims(world: &mut World) -> [bool; 4] {
     for _ in 0..6 {
         written += &world.reconcile().await.0.join("\n");
     }
-    ["ingresses", "cronjobs", "certificates", "services xmpp-clients"]
-        .map(|it| written.contains(&format!("patch {it}")))
+    [
+        "ingresses",
+        "cronjobs",
+        "certificates",
+        "services xmpp-clients",
+    ]
+    .map(|it| written.contains(&format!("patch {it}")))
 }
 
 fn isolated() -> Value {
@@ -104,7 +111,10 @@ async fn nothing_is_built_until_a_job_has_read_whose_backup_it_is() {
         assert!(world.server.get("statefulsets", "xmpp").is_null());
 
         let all = world.server.all();
-        let job = all.keys().find_map(|it| it.strip_prefix("jobs ")).expect("a Job");
+        let job = all
+            .keys()
+            .find_map(|it| it.strip_prefix("jobs "))
+            .expect("a Job");
         assert!(world.condition("Restored").2.contains(job));
         edit(&world, "jobs", job, |it| {
             it["status"] = json!({ "conditions": [{ "type": "Complete", "status": "True" }] });

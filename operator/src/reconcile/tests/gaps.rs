@@ -38,7 +38,10 @@ async fn an_incomplete_spec_changes_nothing_until_it_is_complete_or_accepted() {
 
     for field in ["clients", "bridges", "networkPolicy", "groups"] {
         stored.clone_from(&whole);
-        stored["spec"].as_object_mut().expect("a spec").remove(field);
+        stored["spec"]
+            .as_object_mut()
+            .expect("a spec")
+            .remove(field);
         let managed = json!({ "f:spec": { "f:domain": {}, format!("f:{field}"): {} } });
         stored["metadata"]["managedFields"] = json!([{ "fieldsV1": managed }]);
         stored["metadata"]["generation"] = 2.into();
@@ -82,7 +85,11 @@ async fn an_unreadable_claim_keeps_its_bridge_and_the_others_are_served() {
     let claim = |name: &str, mut spec: Value| {
         spec["clusterRef"] = json!({ "name": "xmpp", "namespace": "calls" });
         let metadata = json!({ "namespace": "a", "labels": {}, "generation": 1 });
-        server.put("a/xmppbridges", name, json!({ "metadata": metadata, "spec": spec }));
+        server.put(
+            "a/xmppbridges",
+            name,
+            json!({ "metadata": metadata, "spec": spec }),
+        );
     };
     claim("x", json!({ "shared": true }));
     requests(&mut world, &allowed).await;

@@ -40,7 +40,11 @@ impl Story {
         assert_eq!(reason, "HasData");
         let (_, value) = message.rsplit_once('=').expect("a command");
         let consent = value.trim_end_matches('`').replace("BACKUP", CHOSEN);
-        Self { world, member, consent }
+        Self {
+            world,
+            member,
+            consent,
+        }
     }
 
     async fn settle(&mut self) {
@@ -51,7 +55,9 @@ impl Story {
 
     async fn annotate(&mut self, value: Option<String>) {
         let mut resource = self.world.server.get("xmppclusters", "xmpp");
-        let all = resource["metadata"]["annotations"].as_object_mut().expect("a map");
+        let all = resource["metadata"]["annotations"]
+            .as_object_mut()
+            .expect("a map");
         all.remove(GO_BACK);
         all.extend(value.map(|it| (GO_BACK.to_owned(), json!(it))));
         self.world.server.put("xmppclusters", "xmpp", resource);
@@ -64,15 +70,20 @@ impl Story {
 
     fn job(&self, task: &str) -> Option<Value> {
         let mut all = self.world.server.all().into_iter();
-        Some(all.find(|it| it.0.starts_with(&format!("jobs xmpp-{task}")))?.1)
+        Some(
+            all.find(|it| it.0.starts_with(&format!("jobs xmpp-{task}")))?
+                .1,
+        )
     }
 
     async fn end(&mut self, task: &str, result: &str) {
         let mut job = self.job(task).expect(task);
         let name = job["metadata"]["name"].as_str().expect("a name").to_owned();
-        let ended = json!({ "type": result, "status": "True", "lastTransitionTime": Timestamp::now() });
+        let ended =
+            json!({ "type": result, "status": "True", "lastTransitionTime": Timestamp::now() });
         job["status"] = json!({ "conditions": [ended] });
-        job["metadata"]["annotations"]["xmppcluster.dev/result"] = format!("/backups/{SAVED}, new").into();
+        job["metadata"]["annotations"]["xmppcluster.dev/result"] =
+            format!("/backups/{SAVED}, new").into();
         self.world.server.put("jobs", &name, job);
         self.settle().await;
     }
@@ -125,7 +136,13 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
     let (before, template) = (story.id(), story.set()["template"].clone());
     story.world.image = "xmpp-node:0.4.0";
     story.begin_last_backup().await;
-    assert!(!story.job("save").expect("a Job").to_string().contains("--keep"));
+    assert!(
+        !story
+            .job("save")
+            .expect("a Job")
+            .to_string()
+            .contains("--keep")
+    );
 
     // The member has restarted, so that backup may lack stanzas.
     story.member.state().draining = false;
@@ -149,7 +166,13 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
     story.member.state().draining = false;
     story.world.server.run_pod("xmpp", "xmpp-0", ip);
     story.settle().await;
-    assert!(story.job("restore").expect("a Job").to_string().contains(CHOSEN));
+    assert!(
+        story
+            .job("restore")
+            .expect("a Job")
+            .to_string()
+            .contains(CHOSEN)
+    );
     assert_eq!(story.schedule(), (false, false));
 
     story.world.resource.spec.restore_from = restore;
@@ -159,7 +182,12 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
     story.settle().await;
     story.assert_serves("Restored");
     let message = story.world.condition("Restored").2;
-    assert_eq!(message.matches(&format!("is in the backup {SAVED}")).count(), 1);
+    assert_eq!(
+        message
+            .matches(&format!("is in the backup {SAVED}"))
+            .count(),
+        1
+    );
     assert_eq!((story.job(""), story.schedule()), (None, (true, true)));
     assert_eq!(story.world.reconcile().await.0, [""; 0]);
 }
@@ -202,17 +230,28 @@ async fn nothing_begins_without_all_that_it_needs() {
         (CHOSEN, json!({}), "is ignored"),
         (&format!("../{consent}"), json!({}), "must be a name"),
         (&consent, json!({ "backup": null }), "set spec.backup"),
-        (&consent, json!({ "restoreFrom": null }), "spec.restoreFrom is missing"),
+        (
+            &consent,
+            json!({ "restoreFrom": null }),
+            "spec.restoreFrom is missing",
+        ),
         (&consent, with("name", json!(SAVED)), "name the same backup"),
         (&consent, with("isolated", json!(true)), "cannot isolate"),
-        (&consent, with("passphraseRef", json!({ "name": "typo" })), "Secret typo"),
+        (
+            &consent,
+            with("passphraseRef", json!({ "name": "typo" })),
+            "Secret typo",
+        ),
         (&consent, json!({ "hibernated": true }), "spec.hibernated"),
     ] {
         story.world.resource = resource.clone();
         set_fields(&mut story.world, &fields);
         story.annotate(Some(value.to_owned())).await;
         let message = story.world.condition("Restored").2;
-        assert!(message.contains(words) && story.job("").is_none(), "{message}");
+        assert!(
+            message.contains(words) && story.job("").is_none(),
+            "{message}"
+        );
     }
 
     // A copy has the same cluster id and the same annotation.
@@ -226,7 +265,10 @@ async fn nothing_begins_without_all_that_it_needs() {
 async fn postgresql_is_emptied_only_after_the_members_have_stopped() {
     let mut story = Story::new("127.88.41.4").await;
     secret(&story.world, "db", &["uri"]);
-    set_fields(&mut story.world, &json!({ "chat": { "postgresql": { "secretName": "db" } } }));
+    set_fields(
+        &mut story.world,
+        &json!({ "chat": { "postgresql": { "secretName": "db" } } }),
+    );
     story.settle().await;
     let before = story.id();
     story.begin_last_backup().await;

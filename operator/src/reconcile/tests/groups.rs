@@ -85,9 +85,16 @@ async fn a_repeated_group_is_merged_and_named() {
     let (mut world, member) = started("127.88.5.44").await;
     member.state().level = 7;
     let again = json!({ "name": "Sales", "domain": "example.test", "members": ["juliet"] });
-    requests(&mut world, &json!({ "groups": [{ "name": "Sales" }, again] })).await;
+    requests(
+        &mut world,
+        &json!({ "groups": [{ "name": "Sales" }, again] }),
+    )
+    .await;
 
     let (status, _, message) = world.condition("GroupsReady");
     assert_eq!(held(&member), ["juliet"]);
-    assert!(status == "True" && message.starts_with("spec.groups[1] repeats"), "{message}");
+    assert!(
+        status == "True" && message.starts_with("spec.groups[1] repeats"),
+        "{message}"
+    );
 }

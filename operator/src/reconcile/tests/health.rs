@@ -1,4 +1,5 @@
-//! The operator returns in time for the end of a grace period, and wakes a cluster without failures.
+//! The operator returns in time for the end of a grace period, and wakes a cluster without
+//! failures.
 
 use super::domains::started;
 use super::*;
@@ -14,7 +15,10 @@ async fn a_grace_period_is_watched_without_writes_and_survives_the_operator() {
     assert_eq!(world.condition("Reconciling").1, "SecretMissing");
 
     let mut stored = world.server.get("xmppclusters", "xmpp");
-    for condition in stored["status"]["conditions"].as_array_mut().expect("a list") {
+    for condition in stored["status"]["conditions"]
+        .as_array_mut()
+        .expect("a list")
+    {
         condition["lastTransitionTime"] = "2020-01-01T00:00:00Z".into();
     }
     world.server.put("xmppclusters", "xmpp", stored);
@@ -40,9 +44,11 @@ async fn backups_resume_only_when_a_member_is_ready() {
     let example: XmppCluster = serde_saphyr::from_str(text).expect("an example");
     world.resource.spec.backup = example.spec.backup;
 
-    for (hibernated, ready, suspended) in
-        [(true, "False", true), (false, "False", true), (false, "True", false)]
-    {
+    for (hibernated, ready, suspended) in [
+        (true, "False", true),
+        (false, "False", true),
+        (false, "True", false),
+    ] {
         let mut pod = world.server.get("pods", "xmpp-0");
         pod["status"]["conditions"] = json!([{ "type": "Ready", "status": ready }]);
         world.server.put("pods", "xmpp-0", pod);
@@ -50,6 +56,9 @@ async fn backups_resume_only_when_a_member_is_ready() {
         world.reconcile().await;
 
         let found = world.server.get("cronjobs", "xmpp-backup");
-        assert_eq!(found["spec"]["suspend"].as_bool().unwrap_or_default(), suspended);
+        assert_eq!(
+            found["spec"]["suspend"].as_bool().unwrap_or_default(),
+            suspended
+        );
     }
 }

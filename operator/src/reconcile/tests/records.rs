@@ -75,7 +75,10 @@ async fn users_who_left_are_locked_out_and_chosen_passwords_stay_whatever_was_lo
         *member.state() = backup.clone();
         secret(&world, "users", &["juliet"]);
 
-        let both = [("configmaps", "xmpp-cluster"), ("secrets", "xmpp-user-record")];
+        let both = [
+            ("configmaps", "xmpp-cluster"),
+            ("secrets", "xmpp-user-record"),
+        ];
         for (kind, name) in both {
             match (lost, kind) {
                 ("objects", _) | ("Secret", "secrets") => world.server.remove(kind, name),

@@ -199,7 +199,10 @@ async fn members_of_release_0_5_keep_secrets_and_tokens_and_the_new_ca_is_report
 
     assert_eq!(data(&world, BRIDGE)["secret"], accepted(&old.1, "cb1"));
     assert_eq!(data(&world, BRIDGE)["ca.crt"], data(&world, CA)["ca.crt"]);
-    assert_eq!(tokens(&member), [key(&old.0, "token"), key(&world, "token")]);
+    assert_eq!(
+        tokens(&member),
+        [key(&old.0, "token"), key(&world, "token")]
+    );
     assert_eq!(world.condition("SecretsRestored").1, "NewCa");
 
     claim(&world, "b", "x", json!({}));

@@ -12,7 +12,9 @@ impl World {
     pub(super) fn let_kubelets_deliver_the_ca(&self) {
         let mut secret = self.server.get("secrets", "xmpp-certificate");
         let value = &mut secret["data"][crate::keyring::Rollover::KEY];
-        let state = STANDARD.decode(value.as_str().unwrap_or_default()).expect("base64");
+        let state = STANDARD
+            .decode(value.as_str().unwrap_or_default())
+            .expect("base64");
         let mut state: Value = serde_json::from_slice(&state).unwrap_or_default();
         if !state["published"].is_null() {
             state["published"] = json!(Timestamp::UNIX_EPOCH);

@@ -23,11 +23,13 @@ pub(super) fn explains(reason: &str, conditions: &Conditions<'_>) -> bool {
         return false;
     }
 
-    conditions.old("Degraded").is_none_or(|old| match old.reason.as_str() {
-        STARTING => conditions.age(old) < START,
-        SPEC_NOT_APPLIED => true,
-        _ => !conditions.was_true("Degraded"),
-    })
+    conditions
+        .old("Degraded")
+        .is_none_or(|old| match old.reason.as_str() {
+            STARTING => conditions.age(old) < START,
+            SPEC_NOT_APPLIED => true,
+            _ => !conditions.was_true("Degraded"),
+        })
 }
 
 /// Replaces the reason of scheduled Jobs that became overdue during hibernation.

@@ -1,4 +1,5 @@
-//! The health of a cluster over time. Only the status carries it from one reconciliation to the next.
+//! The health of a cluster over time. Only the status carries it from one reconciliation to the
+//! next.
 
 use jiff::SignedDuration;
 
@@ -48,7 +49,13 @@ impl History {
     fn fails_after(&mut self, seconds: i64) -> String {
         self.now += SignedDuration::from_secs(seconds);
         let before = self.status.as_ref();
-        self.status = Some(failed(&self.world.cluster, "ApiError", "", before, self.now));
+        self.status = Some(failed(
+            &self.world.cluster,
+            "ApiError",
+            "",
+            before,
+            self.now,
+        ));
         self.summary()
     }
 

@@ -315,7 +315,7 @@ fn the_tag_of_every_request_is_its_name() {
             application: Box::default(),
             tokens: None,
             keep_previous: false,
-        kept_tokens: Vec::new(),
+            kept_tokens: Vec::new(),
         },
         #[cfg(feature = "v0_5")]
         Request::RotateApplication { name: name() },

@@ -171,7 +171,7 @@ fn requests(url: &str) -> Vec<(&'static str, Request)> {
                 application: from(application),
                 tokens: None,
                 keep_previous: false,
-        kept_tokens: Vec::new(),
+                kept_tokens: Vec::new(),
             },
         ),
     ]

@@ -169,7 +169,10 @@ mod tests {
         let mut records = Records::default();
         let each = MAX_BYTES / MAX_RECORDS;
         for name in (0..MAX_RECORDS).chain([0]) {
-            assert_eq!(records.apply(put(&name.to_string(), 0, each, false)), Ok(()));
+            assert_eq!(
+                records.apply(put(&name.to_string(), 0, each, false)),
+                Ok(())
+            );
         }
 
         for command in [put("new", 0, 0, false), put("0", 0, each + 1, true)] {

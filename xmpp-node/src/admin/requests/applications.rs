@@ -37,15 +37,16 @@ impl Node {
         let domain_ca = self.restored_ca(&key).await?;
 
         let router = self.streams.applied.router();
-        let applications = applications::all(&router).map(|Application { name, tokens, .. }| {
-            let webhook = events::feeds(&router).get(name).and_then(Feed::webhook);
-            let sealed = webhook.and_then(|it| it.secrets.last());
-            let secrets = ApplicationSecrets {
-                token_ids: tokens.iter().map(|it| token_id(&key, it)).collect(),
-                signing_secret: sealed.and_then(|it| webhooks::secrets::open(&key, name, it)),
-            };
-            (name.clone(), secrets)
-        });
+        let applications =
+            applications::all(&router).map(|Application { name, tokens, .. }| {
+                let webhook = events::feeds(&router).get(name).and_then(Feed::webhook);
+                let sealed = webhook.and_then(|it| it.secrets.last());
+                let secrets = ApplicationSecrets {
+                    token_ids: tokens.iter().map(|it| token_id(&key, it)).collect(),
+                    signing_secret: sealed.and_then(|it| webhooks::secrets::open(&key, name, it)),
+                };
+                (name.clone(), secrets)
+            });
         let applications = applications.collect();
 
         Ok(RestoredSecrets {

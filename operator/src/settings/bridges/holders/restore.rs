@@ -87,7 +87,12 @@ impl Holders {
 
 impl Holder {
     /// Whether the claim is still expected to return. The wait ends early if the spec rules it out.
-    pub(super) fn keeps_waiting(&mut self, name: &str, spec: &XmppClusterSpec, now: Timestamp) -> bool {
+    pub(super) fn keeps_waiting(
+        &mut self,
+        name: &str,
+        spec: &XmppClusterSpec,
+        now: Timestamp,
+    ) -> bool {
         let Some((since, namespace)) = self.awaited_since.as_ref().zip(self.namespace.as_ref())
         else {
             return false;
@@ -95,9 +100,11 @@ impl Holder {
 
         // A selector cannot match a namespace that has not been recreated yet.
         let mut resources = spec.bridge_resources.iter();
-        let is_allowed =
-            spec.allows_bridges_of(namespace) || resources.any(|it| it.namespace_selector.is_some());
-        let is_own = spec.assignee(name).map_or(!self.of_spec, |it| it == namespace);
+        let is_allowed = spec.allows_bridges_of(namespace)
+            || resources.any(|it| it.namespace_selector.is_some());
+        let is_own = spec
+            .assignee(name)
+            .map_or(!self.of_spec, |it| it == namespace);
 
         let waits = is_allowed && is_own && now.duration_since(since.0) < PATIENCE;
         if !waits {

@@ -64,7 +64,8 @@ impl Outcome {
     }
 
     pub(super) fn warning(self) -> Option<Warning> {
-        const IN_SECRET: &str = "to use that CA, restore into a new XmppCluster with spec.restoreFrom";
+        const IN_SECRET: &str =
+            "to use that CA, restore into a new XmppCluster with spec.restoreFrom";
 
         let (problem, fix) = match self {
             Self::Restored | Self::Declined => return None,

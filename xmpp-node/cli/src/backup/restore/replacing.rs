@@ -151,7 +151,11 @@ mod tests {
             ("a.test", 6, false),
             ("b.test", 7, false),
         ] {
-            assert_eq!(fits(&label, domain, level).is_ok(), is_ok, "{domain} {level}");
+            assert_eq!(
+                fits(&label, domain, level).is_ok(),
+                is_ok,
+                "{domain} {level}"
+            );
         }
     }
 }

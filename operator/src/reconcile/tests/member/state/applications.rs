@@ -8,7 +8,10 @@ use super::State;
 impl State {
     pub(super) fn answer_for_restore(&mut self, request: &str) -> Result<Value, AdminError> {
         if self.level < 8 {
-            return Err(AdminError::new(ErrorCode::UnknownRequest, "unknown request"));
+            return Err(AdminError::new(
+                ErrorCode::UnknownRequest,
+                "unknown request",
+            ));
         }
         if request == "discard_restored_ca" {
             self.restored_ca = None;
@@ -44,7 +47,10 @@ impl State {
 
                 let token = fields["tokens"][0].as_str().expect("a token").to_owned();
                 let kept = fields["kept_tokens"].as_array();
-                assert!(self.level >= 8 || kept.is_none(), "the release lacks the field");
+                assert!(
+                    self.level >= 8 || kept.is_none(),
+                    "the release lacks the field"
+                );
 
                 let mut tokens = all.remove(name).unwrap_or_default().1;
                 tokens.retain(|it| *it != token);

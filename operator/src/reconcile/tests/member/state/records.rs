@@ -7,7 +7,10 @@ use super::State;
 impl State {
     pub(super) fn put_record(&mut self, name: &str, fields: &Value) -> Value {
         assert!(self.level >= 8, "the level has no records");
-        assert!(fields.to_string().len() <= 64 << 10, "the body is too large");
+        assert!(
+            fields.to_string().len() <= 64 << 10,
+            "the body is too large"
+        );
         self.index += 1;
 
         let Some(text) = fields["value"].as_str() else {
