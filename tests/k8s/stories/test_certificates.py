@@ -57,7 +57,7 @@ def cluster(bed: Bed, served: str, tmp_path_factory: pytest.TempPathFactory) -> 
         replicas=1,
         tls={"secretRef": {"name": "own"}},
         bridges=[{"name": "cb1"}],
-        clients={"enabled": True, "webSocket": {}},
+        clients={"enabled": True, "webSocket": {"enabled": True}},
         applications=[{"name": "alerts", "scopes": ["send"]}],
     )
     cluster.becomes_whole(1)

@@ -23,7 +23,7 @@ impl Site {
     fn new() -> Self {
         let mut cluster = cluster("small");
         let spec = &mut cluster.spec;
-        spec.clients = serde_json::from_value(json!({ "enabled": true, "webSocket": {} })).ok();
+        spec.clients = serde_json::from_value(json!({ "enabled": true, "webSocket": { "enabled": true } })).ok();
         let hook = json!([{ "name": "alerts", "postTo": "a@example.test" }]);
         spec.applications = serde_json::from_value(hook).expect("a list");
         spec.backup = super::cluster("full").spec.backup;
