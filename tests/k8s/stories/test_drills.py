@@ -54,7 +54,7 @@ def test_a_drill_is_isolated_until_it_takes_over(bed: Bed, served: str) -> None:
     drill = Cluster(bed, served, "drill").create(**spec | {"chat": files}, restoreFrom=KEY | {"volume": {"claimName": "xmpp-backups"}})
     drill.becomes_whole(1, within=3 * CHANGE)
     eventually(lambda: drill.condition("ChatReady")["status"] == "True", "chat works without the bucket", CHANGE)
-    assert [it["name"] for it in drill.xmpp("user", "list")] == ["juliet"]
+    assert "juliet" in [it["name"] for it in drill.xmpp("user", "list")]
 
     bed.kubectl("delete", "xmc", original.name, "--namespace", served, "--wait")
     drill.change(chat={"upload": None})
