@@ -14,13 +14,13 @@ metadata:
   name: xmpp-operator
   namespace: xmpp-operator
   labels:
-    app.kubernetes.io/name: xmpp-operator
-    app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.6.0"
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
 ---
 # Source: xmpp-operator/templates/bridge-crd.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -28,6 +28,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
+    xmppcluster.dev/release: 0.6.0
   name: xmppbridges.xmppcluster.dev
 spec:
   group: xmppcluster.dev
@@ -68,15 +69,14 @@ spec:
           XmppCluster.
         properties:
           spec:
-            description: |-
-              A bridge (XMPP component) that an application requests from an XmppCluster. Its address is
-              `<name>.<domain of the cluster>`. The operator writes its connection settings to the Secret
-              `<name>-xmpp-bridge` in the same namespace.
+            description: A bridge (XMPP component) that an application requests from
+              an XmppCluster. Its address is `<name>.<domain of the cluster>`. The
+              operator writes its connection settings to the Secret `<name>-xmpp-bridge`
+              in the same namespace.
             properties:
               clusterRef:
-                description: |-
-                  The XmppCluster to connect to. Its `spec.bridgeResources.allowedNamespaces` must include
-                  the namespace of this resource. Cannot be changed later.
+                description: The XmppCluster to connect to. Its `spec.bridgeResources`
+                  must allow the namespace of this resource. Cannot be changed later.
                 properties:
                   name:
                     description: Name of the XmppCluster.
@@ -101,10 +101,10 @@ spec:
                   rule: self == oldSelf
               deletionPolicy:
                 default: Retain
-                description: |-
-                  What remains when this resource is deleted. `Retain` keeps the Secret, and reserves the
-                  name for this namespace during the cluster's grace period. `Delete` deletes the Secret
-                  and releases the name. With either policy, the bridge loses access at once.
+                description: What remains when this resource is deleted. `Retain`
+                  keeps the Secret, and reserves the name for this namespace during
+                  the cluster's grace period. `Delete` deletes the Secret and releases
+                  the name. With either policy, the bridge loses access at once.
                 enum:
                 - Retain
                 - Delete
@@ -115,36 +115,32 @@ spec:
                 nullable: true
                 properties:
                   bytesPerSecond:
-                    description: |-
-                      Maximum number of bytes per second that the bridge may send. Excess traffic is delayed, not
-                      rejected.
+                    description: Maximum number of bytes per second that the bridge
+                      may send. Excess traffic is delayed, not rejected.
                     format: int64
                     maximum: 1073741824
                     minimum: 1024
                     nullable: true
                     type: integer
                   queueBytes:
-                    description: |-
-                      Maximum number of bytes queued for the bridge. Values above `limits.sessionQueueBytes` have
-                      no effect.
+                    description: Maximum number of bytes queued for the bridge. Values
+                      above `limits.sessionQueueBytes` have no effect.
                     format: int64
                     maximum: 268435456
                     minimum: 65536
                     nullable: true
                     type: integer
                   queueStanzas:
-                    description: |-
-                      Maximum number of stanzas queued for the bridge. Values above `limits.sessionQueueStanzas`
-                      have no effect.
+                    description: Maximum number of stanzas queued for the bridge.
+                      Values above `limits.sessionQueueStanzas` have no effect.
                     format: int64
                     maximum: 1000000
                     minimum: 1
                     nullable: true
                     type: integer
                   stanzasPerSecond:
-                    description: |-
-                      Maximum number of stanzas per second that the bridge may send. Excess traffic is delayed,
-                      not rejected.
+                    description: Maximum number of stanzas per second that the bridge
+                      may send. Excess traffic is delayed, not rejected.
                     format: int64
                     maximum: 1000000
                     minimum: 1
@@ -152,16 +148,15 @@ spec:
                     type: integer
                 type: object
               secretRef:
-                description: |-
-                  An existing Secret in this namespace that contains the bridge's shared secret. It must have
-                  the label `xmppcluster.dev/xmpp-bridge` with the name of this resource. By default, the
-                  operator generates a secret.
+                description: An existing Secret in this namespace that contains the
+                  bridge's shared secret. It must have the label `xmppcluster.dev/xmpp-bridge`
+                  with the name of this resource. By default, the operator generates
+                  a secret.
                 nullable: true
                 properties:
                   key:
-                    description: |-
-                      Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
-                      `secret`.
+                    description: Key in the Secret. The value stored under this key
+                      must be 1 to 1024 bytes long. Default `secret`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -213,7 +208,10 @@ spec:
               - lastTransitionTime: "1970-01-01T00:00:00Z"
                 message: 'no operator has observed this resource: check clusterRef,
                   that the XmppCluster is ready, and that the operator''s Helm value
-                  bridgeNamespaces includes this namespace'
+                  bridgeNamespaces includes this namespace. If the namespace was created
+                  or recreated after the operator''s last `helm upgrade`, the operator
+                  has no Role in it: ask its owner to run `helm upgrade`, or to set
+                  the Helm value bridgeNamespaceSelector, which also serves new namespaces'
                 reason: NotServed
                 status: Unknown
                 type: Ready
@@ -276,9 +274,8 @@ spec:
                 nullable: true
                 type: integer
               rotatingSince:
-                description: |-
-                  Start time of the current secret rotation. The cluster accepts both the old and the new
-                  secret for ten minutes.
+                description: Start time of the current secret rotation. The cluster
+                  accepts both the old and the new secret for ten minutes.
                 nullable: true
                 type: string
               secretName:
@@ -309,6 +306,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
+    xmppcluster.dev/release: 0.6.0
   name: xmppclusters.xmppcluster.dev
 spec:
   group: xmppcluster.dev
@@ -359,18 +357,17 @@ spec:
               Call Bridges.
             properties:
               applications:
-                description: |-
-                  The back ends that use the HTTP API or receive events, at most 256. The operator writes the
-                  URL and credentials of each to the Secret `<cluster>-app-<name>`. Deleting an entry ends
-                  its access at once, and keeps its Secret for the grace period. Changes do not restart
-                  pods.
+                description: The back ends that use the HTTP API or receive events,
+                  at most 256. The operator writes the URL and credentials of each
+                  to the Secret `<cluster>-app-<name>`. Deleting an entry ends its
+                  access at once, and keeps its Secret for the grace period. Changes
+                  do not restart pods.
                 items:
                   description: A back end that uses the HTTP API or receives events.
                   properties:
                     domains:
-                      description: |-
-                        The domains of the users and rooms on which it may act, at most 64. Default: `spec.domain`
-                        and its room services.
+                      description: 'The domains of the users and rooms on which it
+                        may act, at most 64. Default: `spec.domain` and its room services.'
                       items:
                         maxLength: 253
                         minLength: 1
@@ -378,9 +375,11 @@ spec:
                       maxItems: 64
                       type: array
                     events:
-                      description: |-
-                        The types of events to record, such as `message.missed`, `room.*` or `*`. At most 8
-                        applications can have events.
+                      description: 'The types of events to record: `message.created`,
+                        `message.missed`, `user.created`, `user.removed`, `user.online`,
+                        `user.offline`, `room.created`, `room.ended`, `room.joined`,
+                        `room.left`, or a pattern such as `room.*` or `*`. At most
+                        8 applications can have events.'
                       items:
                         maxLength: 40
                         minLength: 1
@@ -388,17 +387,16 @@ spec:
                       maxItems: 20
                       type: array
                     name:
-                      description: |-
-                        Name of the application. It can have up to 40 characters and may contain only `a-z`, `0-9`
-                        and `-`.
+                      description: Name of the application. It can have up to 40 characters
+                        and may contain only `a-z`, `0-9` and `-`.
                       maxLength: 40
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                       type: string
                     postTo:
-                      description: |-
-                        Gives the application an incoming hook in Slack's format, which posts to this room or user.
-                        A name without `@` is a room. Requires `clients.webSocket` or `chat`.
+                      description: Gives the application an incoming hook in Slack's
+                        format, which posts to this room or user. A name without `@`
+                        is a room. Requires `clients.webSocket` or `chat`.
                       maxLength: 1023
                       minLength: 1
                       nullable: true
@@ -411,9 +409,10 @@ spec:
                       nullable: true
                       type: integer
                     scopes:
-                      description: |-
-                        The requests that the application may make. `users` includes setting passwords, and so
-                        taking accounts over. Requires `clients.webSocket` or `chat`.
+                      description: 'The requests that the application may make. `users`
+                        includes setting passwords, and so taking accounts over. Requires
+                        `clients.webSocket` or `chat`. Possible values: `users`, `rooms`,
+                        `send`, `send_as`, `history`, `events`.'
                       items:
                         description: A group of requests that an application may make.
                         enum:
@@ -427,17 +426,15 @@ spec:
                       maxItems: 6
                       type: array
                     user:
-                      description: |-
-                        The user as whom it sends messages. Default: a user without a password that has the name of
-                        the application.
+                      description: 'The user as whom it sends messages. Default: a
+                        user without a password that has the name of the application.'
                       maxLength: 1023
                       minLength: 1
                       nullable: true
                       type: string
                     webhook:
-                      description: |-
-                        The receiver of the events. Without one, the application needs the scope `events` to read
-                        them.
+                      description: The receiver of the events. Without one, the application
+                        needs the scope `events` to read them.
                       nullable: true
                       properties:
                         authorizationRef:
@@ -446,9 +443,8 @@ spec:
                           nullable: true
                           properties:
                             key:
-                              description: |-
-                                Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
-                                `secret`.
+                              description: Key in the Secret. The value stored under
+                                this key must be 1 to 1024 bytes long. Default `secret`.
                               maxLength: 253
                               minLength: 1
                               nullable: true
@@ -473,8 +469,8 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: |-
-                                    Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                  description: Key that contains the certificates.
+                                    Its value must not exceed 65 536 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -495,8 +491,8 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: |-
-                                    Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                  description: Key that contains the certificates.
+                                    Its value must not exceed 65 536 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -524,9 +520,10 @@ spec:
                           nullable: true
                           type: string
                         url:
-                          description: |-
-                            The URL. A public address requires HTTPS. The members' NetworkPolicy allows its port, and
-                            for a host such as `<service>.<namespace>.svc`, the pods of that namespace.
+                          description: The URL. A public address requires HTTPS. The
+                            members' NetworkPolicy allows its port, and for a host
+                            such as `<service>.<namespace>.svc`, the pods of that
+                            namespace.
                           maxLength: 2048
                           pattern: ^https?://[^/?#@ ]+([/?#][^ ]*)?$
                           type: string
@@ -554,41 +551,40 @@ spec:
                 nullable: true
                 properties:
                   fullEveryDays:
-                    description: |-
-                      Number of days between full backups when `incremental` is true. Incremental backups can
-                      extend the time that erased data remains in backups by up to this number of days.
-                      Default 7.
+                    description: Number of days between full backups when `incremental`
+                      is true. Incremental backups can extend the time that erased
+                      data remains in backups by up to this number of days. Default
+                      7.
                     format: int32
                     maximum: 365
                     minimum: 1
                     nullable: true
                     type: integer
                   incremental:
-                    description: |-
-                      Enables incremental backups, which contain only the changes since the previous backup.
-                      Restoring one requires the preceding full backup and all incremental backups in
-                      between. Recommended if `spec.chat` is set. Default false.
+                    description: Enables incremental backups, which contain only the
+                      changes since the previous backup. Restoring one requires the
+                      preceding full backup and all incremental backups in between.
+                      Recommended if `spec.chat` is set. Default false.
                     nullable: true
                     type: boolean
                   keep:
-                    description: |-
-                      Number of backups to keep. Older backups of the same cluster are deleted, unless a retained
-                      incremental backup depends on them. Default 14.
+                    description: Number of backups to keep. Older backups of the same
+                      cluster are deleted, unless a retained incremental backup depends
+                      on them. Default 14.
                     format: int32
                     maximum: 1000
                     minimum: 1
                     nullable: true
                     type: integer
                   passphraseRef:
-                    description: |-
-                      A Secret that contains the passphrase used to encrypt backups. Keep a copy of the
-                      passphrase outside this Kubernetes cluster.
+                    description: A Secret that contains the passphrase used to encrypt
+                      backups. Keep a copy of the passphrase outside this Kubernetes
+                      cluster.
                     nullable: true
                     properties:
                       key:
-                        description: |-
-                          Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
-                          `secret`.
+                        description: Key in the Secret. The value stored under this
+                          key must be 1 to 1024 bytes long. Default `secret`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -604,9 +600,9 @@ spec:
                     - name
                     type: object
                   recipients:
-                    description: |-
-                      Public keys used to encrypt backups, as printed by `xmpp backup key`. Decrypting a backup
-                      requires one of the matching private keys.
+                    description: Public keys used to encrypt backups, as printed by
+                      `xmpp backup key`. Decrypting a backup requires one of the matching
+                      private keys.
                     items:
                       maxLength: 100
                       pattern: ^age1[a-z0-9]+$
@@ -634,9 +630,8 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: |-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                                  `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -656,9 +651,8 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: |-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                                  `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -678,12 +672,12 @@ spec:
                         - message: a CA must have exactly one of secretRef and configMapRef
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
-                        description: |-
-                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In
-                          `chat.upload.s3`, this field is required. In `backup.s3` and `restoreFrom.s3`, it is
-                          optional and defaults to the workload identity of the service account in
-                          `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
-                          `AWS_SESSION_TOKEN`.
+                        description: A Secret with the keys `AWS_ACCESS_KEY_ID` and
+                          `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this field
+                          is required. In `backup.s3` and `restoreFrom.s3`, it is
+                          optional and defaults to the workload identity of the service
+                          account in `podTemplate.spec.serviceAccountName`. A Secret
+                          for backups may also contain `AWS_SESSION_TOKEN`.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -705,9 +699,9 @@ spec:
                       env:
                         additionalProperties:
                           type: string
-                        description: |-
-                          Up to 16 additional environment variables for the `xmpp backup` command. Examples:
-                          `HTTPS_PROXY`, `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
+                        description: 'Up to 16 additional environment variables for
+                          the `xmpp backup` command. Examples: `HTTPS_PROXY`, `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`.
+                          Do not put secrets here.'
                         maxProperties: 16
                         type: object
                       prefix:
@@ -729,10 +723,9 @@ spec:
                     - bucket
                     type: object
                   schedule:
-                    description: |-
-                      Backup schedule in cron format: minute, hour, day of the month, month, day of the week. For
-                      example, `0 3 *
-                      * *` runs daily at 03:00.
+                    description: 'Backup schedule in cron format: minute, hour, day
+                      of the month, month, day of the week. For example, `0 3 * *
+                      *` runs daily at 03:00.'
                     maxLength: 100
                     minLength: 1
                     pattern: ^(@(yearly|annually|monthly|weekly|daily|midnight|hourly)|[^\s=]+(
@@ -747,31 +740,29 @@ spec:
                     pattern: ^[A-Za-z0-9_+/-]+$
                     type: string
                   timeoutMinutes:
-                    description: |-
-                      Minutes after which a running backup or verification is stopped, if the next one is due.
-                      Default 720.
+                    description: Minutes after which a running backup or verification
+                      is stopped, if the next one is due. Default 720.
                     format: int32
                     maximum: 43200
                     minimum: 1
                     nullable: true
                     type: integer
                   verify:
-                    description: |-
-                      Regularly reads the newest backup and all files that it needs. The condition
-                      `BackupsVerified` has the result. Disabled by default.
+                    description: Regularly reads the newest backup and all files that
+                      it needs. The condition `BackupsVerified` has the result. Disabled
+                      by default.
                     nullable: true
                     properties:
                       identityRef:
-                        description: |-
-                          A Secret with the private key of one of the `recipients`, to test decryption too. Without
-                          it, only the checksums are verified. Not used with `passphraseRef`, because those
-                          backups are always decrypted.
+                        description: A Secret with the private key of one of the `recipients`,
+                          to test decryption too. Without it, only the checksums are
+                          verified. Not used with `passphraseRef`, because those backups
+                          are always decrypted.
                         nullable: true
                         properties:
                           key:
-                            description: |-
-                              Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
-                              `secret`.
+                            description: Key in the Secret. The value stored under
+                              this key must be 1 to 1024 bytes long. Default `secret`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -809,14 +800,14 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       size:
-                        description: |-
-                          Size of a new volume. The operator creates the claim `<cluster>-backups` and expands it
-                          when you increase this value. The operator never deletes the volume.
+                        description: Size of a new volume. The operator creates the
+                          claim `<cluster>-backups` and expands it when you increase
+                          this value. The operator never deletes the volume.
                         maxLength: 32
-                        minLength: 1
+                        minimum: 0
                         nullable: true
-                        pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                        type: string
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                        x-kubernetes-int-or-string: true
                       storageClassName:
                         description: 'Storage class of a new volume. Default: the
                           default class of the Kubernetes cluster.'
@@ -842,15 +833,15 @@ spec:
                     a backup is always encrypted'
                   rule: has(self.recipients) != has(self.passphraseRef)
               bridgeResources:
-                description: |-
-                  Lets applications add bridges with XmppBridge resources in their own namespaces. By
-                  default, the cluster accepts none.
+                description: Lets applications add bridges with XmppBridge resources
+                  in their own namespaces. By default, the cluster accepts none.
                 nullable: true
                 properties:
                   allowedNamespaces:
-                    description: |-
-                      The namespaces whose XmppBridges the cluster accepts. The operator's Helm value
-                      `bridgeNamespaces` must include them. Removing a namespace disconnects its bridges at once.
+                    description: The namespaces whose XmppBridges the cluster accepts.
+                      The operator's Helm value `bridgeNamespaces` or `bridgeNamespaceSelector`
+                      must include them. Removing a namespace disconnects its bridges
+                      at once.
                     items:
                       maxLength: 63
                       minLength: 1
@@ -859,9 +850,9 @@ spec:
                     maxItems: 64
                     type: array
                   assignments:
-                    description: |-
-                      Bridge names that only one namespace may use. A name that is or was in `spec.bridges` needs
-                      an assignment, and then moves to the XmppBridge together with its secret.
+                    description: Bridge names that only one namespace may use. A name
+                      that is or was in `spec.bridges` needs an assignment, and then
+                      moves to the XmppBridge together with its secret.
                     items:
                       description: A bridge name that only one namespace may use.
                       properties:
@@ -872,8 +863,8 @@ spec:
                           pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                           type: string
                         namespace:
-                          description: The namespace that may use the name, if it
-                            is also in `allowedNamespaces`.
+                          description: The namespace that may use the name, if the
+                            cluster accepts its XmppBridges.
                           maxLength: 63
                           minLength: 1
                           pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
@@ -887,6 +878,53 @@ spec:
                     x-kubernetes-list-map-keys:
                     - name
                     x-kubernetes-list-type: map
+                  namespaceSelector:
+                    description: Also accepts the XmppBridges of namespaces with matching
+                      labels. An empty selector matches all namespaces. If a namespace
+                      stops matching, its bridges are disconnected at once.
+                    nullable: true
+                    properties:
+                      matchExpressions:
+                        description: Requirements that must all be met.
+                        items:
+                          description: A requirement for one label.
+                          properties:
+                            key:
+                              description: Key of the label.
+                              maxLength: 317
+                              minLength: 1
+                              type: string
+                            operator:
+                              description: '`In`, `NotIn`, `Exists` or `DoesNotExist`.'
+                              maxLength: 12
+                              pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                              type: string
+                            values:
+                              description: The values for `In` and `NotIn`.
+                              items:
+                                maxLength: 63
+                                type: string
+                              maxItems: 64
+                              type: array
+                          required:
+                          - key
+                          - operator
+                          type: object
+                        maxItems: 16
+                        type: array
+                      matchLabels:
+                        additionalProperties:
+                          type: string
+                        description: Labels that must all be present.
+                        maxProperties: 16
+                        type: object
+                    type: object
+                    x-kubernetes-validations:
+                    - message: In and NotIn need values, and Exists and DoesNotExist
+                        must have none
+                      rule: '!has(self.matchExpressions) || self.matchExpressions.all(it,
+                        (it.operator in [''In'', ''NotIn'']) == (has(it.values) &&
+                        size(it.values) > 0))'
                 type: object
               bridges:
                 description: The bridges that may connect, at most 256. Names must
@@ -895,9 +933,9 @@ spec:
                   description: A bridge that may connect.
                   properties:
                     gateway:
-                      description: |-
-                        Lets the bridge manage the contacts, bookmarks, read markers and sent messages that any
-                        user has at its domain (XEP-0356), as slidge does. Default false.
+                      description: Lets the bridge manage the contacts, bookmarks,
+                        read markers and sent messages that any user has at its domain
+                        (XEP-0356), as slidge does. Default false.
                       type: boolean
                     limits:
                       description: Limits for this bridge. The cluster-wide limits
@@ -905,36 +943,32 @@ spec:
                       nullable: true
                       properties:
                         bytesPerSecond:
-                          description: |-
-                            Maximum number of bytes per second that the bridge may send. Excess traffic is delayed, not
-                            rejected.
+                          description: Maximum number of bytes per second that the
+                            bridge may send. Excess traffic is delayed, not rejected.
                           format: int64
                           maximum: 1073741824
                           minimum: 1024
                           nullable: true
                           type: integer
                         queueBytes:
-                          description: |-
-                            Maximum number of bytes queued for the bridge. Values above `limits.sessionQueueBytes` have
-                            no effect.
+                          description: Maximum number of bytes queued for the bridge.
+                            Values above `limits.sessionQueueBytes` have no effect.
                           format: int64
                           maximum: 268435456
                           minimum: 65536
                           nullable: true
                           type: integer
                         queueStanzas:
-                          description: |-
-                            Maximum number of stanzas queued for the bridge. Values above `limits.sessionQueueStanzas`
-                            have no effect.
+                          description: Maximum number of stanzas queued for the bridge.
+                            Values above `limits.sessionQueueStanzas` have no effect.
                           format: int64
                           maximum: 1000000
                           minimum: 1
                           nullable: true
                           type: integer
                         stanzasPerSecond:
-                          description: |-
-                            Maximum number of stanzas per second that the bridge may send. Excess traffic is delayed,
-                            not rejected.
+                          description: Maximum number of stanzas per second that the
+                            bridge may send. Excess traffic is delayed, not rejected.
                           format: int64
                           maximum: 1000000
                           minimum: 1
@@ -942,23 +976,21 @@ spec:
                           type: integer
                       type: object
                     name:
-                      description: |-
-                        Name of the bridge. The bridge's address is `<name>.<domain>`. The name can have up to 40
-                        characters and may contain only `a-z`, `0-9` and `-`.
+                      description: Name of the bridge. The bridge's address is `<name>.<domain>`.
+                        The name can have up to 40 characters and may contain only
+                        `a-z`, `0-9` and `-`.
                       maxLength: 40
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                       type: string
                     secretRef:
-                      description: |-
-                        An existing Secret that contains the bridge's shared secret. By default, the operator
-                        creates the Secret `<cluster>-bridge-<name>`.
+                      description: An existing Secret that contains the bridge's shared
+                        secret. By default, the operator creates the Secret `<cluster>-bridge-<name>`.
                       nullable: true
                       properties:
                         key:
-                          description: |-
-                            Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
-                            `secret`.
+                          description: Key in the Secret. The value stored under this
+                            key must be 1 to 1024 bytes long. Default `secret`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
@@ -974,9 +1006,9 @@ spec:
                       - name
                       type: object
                     shared:
-                      description: |-
-                        Allows up to 16 replicas of the bridge to connect at the same time. All stanzas of a
-                        conversation are routed to the same replica. Default false.
+                      description: Allows up to 16 replicas of the bridge to connect
+                        at the same time. All stanzas of a conversation are routed
+                        to the same replica. Default false.
                       type: boolean
                   required:
                   - name
@@ -987,12 +1019,12 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               chat:
-                description: |-
-                  Chat services: message history, OMEMO, avatars, file uploads, push notifications and
-                  password changes. Set `chat: {}` to enable all of them. `chat` also enables client
-                  connections, chat rooms and the HTTPS port with an Ingress, and sets the volume size to
-                  `10Gi`, unless you configure these in their own fields. Removing `chat` disables the
-                  chat services but keeps the stored data.
+                description: 'Chat services: message history, OMEMO, avatars, file
+                  uploads, push notifications and password changes. Set `chat: {}`
+                  to enable all of them. `chat` also enables client connections, chat
+                  rooms and the HTTPS port with an Ingress, and sets the volume size
+                  to `10Gi`, unless you configure these in their own fields. Removing
+                  `chat` disables the chat services but keeps the stored data.'
                 nullable: true
                 properties:
                   archive:
@@ -1001,14 +1033,13 @@ spec:
                     nullable: true
                     type: boolean
                   archiveDailySize:
-                    description: |-
-                      Daily quota per user for archived messages and other stored data. Applies when `archive` is
-                      true. Default `100Mi`.
+                    description: Daily quota per user for archived messages and other
+                      stored data. Applies when `archive` is true. Default `100Mi`.
                     maxLength: 32
-                    minLength: 1
+                    minimum: 0
                     nullable: true
-                    pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                    type: string
+                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                    x-kubernetes-int-or-string: true
                   archiveDays:
                     description: Retention period of archived messages, in days. By
                       default, messages are kept indefinitely.
@@ -1018,9 +1049,8 @@ spec:
                     nullable: true
                     type: integer
                   organization:
-                    description: |-
-                      The name that invitations and the web client show. Requires cluster level 7. Default: the
-                      domain.
+                    description: 'The name that invitations and the web client show.
+                      Requires cluster level 7. Default: the domain.'
                     maxLength: 100
                     minLength: 1
                     nullable: true
@@ -1036,16 +1066,15 @@ spec:
                     nullable: true
                     type: boolean
                   postgresql:
-                    description: |-
-                      Stores chat data, such as the message archive, in PostgreSQL. If you add, change or remove
-                      this field, the data is migrated while the cluster keeps running. Default: SQLite on
-                      each member's volume.
+                    description: 'Stores chat data, such as the message archive, in
+                      PostgreSQL. If you add, change or remove this field, the data
+                      is migrated while the cluster keeps running. Default: SQLite
+                      on each member''s volume.'
                     nullable: true
                     properties:
                       ca:
-                        description: |-
-                          The CA used to verify the database server's certificate. With CloudNativePG, use the Secret
-                          `<database cluster>-ca`.
+                        description: The CA used to verify the database server's certificate.
+                          With CloudNativePG, use the Secret `<database cluster>-ca`.
                         nullable: true
                         properties:
                           configMapRef:
@@ -1053,9 +1082,8 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: |-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                                  `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -1075,9 +1103,8 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: |-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                                  `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -1105,9 +1132,9 @@ spec:
                         pattern: ^[-._a-zA-Z0-9]+$
                         type: string
                       secretName:
-                        description: |-
-                          Name of a Secret that contains the connection URL. With CloudNativePG, use the Secret
-                          `<database cluster>-app`. The operator never changes the Secret.
+                        description: Name of a Secret that contains the connection
+                          URL. With CloudNativePG, use the Secret `<database cluster>-app`.
+                          The operator never changes the Secret.
                         maxLength: 253
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -1121,11 +1148,11 @@ spec:
                     nullable: true
                     type: boolean
                   pushTimeoutSeconds:
-                    description: |-
-                      Seconds during which a disconnected client with a push registration can resume its session,
-                      and stays in its rooms. With 0, the usual timeout applies. Requires cluster level 6.
-                      Default 259200 (72 hours), unless `detachTimeoutSeconds` is set in `spec.clients` or
-                      `spec.limits`.
+                    description: Seconds during which a disconnected client with a
+                      push registration can resume its session, and stays in its rooms.
+                      With 0, the usual timeout applies. Requires cluster level 6.
+                      Default 259200 (72 hours), unless `detachTimeoutSeconds` is
+                      set in `spec.clients` or `spec.limits`.
                     format: int32
                     maximum: 2592000
                     minimum: 0
@@ -1136,14 +1163,13 @@ spec:
                     nullable: true
                     properties:
                       dailySize:
-                        description: |-
-                          Maximum amount of data that one user may upload per day. Default: ten times the maximum
-                          file size.
+                        description: 'Maximum amount of data that one user may upload
+                          per day. Default: ten times the maximum file size.'
                         maxLength: 32
-                        minLength: 1
+                        minimum: 0
                         nullable: true
-                        pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                        type: string
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                        x-kubernetes-int-or-string: true
                       days:
                         description: Retention period of uploaded files, in days.
                           Default 30.
@@ -1160,15 +1186,15 @@ spec:
                         description: Maximum file size, such as `5Mi`. Default `64Mi`,
                           or `1Gi` if `s3` is set.
                         maxLength: 32
-                        minLength: 1
+                        minimum: 0
                         nullable: true
-                        pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                        type: string
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                        x-kubernetes-int-or-string: true
                       s3:
-                        description: |-
-                          An S3 bucket for uploaded files. Both members and clients must be able to reach it.
-                          `credentialsRef` is required, and `env` is not supported. By default, files are kept in
-                          the store (SQLite or PostgreSQL).
+                        description: An S3 bucket for uploaded files. Both members
+                          and clients must be able to reach it. `credentialsRef` is
+                          required, and `env` is not supported. By default, files
+                          are kept in the store (SQLite or PostgreSQL).
                         nullable: true
                         properties:
                           bucket:
@@ -1187,8 +1213,8 @@ spec:
                                 nullable: true
                                 properties:
                                   key:
-                                    description: |-
-                                      Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                    description: Key that contains the certificates.
+                                      Its value must not exceed 65 536 bytes. Default
                                       `ca.crt`.
                                     maxLength: 253
                                     minLength: 1
@@ -1209,8 +1235,8 @@ spec:
                                 nullable: true
                                 properties:
                                   key:
-                                    description: |-
-                                      Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                    description: Key that contains the certificates.
+                                      Its value must not exceed 65 536 bytes. Default
                                       `ca.crt`.
                                     maxLength: 253
                                     minLength: 1
@@ -1232,12 +1258,12 @@ spec:
                                 configMapRef
                               rule: has(self.secretRef) != has(self.configMapRef)
                           credentialsRef:
-                            description: |-
-                              A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In
-                              `chat.upload.s3`, this field is required. In `backup.s3` and `restoreFrom.s3`, it is
-                              optional and defaults to the workload identity of the service account in
-                              `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
-                              `AWS_SESSION_TOKEN`.
+                            description: A Secret with the keys `AWS_ACCESS_KEY_ID`
+                              and `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this
+                              field is required. In `backup.s3` and `restoreFrom.s3`,
+                              it is optional and defaults to the workload identity
+                              of the service account in `podTemplate.spec.serviceAccountName`.
+                              A Secret for backups may also contain `AWS_SESSION_TOKEN`.
                             properties:
                               name:
                                 description: Name of the Secret.
@@ -1259,9 +1285,10 @@ spec:
                           env:
                             additionalProperties:
                               type: string
-                            description: |-
-                              Up to 16 additional environment variables for the `xmpp backup` command. Examples:
-                              `HTTPS_PROXY`, `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
+                            description: 'Up to 16 additional environment variables
+                              for the `xmpp backup` command. Examples: `HTTPS_PROXY`,
+                              `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets
+                              here.'
                             maxProperties: 16
                             type: object
                           prefix:
@@ -1283,19 +1310,18 @@ spec:
                         - bucket
                         type: object
                       totalSize:
-                        description: |-
-                          Maximum total size of all files. The default is 40% of a member's volume with SQLite, `4Gi`
-                          if `postgresql` is set, and unlimited if `s3` is set.
+                        description: Maximum total size of all files. The default
+                          is 40% of a member's volume with SQLite, `4Gi` if `postgresql`
+                          is set, and unlimited if `s3` is set.
                         maxLength: 32
-                        minLength: 1
+                        minimum: 0
                         nullable: true
-                        pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                        type: string
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                        x-kubernetes-int-or-string: true
                       url:
-                        description: |-
-                          Public URL of the HTTPS port, such as `https://chat.example.test`. Files are served under
-                          `/upload`. Default: `https://<host>`, using the host of the Ingress or HTTPRoute in
-                          `clients.webSocket`.
+                        description: 'Public URL of the HTTPS port, such as `https://chat.example.test`.
+                          Files are served under `/upload`. Default: `https://<host>`,
+                          using the host of the Ingress or HTTPRoute in `clients.webSocket`.'
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -1311,9 +1337,9 @@ spec:
                         to backup Jobs'
                       rule: '!has(self.s3) || !has(self.s3.env)'
                   webClient:
-                    description: |-
-                      Serves Converse.js under `/chat/` on the HTTPS port, so that people can chat in a browser.
-                      The members' image must contain it. Requires cluster level 7. Default false.
+                    description: Serves Converse.js under `/chat/` on the HTTPS port,
+                      so that people can chat in a browser. The members' image must
+                      contain it. Requires cluster level 7. Default false.
                     nullable: true
                     type: boolean
                 type: object
@@ -1330,9 +1356,9 @@ spec:
                         description: Allows clients to log in anonymously.
                         type: boolean
                       users:
-                        description: |-
-                          Maximum number of anonymous clients that each member admits. Default 1000, or 10000 if
-                          `spec.jitsi` is set.
+                        description: Maximum number of anonymous clients that each
+                          member admits. Default 1000, or 10000 if `spec.jitsi` is
+                          set.
                         format: int64
                         maximum: 100000
                         minimum: 1
@@ -1342,11 +1368,11 @@ spec:
                     - enabled
                     type: object
                   clientCA:
-                    description: |-
-                      The CAs that are trusted when users log in with a client certificate instead of a password.
-                      The client certificate must contain the user's address (`id-on-xmppAddr`) and be issued
-                      by one of these CAs. CA changes take effect without a restart. By default, certificate
-                      login is disabled.
+                    description: The CAs that are trusted when users log in with a
+                      client certificate instead of a password. The client certificate
+                      must contain the user's address (`id-on-xmppAddr`) and be issued
+                      by one of these CAs. CA changes take effect without a restart.
+                      By default, certificate login is disabled.
                     nullable: true
                     properties:
                       configMapRef:
@@ -1354,9 +1380,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: |-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                              `ca.crt`.
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -1376,9 +1401,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: |-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                              `ca.crt`.
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -1398,42 +1422,42 @@ spec:
                     - message: a CA must have exactly one of secretRef and configMapRef
                       rule: has(self.secretRef) != has(self.configMapRef)
                   detachTimeoutSeconds:
-                    description: |-
-                      Seconds during which a disconnected client can resume its session. A client can request a
-                      shorter timeout. Default: the value of `limits.detachTimeoutSeconds`. If you set
-                      neither this field nor `limits.detachTimeoutSeconds`, the timeout is 600 seconds for
-                      chat clients, and after a member failure. In Jitsi's domains it is then 60 seconds, or
-                      15 if jicofo or a videobridge disconnects from a healthy member.
+                    description: 'Seconds during which a disconnected client can resume
+                      its session. A client can request a shorter timeout. Default:
+                      the value of `limits.detachTimeoutSeconds`. If you set neither
+                      this field nor `limits.detachTimeoutSeconds`, the timeout is
+                      600 seconds for chat clients, and after a member failure. In
+                      Jitsi''s domains it is then 60 seconds, or 15 if jicofo or a
+                      videobridge disconnects from a healthy member.'
                     format: int64
                     maximum: 86400
                     minimum: 5
                     nullable: true
                     type: integer
                   enabled:
-                    description: |-
-                      Enables client connections, with STARTTLS on port 5222 and direct TLS on port 5221. If
-                      `spec.expose` is set, both ports are exposed by default.
+                    description: Enables client connections, with STARTTLS on port
+                      5222 and direct TLS on port 5221. If `spec.expose` is set, both
+                      ports are exposed by default.
                     type: boolean
                   idleTimeoutSeconds:
-                    description: |-
-                      Seconds that a client may be idle before the server pings it. Default 30, or 600 for chat
-                      clients if `spec.chat` is set.
+                    description: Seconds that a client may be idle before the server
+                      pings it. Default 30, or 600 for chat clients if `spec.chat`
+                      is set.
                     format: int64
                     maximum: 86400
                     minimum: 5
                     nullable: true
                     type: integer
                   plain:
-                    description: |-
-                      Offers the SASL mechanism PLAIN in addition to SCRAM. Each PLAIN login uses a few
-                      milliseconds of CPU time. Default false.
+                    description: Offers the SASL mechanism PLAIN in addition to SCRAM.
+                      Each PLAIN login uses a few milliseconds of CPU time. Default
+                      false.
                     type: boolean
                   relays:
                     description: STUN and TURN servers for calls, at most 16.
                     items:
-                      description: |-
-                        A STUN or TURN server that is advertised to clients (XEP-0215) so that calls work across
-                        firewalls.
+                      description: A STUN or TURN server that is advertised to clients
+                        (XEP-0215) so that calls work across firewalls.
                       properties:
                         host:
                           description: DNS name or IP address of the server.
@@ -1450,18 +1474,21 @@ spec:
                           nullable: true
                           type: integer
                         secretName:
-                          description: |-
-                            Name of a Secret whose key `secret` contains the TURN server's shared secret
-                            (`static-auth-secret` in coturn). Clients receive temporary passwords that are derived
-                            from this secret and expire after `ttl`.
+                          description: Name of a Secret whose key `secret` contains
+                            the TURN server's shared secret (`static-auth-secret`
+                            in coturn). Clients receive temporary passwords that are
+                            derived from this secret and expire after `ttl`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           type: string
                         transport:
-                          description: Transport protocol of a relay.
+                          description: 'Transport protocol that clients use to reach
+                            the server. Default: `udp`, or `tcp` for `turns`.'
                           enum:
+                          - UDP
+                          - TCP
                           - udp
                           - tcp
                           nullable: true
@@ -1495,14 +1522,13 @@ spec:
                     description: |-
                       Requires anonymous clients to present a JSON Web Token. By default, no token is required.
 
-                      Deprecated: a later API version will have only `domains[].tokens`, which also accepts
-                      an entry for `spec.domain`. This field keeps working.
+                      Deprecated: a later API version will have only `domains[].tokens`, which also accepts an entry for `spec.domain`. This field keeps working.
                     nullable: true
                     properties:
                       algorithm:
-                        description: |-
-                          The required signature algorithm, such as `RS256`. Default: any algorithm that matches the
-                          key type.
+                        description: 'The required signature algorithm: `EdDSA`, or
+                          `HS`, `RS`, `PS` or `ES` followed by `256`, `384` or `512`.
+                          Default: any algorithm that matches the key type.'
                         maxLength: 5
                         nullable: true
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
@@ -1568,9 +1594,8 @@ spec:
                         - name
                         type: object
                       jwksUrl:
-                        description: |-
-                          URL of a JSON Web Key Set. The members' NetworkPolicy allows connections to the port in
-                          this URL.
+                        description: URL of a JSON Web Key Set. The members' NetworkPolicy
+                          allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -1605,9 +1630,9 @@ spec:
                         - name
                         type: object
                       keyServer:
-                        description: |-
-                          URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`,
-                          where `<hash>` is the SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy
+                        description: URL of a server that provides public keys. Each
+                          key is fetched from `<URL>/<hash>.pem`, where `<hash>` is
+                          the SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy
                           allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
@@ -1636,16 +1661,17 @@ spec:
                       rule: 'has(self.secretName) ? has(self.key) != has(self.jwks)
                         : !has(self.key) && !has(self.jwks)'
                   usersFrom:
-                    description: |-
-                      The source of users and their passwords. If this field is not set, the operator does not
-                      change any users, including users that it created earlier.
+                    description: The source of users and their passwords. If this
+                      field is not set, the operator does not change any users, including
+                      users that it created earlier.
                     nullable: true
                     properties:
                       secretRef:
-                        description: |-
-                          A Secret with at most 1000 users. Each key is a user name, and its value is the password.
-                          Deleting a key removes the user only if the operator created that user. For a user that
-                          already existed, the operator only sets the password.
+                        description: A Secret with at most 1000 users. Each key is
+                          a user name, and its value is the password. Deleting a key
+                          removes the user only if the operator created that user.
+                          For a user that already existed, the operator only sets
+                          the password.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -1665,10 +1691,10 @@ spec:
                     nullable: true
                     properties:
                       appProtocol:
-                        description: |-
-                          The `appProtocol` value of the WebSocket port in the Service `<cluster>-websocket`. Proxies
-                          use it to select the backend protocol. Default: `kubernetes.io/wss`, or
-                          `kubernetes.io/ws` if `plainHttp` is true.
+                        description: 'The `appProtocol` value of the WebSocket port
+                          in the Service `<cluster>-websocket`. Proxies use it to
+                          select the backend protocol. Default: `kubernetes.io/wss`,
+                          or `kubernetes.io/ws` if `plainHttp` is true.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -1679,9 +1705,9 @@ spec:
                           (`/http-bind`) connections over TLS.
                         type: boolean
                       exposeApi:
-                        description: |-
-                          The part of the HTTP API that the Ingress or HTTPRoute forwards: the incoming `Hooks`, or `All`.
-                          Default: none.
+                        description: 'The part of the HTTP API that the Ingress or
+                          HTTPRoute forwards: the incoming `Hooks`, or `All`. Default:
+                          none.'
                         enum:
                         - Hooks
                         - All
@@ -1746,9 +1772,8 @@ spec:
                             maxProperties: 32
                             type: object
                           className:
-                            description: |-
-                              Class of the Ingress, such as `nginx`. Default: the default class of the Kubernetes
-                              cluster.
+                            description: 'Class of the Ingress, such as `nginx`. Default:
+                              the default class of the Kubernetes cluster.'
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -1761,9 +1786,9 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             type: string
                           tlsSecretName:
-                            description: |-
-                              Name of the Secret with the TLS certificate for the Ingress. Default: the ingress
-                              controller's certificate.
+                            description: 'Name of the Secret with the TLS certificate
+                              for the Ingress. Default: the ingress controller''s
+                              certificate.'
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -1771,9 +1796,9 @@ spec:
                             type: string
                         type: object
                       origins:
-                        description: |-
-                          Origins of the web pages that may connect, at most 64. Example: `https://meet.example.test`.
-                          By default, all origins are allowed.
+                        description: 'Origins of the web pages that may connect, at
+                          most 64. Example: `https://meet.example.test`. By default,
+                          all origins are allowed.'
                         items:
                           maxLength: 300
                           pattern: ^https?://[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}))?$
@@ -1781,11 +1806,11 @@ spec:
                         maxItems: 64
                         type: array
                       plainHttp:
-                        description: |-
-                          Serves plain HTTP instead of HTTPS on the WebSocket and BOSH port. Use this setting if your
-                          proxy terminates TLS and cannot re-encrypt traffic. WebSocket connections are then
-                          accepted only from trusted proxies, and passwords cross the pod network unencrypted.
-                          Default false.
+                        description: Serves plain HTTP instead of HTTPS on the WebSocket
+                          and BOSH port. Use this setting if your proxy terminates
+                          TLS and cannot re-encrypt traffic. WebSocket connections
+                          are then accepted only from trusted proxies, and passwords
+                          cross the pod network unencrypted. Default false.
                         type: boolean
                       port:
                         description: The HTTPS port on which members listen. Default
@@ -1809,17 +1834,16 @@ spec:
                 - enabled
                 type: object
               config:
-                description: |-
-                  Additional settings for the members' configuration file (`node.toml`), using the same
-                  sections and keys. Example: `limits: {connections_per_address: 5000}`. The settings are
-                  validated before any pod is restarted. Keys that the operator manages, such as ports
-                  and certificates, are rejected.
+                description: 'Additional settings for the members'' configuration
+                  file (`node.toml`), using the same sections and keys. Example: `limits:
+                  {connections_per_address: 5000}`. The settings are validated before
+                  any pod is restarted. Keys that the operator manages, such as ports
+                  and certificates, are rejected.'
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               domain:
-                description: |-
-                  The XMPP domain. It must be a lowercase DNS name in ASCII form, and cannot be changed
-                  later. Each bridge has the address `<bridge>.<domain>`.
+                description: The XMPP domain. It must be a lowercase DNS name in ASCII
+                  form, and cannot be changed later. Each bridge has the address `<bridge>.<domain>`.
                 maxLength: 200
                 minLength: 1
                 pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
@@ -1834,9 +1858,9 @@ spec:
                     such domains are not supported'
                   rule: '!self.matches(''(^|[.])xn--'')'
               domains:
-                description: |-
-                  Additional user domains, at most 32. Changes do not restart pods. Deleting an entry removes
-                  the domain only if the operator created the domain and it has no users.
+                description: Additional user domains, at most 32. Changes do not restart
+                  pods. Deleting an entry removes the domain only if the operator
+                  created the domain and it has no users.
                 items:
                   description: A user domain.
                   properties:
@@ -1845,15 +1869,14 @@ spec:
                         Default false.
                       type: boolean
                     directory:
-                      description: |-
-                        An external directory that authenticates users. If this field is set, passwords stored in
-                        the cluster (see `passwords`) work only for users who are not in the directory.
+                      description: An external directory that authenticates users.
+                        If this field is set, passwords stored in the cluster (see
+                        `passwords`) work only for users who are not in the directory.
                       nullable: true
                       properties:
                         caRef:
-                          description: |-
-                            The PEM-encoded CA used to verify the directory's certificate. Default: the CAs in the
-                            member image.
+                          description: 'The PEM-encoded CA used to verify the directory''s
+                            certificate. Default: the CAs in the member image.'
                           nullable: true
                           properties:
                             key:
@@ -1914,9 +1937,9 @@ spec:
                           nullable: true
                           properties:
                             activeDirectory:
-                              description: |-
-                                Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID`
-                                as the unique ID. Default false.
+                              description: 'Uses the defaults for Active Directory:
+                                `sAMAccountName` as the login name and `objectGUID`
+                                as the unique ID. Default false.'
                               type: boolean
                             base:
                               description: Base DN for user searches.
@@ -1967,10 +1990,11 @@ spec:
                               nullable: true
                               type: string
                             idAttribute:
-                              description: |-
-                                The LDAP attribute that identifies a person, used to detect renames and to keep a new
-                                person with a reused name out of the existing account. Default: the server's ID of the
-                                entry, such as `entryUUID` or `objectGUID`.
+                              description: 'The LDAP attribute that identifies a person,
+                                used to detect renames and to keep a new person with
+                                a reused name out of the existing account. Default:
+                                the server''s ID of the entry, such as `entryUUID`
+                                or `objectGUID`.'
                               maxLength: 2048
                               minLength: 1
                               nullable: true
@@ -1990,9 +2014,9 @@ spec:
                               nullable: true
                               type: string
                             syncSeconds:
-                              description: |-
-                                Interval in seconds at which users are synchronized with the directory. 0 disables
-                                synchronization. Default 300.
+                              description: Interval in seconds at which users are
+                                synchronized with the directory. 0 disables synchronization.
+                                Default 300.
                               format: int32
                               maximum: 86400
                               minimum: 0
@@ -2007,9 +2031,9 @@ spec:
                               nullable: true
                               type: string
                             urls:
-                              description: |-
-                                URLs of the LDAP servers. All listed servers must hold the same data. Use
-                                `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for STARTTLS.
+                              description: URLs of the LDAP servers. All listed servers
+                                must hold the same data. Use `ldaps://HOST[:PORT]`
+                                for TLS, or `ldap://HOST[:PORT]` for STARTTLS.
                               items:
                                 maxLength: 300
                                 pattern: ^ldaps?://[^/@ ]+/?$
@@ -2053,9 +2077,9 @@ spec:
                               nullable: true
                               type: string
                             idClaim:
-                              description: |-
-                                The claim that permanently identifies a person, such as `oid` for Microsoft Entra ID.
-                                Default `sub`.
+                              description: The claim that permanently identifies a
+                                person, such as `oid` for Microsoft Entra ID. Default
+                                `sub`.
                               maxLength: 255
                               minLength: 1
                               nullable: true
@@ -2096,14 +2120,13 @@ spec:
                                 items:
                                   type: string
                                 type: array
-                              description: |-
-                                Up to 16 claims that each token must have, each with its allowed values, such as `hd:
-                                [example.test]`.
+                              description: 'Up to 16 claims that each token must have,
+                                each with its allowed values, such as `hd: [example.test]`.'
                               maxProperties: 16
                               type: object
                             sharedGroups:
-                              description: |-
-                                The groups whose members appear in each other's rosters (contact lists). Use `*` to select
+                              description: The groups whose members appear in each
+                                other's rosters (contact lists). Use `*` to select
                                 all groups.
                               items:
                                 maxLength: 256
@@ -2122,18 +2145,17 @@ spec:
                         rule: '[has(self.ldap), has(self.oidc), has(self.hook)].exists_one(given,
                           given)'
                     name:
-                      description: |-
-                        The domain name, in lower case. If it equals `spec.domain`, this entry overrides
-                        `clients.anonymous` and `clients.token`.
+                      description: The domain name, in lower case. If it equals `spec.domain`,
+                        this entry overrides `clients.anonymous` and `clients.token`.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                       type: string
                     passwords:
-                      description: |-
-                        Allows login with passwords stored in the cluster. The default is normally true. If
-                        `directory` is set and `usersFrom` is not, the default is false, so that users rejected
-                        by the directory cannot log in with an old password.
+                      description: Allows login with passwords stored in the cluster.
+                        The default is normally true. If `directory` is set and `usersFrom`
+                        is not, the default is false, so that users rejected by the
+                        directory cannot log in with an old password.
                       nullable: true
                       type: boolean
                     resources:
@@ -2145,9 +2167,8 @@ spec:
                       nullable: true
                       type: integer
                     tls:
-                      description: |-
-                        The certificate presented to clients of this domain. Default: the certificate from
-                        `spec.tls`.
+                      description: 'The certificate presented to clients of this domain.
+                        Default: the certificate from `spec.tls`.'
                       nullable: true
                       properties:
                         secretRef:
@@ -2172,9 +2193,9 @@ spec:
                       nullable: true
                       properties:
                         algorithm:
-                          description: |-
-                            The required signature algorithm, such as `RS256`. Default: any algorithm that matches the
-                            key type.
+                          description: 'The required signature algorithm: `EdDSA`,
+                            or `HS`, `RS`, `PS` or `ES` followed by `256`, `384` or
+                            `512`. Default: any algorithm that matches the key type.'
                           maxLength: 5
                           nullable: true
                           pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
@@ -2240,9 +2261,8 @@ spec:
                           - name
                           type: object
                         jwksUrl:
-                          description: |-
-                            URL of a JSON Web Key Set. The members' NetworkPolicy allows connections to the port in
-                            this URL.
+                          description: URL of a JSON Web Key Set. The members' NetworkPolicy
+                            allows connections to the port in this URL.
                           maxLength: 2048
                           nullable: true
                           pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -2277,10 +2297,10 @@ spec:
                           - name
                           type: object
                         keyServer:
-                          description: |-
-                            URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`,
-                            where `<hash>` is the SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy
-                            allows connections to the port in this URL.
+                          description: URL of a server that provides public keys.
+                            Each key is fetched from `<URL>/<hash>.pem`, where `<hash>`
+                            is the SHA-256 hash of the key ID (`kid`). The members'
+                            NetworkPolicy allows connections to the port in this URL.
                           maxLength: 2048
                           nullable: true
                           pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -2308,16 +2328,17 @@ spec:
                         rule: 'has(self.secretName) ? has(self.key) != has(self.jwks)
                           : !has(self.key) && !has(self.jwks)'
                     usersFrom:
-                      description: |-
-                        The source of this domain's users and their passwords. If this field is not set, the
-                        operator does not change the domain's users.
+                      description: The source of this domain's users and their passwords.
+                        If this field is not set, the operator does not change the
+                        domain's users.
                       nullable: true
                       properties:
                         secretRef:
-                          description: |-
-                            A Secret with at most 1000 users. Each key is a user name, and its value is the password.
-                            Deleting a key removes the user only if the operator created that user. For a user that
-                            already existed, the operator only sets the password.
+                          description: A Secret with at most 1000 users. Each key
+                            is a user name, and its value is the password. Deleting
+                            a key removes the user only if the operator created that
+                            user. For a user that already existed, the operator only
+                            sets the password.
                           properties:
                             name:
                               description: Name of the Secret.
@@ -2345,58 +2366,56 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               drainSeconds:
-                description: |-
-                  Seconds to wait between removing a pod from the Services and stopping the pod, at most 600.
-                  Set this to the cache TTL of the Kubernetes DNS server. Default 30, which is the TTL in
-                  most Kubernetes clusters.
+                description: Seconds to wait between removing a pod from the Services
+                  and stopping the pod, at most 600. Set this to the cache TTL of
+                  the Kubernetes DNS server. Default 30, which is the TTL in most
+                  Kubernetes clusters.
                 format: int32
                 maximum: 600
                 minimum: 0
                 nullable: true
                 type: integer
               erasureGracePeriodSeconds:
-                description: |-
-                  Grace period, in seconds, before data removed by a configuration change is permanently
-                  erased. It applies when you delete a user from a Secret, remove a room service or a
-                  domain, or shorten the retention period of messages or files. The data becomes
-                  unavailable immediately, but reverting the change within the grace period restores
-                  it. A value of 0 erases data immediately. Changing this value does not affect pending
-                  erasures. Default 604800 (seven days).
+                description: Grace period, in seconds, before data removed by a configuration
+                  change is permanently erased. It applies when you delete a user
+                  from a Secret, remove a room service or a domain, or shorten the
+                  retention period of messages or files. The data becomes unavailable
+                  immediately, but reverting the change within the grace period restores
+                  it. A value of 0 erases data immediately. Changing this value does
+                  not affect pending erasures. Default 604800 (seven days).
                 format: int64
                 maximum: 315360000
                 minimum: 0
                 nullable: true
                 type: integer
               expectedUsers:
-                description: |-
-                  Expected number of users. The operator uses this number to calculate the defaults for
-                  limits, memory budgets, `resources` and the initial volume size. If a new value changes
-                  the pods' resources, the pods restart one at a time. Existing volumes are not resized.
-                  If this field is not set, the limits are sized for 10000 users, and the
-                  resource requests and volumes for 1000 users.
+                description: Expected number of users. The operator uses this number
+                  to calculate the defaults for limits, memory budgets, `resources`
+                  and the initial volume size. If a new value changes the pods' resources,
+                  the pods restart one at a time. Existing volumes are not resized.
+                  If this field is not set, the limits are sized for 10000 users,
+                  and the resource requests and volumes for 1000 users.
                 format: int32
                 maximum: 1000000
                 minimum: 1
                 nullable: true
                 type: integer
               expose:
-                description: |-
-                  Exposes the members to bridges, clients and other servers outside the Kubernetes network.
-                  Disabled by default.
+                description: Exposes the members to bridges, clients and other servers
+                  outside the Kubernetes network. Disabled by default.
                 nullable: true
                 properties:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: |-
-                      Annotations for the per-member Services, at most 16. Use them to configure a cloud load
-                      balancer, for example.
+                    description: Annotations for the per-member Services, at most
+                      16. Use them to configure a cloud load balancer, for example.
                     maxProperties: 16
                     type: object
                   clientService:
-                    description: |-
-                      One Service, `<cluster>-clients`, that leads to all members. It inherits no settings from
-                      the per-member Services. Disabled by default.
+                    description: One Service, `<cluster>-clients`, that leads to all
+                      members. It inherits no settings from the per-member Services.
+                      Disabled by default.
                     nullable: true
                     properties:
                       annotations:
@@ -2406,26 +2425,25 @@ spec:
                         maxProperties: 16
                         type: object
                       host:
-                        description: |-
-                          DNS name or IP address of the Service in `status.dns.zone`. Default: the address of the
-                          load balancer, or the internal addresses of the members' Kubernetes nodes.
+                        description: 'DNS name or IP address of the Service in `status.dns.zone`.
+                          Default: the address of the load balancer, or the internal
+                          addresses of the members'' Kubernetes nodes.'
                         maxLength: 253
                         minLength: 1
                         nullable: true
                         pattern: ^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$
                         type: string
                       loadBalancerClass:
-                        description: |-
-                          The load balancer implementation. Kubernetes cannot change it in an existing Service.
-                          Default: that of the cloud provider.
+                        description: 'The load balancer implementation. Kubernetes
+                          cannot change it in an existing Service. Default: that of
+                          the cloud provider.'
                         maxLength: 317
                         minLength: 1
                         nullable: true
                         type: string
                       loadBalancerSourceRanges:
-                        description: |-
-                          The networks that may connect through the load balancer, such as `192.0.2.0/24`. Default:
-                          all.
+                        description: 'The networks that may connect through the load
+                          balancer, such as `192.0.2.0/24`. Default: all.'
                         items:
                           maxLength: 49
                           minLength: 4
@@ -2450,9 +2468,9 @@ spec:
                           rule: self.all(name, name in ['xmpp-component', 'xmpp-client',
                             'xmpps-client', 'xmpp-websocket', 'xmpp-server', 'xmpps-server'])
                       ports:
-                        description: |-
-                          The ports of the Service, named as in `expose.ports`. Default: those for clients and other
-                          servers, and `xmpp-websocket` unless it uses plain HTTP.
+                        description: 'The ports of the Service, named as in `expose.ports`.
+                          Default: those for clients and other servers, and `xmpp-websocket`
+                          unless it uses plain HTTP.'
                         items:
                           maxLength: 15
                           pattern: ^(xmpp-component|xmpp-client|xmpps-client|xmpp-websocket|xmpp-server|xmpps-server)$
@@ -2463,6 +2481,10 @@ spec:
                       type:
                         description: Type of the Service.
                         enum:
+                        - None
+                        - ClusterIP
+                        - NodePort
+                        - LoadBalancer
                         - none
                         - nodePort
                         - loadBalancer
@@ -2471,27 +2493,26 @@ spec:
                     - type
                     type: object
                     x-kubernetes-validations:
-                    - message: 'loadBalancerSourceRanges would not protect a NodePort:
-                        set type to loadBalancer, or use spec.networkPolicy'
-                      rule: self.type != 'nodePort' || !has(self.loadBalancerSourceRanges)
-                        || size(self.loadBalancerSourceRanges) == 0
+                    - message: 'loadBalancerSourceRanges would not protect a NodePort
+                        or ClusterIP: set type to LoadBalancer, or use spec.networkPolicy'
+                      rule: '!(self.type in [''nodePort'', ''NodePort'', ''ClusterIP''])
+                        || !has(self.loadBalancerSourceRanges) || size(self.loadBalancerSourceRanges)
+                        == 0'
                   dnsEndpoint:
-                    description: |-
-                      Creates a DNSEndpoint so that ExternalDNS publishes the records in `status.dns.zone`.
-                      Default false.
+                    description: Creates a DNSEndpoint so that ExternalDNS publishes
+                      the records in `status.dns.zone`. Default false.
                     type: boolean
                   loadBalancerClass:
-                    description: |-
-                      The load balancer implementation. Kubernetes cannot change it in an existing Service.
-                      Default: that of the cloud provider.
+                    description: 'The load balancer implementation. Kubernetes cannot
+                      change it in an existing Service. Default: that of the cloud
+                      provider.'
                     maxLength: 317
                     minLength: 1
                     nullable: true
                     type: string
                   loadBalancerSourceRanges:
-                    description: |-
-                      The networks that may connect through the load balancer, such as `192.0.2.0/24`. Default:
-                      all.
+                    description: 'The networks that may connect through the load balancer,
+                      such as `192.0.2.0/24`. Default: all.'
                     items:
                       maxLength: 49
                       minLength: 4
@@ -2508,15 +2529,15 @@ spec:
                         annotations:
                           additionalProperties:
                             type: string
-                          description: |-
-                            Annotations for this member's Service, at most 16. The Service also gets the annotations in
-                            `expose.annotations`.
+                          description: Annotations for this member's Service, at most
+                            16. The Service also gets the annotations in `expose.annotations`.
                           maxProperties: 16
                           type: object
                         host:
-                          description: |-
-                            DNS name or IP address that external bridges use to reach this member. Default: the address
-                            of the load balancer, or the internal address of the pod's Kubernetes node.
+                          description: 'DNS name or IP address that external bridges
+                            use to reach this member. Default: the address of the
+                            load balancer, or the internal address of the pod''s Kubernetes
+                            node.'
                           maxLength: 253
                           minLength: 1
                           nullable: true
@@ -2543,10 +2564,11 @@ spec:
                     maxItems: 7
                     type: array
                   ports:
-                    description: |-
-                      The ports of the per-member Services: `xmpp-component`, `xmpp-client`, `xmpps-client`,
-                      `xmpp-websocket`, `xmpp-server` or `xmpps-server`. A port is exposed only while its feature
-                      is enabled. Default: all ports that `clientService` does not have.
+                    description: 'The ports of the per-member Services: `xmpp-component`,
+                      `xmpp-client`, `xmpps-client`, `xmpp-websocket`, `xmpp-server`
+                      or `xmpps-server`. A port is exposed only while its feature
+                      is enabled. Default: all ports that `clientService` does not
+                      have.'
                     items:
                       maxLength: 15
                       pattern: ^(xmpp-component|xmpp-client|xmpps-client|xmpp-websocket|xmpp-server|xmpps-server)$
@@ -2555,10 +2577,14 @@ spec:
                     minItems: 1
                     type: array
                   type:
-                    description: |-
-                      Type of the Services that are created, one for each member. With `none`, only
-                      `clientService` is created.
+                    description: Type of the Services that are created, one for each
+                      member. With `None`, only `clientService` is created. `ClusterIP`
+                      is for your own TCP proxy, whose address you set in `members[].host`.
                     enum:
+                    - None
+                    - ClusterIP
+                    - NodePort
+                    - LoadBalancer
                     - none
                     - nodePort
                     - loadBalancer
@@ -2567,15 +2593,16 @@ spec:
                 - type
                 type: object
                 x-kubernetes-validations:
-                - message: 'loadBalancerSourceRanges would not protect a NodePort:
-                    set type to loadBalancer, or use spec.networkPolicy'
-                  rule: self.type != 'nodePort' || !has(self.loadBalancerSourceRanges)
-                    || size(self.loadBalancerSourceRanges) == 0
+                - message: 'loadBalancerSourceRanges would not protect a NodePort
+                    or ClusterIP: set type to LoadBalancer, or use spec.networkPolicy'
+                  rule: '!(self.type in [''nodePort'', ''NodePort'', ''ClusterIP''])
+                    || !has(self.loadBalancerSourceRanges) || size(self.loadBalancerSourceRanges)
+                    == 0'
               federation:
-                description: |-
-                  Federation with other XMPP servers. Set `federation: {}` to let the users of `spec.domain`
-                  reach all servers. Public servers also need `expose`, and a certificate from a public
-                  CA in `tls`. Changes do not restart pods. Disabled by default.
+                description: 'Federation with other XMPP servers. Set `federation:
+                  {}` to let the users of `spec.domain` reach all servers. Public
+                  servers also need `expose`, and a certificate from a public CA in
+                  `tls`. Changes do not restart pods. Disabled by default.'
                 nullable: true
                 properties:
                   abuseAddress:
@@ -2604,9 +2631,9 @@ spec:
                           pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                           type: string
                         host:
-                          description: |-
-                            DNS name or IP address of the server, which may be private. Use the full name of a Service,
-                            such as `xmpp.chat.svc.cluster.local`.
+                          description: DNS name or IP address of the server, which
+                            may be private. Use the full name of a Service, such as
+                            `xmpp.chat.svc.cluster.local`.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-zA-Z0-9:]([-a-zA-Z0-9.:]*[a-zA-Z0-9:])?$
@@ -2639,9 +2666,9 @@ spec:
                     maxItems: 200
                     type: array
                   allowedNetworks:
-                    description: |-
-                      Private networks in which DNS may place remote servers, such as `10.0.0.0/8`. At most 64.
-                      By default, members connect only to public addresses and to those in `addresses`.
+                    description: Private networks in which DNS may place remote servers,
+                      such as `10.0.0.0/8`. At most 64. By default, members connect
+                      only to public addresses and to those in `addresses`.
                     items:
                       maxLength: 49
                       minLength: 4
@@ -2650,9 +2677,9 @@ spec:
                     maxItems: 64
                     type: array
                   blocked:
-                    description: |-
-                      Blocked remote domains, each with its subdomains. At most 1000. Domains that were blocked
-                      with `kubectl xmpp federation block` also stay blocked.
+                    description: Blocked remote domains, each with its subdomains.
+                      At most 1000. Domains that were blocked with `kubectl xmpp federation
+                      block` also stay blocked.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -2680,9 +2707,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: |-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                              `ca.crt`.
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -2702,9 +2728,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: |-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                              `ca.crt`.
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -2724,9 +2749,8 @@ spec:
                     - message: a CA must have exactly one of secretRef and configMapRef
                       rule: has(self.secretRef) != has(self.configMapRef)
                   domains:
-                    description: |-
-                      Additional local domains that federate, at most 32. Domains that are not listed do not
-                      federate.
+                    description: Additional local domains that federate, at most 32.
+                      Domains that are not listed do not federate.
                     items:
                       description: A local domain that federates.
                       properties:
@@ -2750,9 +2774,9 @@ spec:
                           nullable: true
                           type: string
                         name:
-                          description: |-
-                            The name of a domain in `spec.domains`. If it equals `spec.domain`, this entry overrides
-                            the settings for that domain.
+                          description: The name of a domain in `spec.domains`. If
+                            it equals `spec.domain`, this entry overrides the settings
+                            for that domain.
                           maxLength: 253
                           minLength: 1
                           pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
@@ -2795,10 +2819,10 @@ spec:
                       Default false.
                     type: boolean
                   roomServices:
-                    description: |-
-                      The domains of the room services that remote users may use, such as
-                      `conference.example.test`. At most 32. The domain that a service belongs to needs the
-                      mode `List` or `Open`. By default, all rooms are closed to remote users.
+                    description: The domains of the room services that remote users
+                      may use, such as `conference.example.test`. At most 32. The
+                      domain that a service belongs to needs the mode `List` or `Open`.
+                      By default, all rooms are closed to remote users.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -2807,9 +2831,8 @@ spec:
                     maxItems: 32
                     type: array
                   trusted:
-                    description: |-
-                      Certificates or CAs that are each trusted only for one remote domain. At most 64. Requires
-                      cluster level 7.
+                    description: Certificates or CAs that are each trusted only for
+                      one remote domain. At most 64. Requires cluster level 7.
                     items:
                       description: What is trusted for one remote domain, in addition
                         to the CAs for all domains.
@@ -2823,8 +2846,8 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: |-
-                                    Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                  description: Key that contains the certificates.
+                                    Its value must not exceed 65 536 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -2845,8 +2868,8 @@ spec:
                               nullable: true
                               properties:
                                 key:
-                                  description: |-
-                                    Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+                                  description: Key that contains the certificates.
+                                    Its value must not exceed 65 536 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -2887,9 +2910,10 @@ spec:
                     with these domains'
                   rule: '!has(self.allow) || has(self.mode)'
               groups:
-                description: |-
-                  Groups of users with their rooms, at most 32. Changes do not restart pods. Deleting an
-                  entry ends what it has granted, and erases no user, room or message.
+                description: Groups of users with their rooms, at most 32. Changes
+                  do not restart pods. Deleting an entry ends what it has granted,
+                  and erases no user, room or message. Entries with the same name
+                  and domain are merged, and the condition `GroupsReady` names them.
                 items:
                   description: A group, whose members have each other as contacts
                     and share its rooms.
@@ -2902,14 +2926,12 @@ spec:
                       pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                       type: string
                     everyone:
-                      description: |-
-                        Includes all present and future users of the domain, up to 1000. A domain can have one such
-                        group.
+                      description: Includes all present and future users of the domain,
+                        up to 1000. A domain can have one such group.
                       type: boolean
                     members:
-                      description: |-
-                        Up to 100 users, by name or address, in lower case. Members who were added in another way
-                        stay.
+                      description: Up to 100 users, by name or address, in lower case.
+                        Members who were added in another way stay.
                       items:
                         maxLength: 255
                         minLength: 1
@@ -2918,9 +2940,8 @@ spec:
                       maxItems: 100
                       type: array
                     name:
-                      description: |-
-                        The name that apps show in the contact list. To give rooms to a group of a directory, use
-                        that group's name.
+                      description: The name that apps show in the contact list. To
+                        give rooms to a group of a directory, use that group's name.
                       maxLength: 255
                       minLength: 1
                       type: string
@@ -2928,9 +2949,9 @@ spec:
                       description: Up to 16 rooms that members can enter, and that
                         their apps join automatically.
                       items:
-                        description: |-
-                          A room of a group. If it does not exist, the operator creates a private room. The operator never
-                          destroys it.
+                        description: A room of a group. If it does not exist, the
+                          operator creates a private room. The operator never destroys
+                          it.
                         properties:
                           name:
                             description: The name in the default room service, or
@@ -2957,14 +2978,14 @@ spec:
                 maxItems: 32
                 type: array
               hibernated:
-                description: |-
-                  Stops all pods of the cluster but keeps its volumes, Secrets and addresses. Set it back to
-                  false to start the cluster again. Default false.
+                description: Stops all pods of the cluster but keeps its volumes,
+                  Secrets and addresses. Set it back to false to start the cluster
+                  again. Default false.
                 type: boolean
               image:
-                description: |-
-                  Container image of the members. Defaults to the image configured in the operator.
-                  `updatePolicy` controls when a new default image is applied.
+                description: Container image of the members. Defaults to the image
+                  configured in the operator. `updatePolicy` controls when a new default
+                  image is applied.
                 maxLength: 512
                 minLength: 1
                 nullable: true
@@ -2978,10 +2999,10 @@ spec:
                 nullable: true
                 type: string
               jitsi:
-                description: |-
-                  Configures the cluster to replace Prosody in Jitsi Meet, and enables client connections.
-                  Adding or removing this field causes a rolling restart. Changing its subfields does not
-                  restart pods. Removing this field ends all conferences.
+                description: Configures the cluster to replace Prosody in Jitsi Meet,
+                  and enables client connections. Adding or removing this field causes
+                  a rolling restart. Changing its subfields does not restart pods.
+                  Removing this field ends all conferences.
                 nullable: true
                 properties:
                   admins:
@@ -2994,10 +3015,10 @@ spec:
                     maxItems: 90
                     type: array
                   allowEmptyToken:
-                    description: |-
-                      Allows login to the participant domain (`jitsi.domain`) without a token, even if `login` is
-                      `Tokens`. This corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default: the setting of the
-                      Jitsi chart, or false.
+                    description: 'Allows login to the participant domain (`jitsi.domain`)
+                      without a token, even if `login` is `Tokens`. This corresponds
+                      to Jitsi''s `JWT_ALLOW_EMPTY`. Default: the setting of the Jitsi
+                      chart, or false.'
                     nullable: true
                     type: boolean
                   authDomain:
@@ -3014,9 +3035,8 @@ spec:
                     nullable: true
                     properties:
                       caRef:
-                        description: |-
-                          The PEM-encoded CA used to verify the directory's certificate. Default: the CAs in the
-                          member image.
+                        description: 'The PEM-encoded CA used to verify the directory''s
+                          certificate. Default: the CAs in the member image.'
                         nullable: true
                         properties:
                           key:
@@ -3077,9 +3097,9 @@ spec:
                         nullable: true
                         properties:
                           activeDirectory:
-                            description: |-
-                              Uses the defaults for Active Directory: `sAMAccountName` as the login name and `objectGUID`
-                              as the unique ID. Default false.
+                            description: 'Uses the defaults for Active Directory:
+                              `sAMAccountName` as the login name and `objectGUID`
+                              as the unique ID. Default false.'
                             type: boolean
                           base:
                             description: Base DN for user searches.
@@ -3130,10 +3150,11 @@ spec:
                             nullable: true
                             type: string
                           idAttribute:
-                            description: |-
-                              The LDAP attribute that identifies a person, used to detect renames and to keep a new
-                              person with a reused name out of the existing account. Default: the server's ID of the
-                              entry, such as `entryUUID` or `objectGUID`.
+                            description: 'The LDAP attribute that identifies a person,
+                              used to detect renames and to keep a new person with
+                              a reused name out of the existing account. Default:
+                              the server''s ID of the entry, such as `entryUUID` or
+                              `objectGUID`.'
                             maxLength: 2048
                             minLength: 1
                             nullable: true
@@ -3153,9 +3174,9 @@ spec:
                             nullable: true
                             type: string
                           syncSeconds:
-                            description: |-
-                              Interval in seconds at which users are synchronized with the directory. 0 disables
-                              synchronization. Default 300.
+                            description: Interval in seconds at which users are synchronized
+                              with the directory. 0 disables synchronization. Default
+                              300.
                             format: int32
                             maximum: 86400
                             minimum: 0
@@ -3170,9 +3191,9 @@ spec:
                             nullable: true
                             type: string
                           urls:
-                            description: |-
-                              URLs of the LDAP servers. All listed servers must hold the same data. Use
-                              `ldaps://HOST[:PORT]` for TLS, or `ldap://HOST[:PORT]` for STARTTLS.
+                            description: URLs of the LDAP servers. All listed servers
+                              must hold the same data. Use `ldaps://HOST[:PORT]` for
+                              TLS, or `ldap://HOST[:PORT]` for STARTTLS.
                             items:
                               maxLength: 300
                               pattern: ^ldaps?://[^/@ ]+/?$
@@ -3216,9 +3237,8 @@ spec:
                             nullable: true
                             type: string
                           idClaim:
-                            description: |-
-                              The claim that permanently identifies a person, such as `oid` for Microsoft Entra ID.
-                              Default `sub`.
+                            description: The claim that permanently identifies a person,
+                              such as `oid` for Microsoft Entra ID. Default `sub`.
                             maxLength: 255
                             minLength: 1
                             nullable: true
@@ -3259,15 +3279,13 @@ spec:
                               items:
                                 type: string
                               type: array
-                            description: |-
-                              Up to 16 claims that each token must have, each with its allowed values, such as `hd:
-                              [example.test]`.
+                            description: 'Up to 16 claims that each token must have,
+                              each with its allowed values, such as `hd: [example.test]`.'
                             maxProperties: 16
                             type: object
                           sharedGroups:
-                            description: |-
-                              The groups whose members appear in each other's rosters (contact lists). Use `*` to select
-                              all groups.
+                            description: The groups whose members appear in each other's
+                              rosters (contact lists). Use `*` to select all groups.
                             items:
                               maxLength: 256
                               minLength: 1
@@ -3284,18 +3302,16 @@ spec:
                       rule: '[has(self.ldap), has(self.oidc), has(self.hook)].exists_one(given,
                         given)'
                   domain:
-                    description: |-
-                      Domain for participants (`xmpp.domain` in the Jitsi chart). It may equal `spec.domain`.
-                      Default `meet.jitsi`.
+                    description: Domain for participants (`xmpp.domain` in the Jitsi
+                      chart). It may equal `spec.domain`. Default `meet.jitsi`.
                     maxLength: 200
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
                   features:
-                    description: |-
-                      Conference features and restrictions. The settings of the Jitsi chart take precedence over
-                      the defaults.
+                    description: Conference features and restrictions. The settings
+                      of the Jitsi chart take precedence over the defaults.
                     nullable: true
                     properties:
                       allModerators:
@@ -3322,9 +3338,8 @@ spec:
                         nullable: true
                         type: boolean
                       filterMessages:
-                        description: |-
-                          Rejects messages from non-moderators while a moderator has restricted the chat. Default
-                          false.
+                        description: Rejects messages from non-moderators while a
+                          moderator has restricted the chat. Default false.
                         nullable: true
                         type: boolean
                       hostsAreModerators:
@@ -3338,15 +3353,13 @@ spec:
                         nullable: true
                         type: boolean
                       lobbyAutostart:
-                        description: |-
-                          Every conference starts with the lobby enabled.
+                        description: Every conference starts with the lobby enabled.
                           Requires cluster level 6. Default false.
                         nullable: true
                         type: boolean
                       maxParticipants:
-                        description: |-
-                          Maximum number of participants per conference, excluding Jitsi components. Default
-                          1000.
+                        description: Maximum number of participants per conference,
+                          excluding Jitsi components. Default 1000.
                         format: int32
                         maximum: 1000
                         minimum: 1
@@ -3367,60 +3380,57 @@ spec:
                         nullable: true
                         type: boolean
                       tokenLobbyAutostart:
-                        description: |-
-                          Every conference starts with the lobby enabled, and a token whose
-                          `context.room.lobby_autostart` is false disables that lobby. Requires cluster level 6.
-                          Default false.
+                        description: Every conference starts with the lobby enabled,
+                          and a token whose `context.room.lobby_autostart` is false
+                          disables that lobby. Requires cluster level 6. Default false.
                         nullable: true
                         type: boolean
                       tokenLobbyBypass:
-                        description: |-
-                          A token whose `context.user.lobby_bypass` is true bypasses the lobby.
-                          Requires cluster level 6. Default false.
+                        description: A token whose `context.user.lobby_bypass` is
+                          true bypasses the lobby. Requires cluster level 6. Default
+                          false.
                         nullable: true
                         type: boolean
                       tokenLobbyOnDemand:
-                        description: |-
-                          A token whose `context.user.lobby` is true enables the lobby, and its holder waits there.
-                          All other tokens bypass the lobby. Requires cluster level 6. Default false.
+                        description: A token whose `context.user.lobby` is true enables
+                          the lobby, and its holder waits there. All other tokens
+                          bypass the lobby. Requires cluster level 6. Default false.
                         nullable: true
                         type: boolean
                       tokenNames:
-                        description: |-
-                          Participants cannot change a display name that their token sets.
-                          Requires cluster level 6. Default false.
+                        description: Participants cannot change a display name that
+                          their token sets. Requires cluster level 6. Default false.
                         nullable: true
                         type: boolean
                       tokenNoWildcard:
-                        description: |-
-                          Tokens that are valid for all rooms, or whose `sub` is `*`, cannot enter a conference.
-                          Requires cluster level 6. Default false.
+                        description: Tokens that are valid for all rooms, or whose
+                          `sub` is `*`, cannot enter a conference. Requires cluster
+                          level 6. Default false.
                         nullable: true
                         type: boolean
                       validateNicks:
-                        description: |-
-                          Restricts nicknames to ASCII letters, digits and `_`, and prevents nickname changes. Default
-                          true.
+                        description: Restricts nicknames to ASCII letters, digits
+                          and `_`, and prevents nickname changes. Default true.
                         nullable: true
                         type: boolean
                       verifySubject:
-                        description: |-
-                          Requires a token's `sub` claim to be either `*` or the name of the room's tenant. For a room
-                          without a tenant, the claim must be `*` or the value of `jitsi.domain`. Default false.
+                        description: Requires a token's `sub` claim to be either `*`
+                          or the name of the room's tenant. For a room without a tenant,
+                          the claim must be `*` or the value of `jitsi.domain`. Default
+                          false.
                         nullable: true
                         type: boolean
                       waitForHost:
-                        description: |-
-                          Guests wait in the lobby until a host (a participant with a token or password) joins.
-                          Default false.
+                        description: Guests wait in the lobby until a host (a participant
+                          with a token or password) joins. Default false.
                         nullable: true
                         type: boolean
                     type: object
                   fullname:
-                    description: |-
-                      Name prefix of the Jitsi chart's objects. Set it if the chart uses `fullnameOverride` or
-                      `nameOverride`. Default: `<release>-jitsi-meet`, or `<release>` if the release name
-                      contains `jitsi-meet`.
+                    description: 'Name prefix of the Jitsi chart''s objects. Set it
+                      if the chart uses `fullnameOverride` or `nameOverride`. Default:
+                      `<release>-jitsi-meet`, or `<release>` if the release name contains
+                      `jitsi-meet`.'
                     maxLength: 63
                     minLength: 1
                     nullable: true
@@ -3434,9 +3444,9 @@ spec:
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
                   guests:
-                    description: |-
-                      Allows login to the guest domain without a password or token (`enableGuests` in the Jitsi
-                      chart). Default: the setting of the Jitsi chart, or false.
+                    description: 'Allows login to the guest domain without a password
+                      or token (`enableGuests` in the Jitsi chart). Default: the setting
+                      of the Jitsi chart, or false.'
                     nullable: true
                     type: boolean
                   hiddenDomain:
@@ -3448,9 +3458,8 @@ spec:
                     pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                     type: string
                   internalMucDomain:
-                    description: |-
-                      Domain of the rooms in which videobridges announce themselves. Default
-                      `internal-muc.<jitsi.domain>`.
+                    description: Domain of the rooms in which videobridges announce
+                      themselves. Default `internal-muc.<jitsi.domain>`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -3478,18 +3487,17 @@ spec:
                     nullable: true
                     properties:
                       image:
-                        description: |-
-                          A container image that contains `haproxy` 2.6 or later. Default
-                          `docker.io/library/haproxy:3.2-alpine`.
+                        description: A container image that contains `haproxy` 2.6
+                          or later. Default `docker.io/library/haproxy:3.2-alpine`.
                         maxLength: 512
                         minLength: 1
                         nullable: true
                         type: string
                       podTemplate:
-                        description: |-
-                          Customizes the proxy pods. The main container is named `haproxy`. A proxy pod must run on
-                          every Node that runs a Jitsi pod. By default, proxy pods run on all Nodes and tolerate
-                          all taints.
+                        description: Customizes the proxy pods. The main container
+                          is named `haproxy`. A proxy pod must run on every Node that
+                          runs a Jitsi pod. By default, proxy pods run on all Nodes
+                          and tolerate all taints.
                         nullable: true
                         properties:
                           metadata:
@@ -3512,22 +3520,20 @@ spec:
                                 type: object
                             type: object
                           spec:
-                            description: |-
-                              Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or
-                              `containers`.
+                            description: Fields of a pod's `spec`, such as `affinity`,
+                              `tolerations`, `imagePullSecrets` or `containers`.
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                         type: object
                     type: object
                   relays:
-                    description: |-
-                      STUN and TURN servers, at most 16. The Secret of a TURN server may store the shared secret
-                      under the key `secret` or, as in the Jitsi chart, under `TURN_CREDENTIALS`. Default:
-                      the relays of the Jitsi chart, or `clients.relays`.
+                    description: 'STUN and TURN servers, at most 16. The Secret of
+                      a TURN server may store the shared secret under the key `secret`
+                      or, as in the Jitsi chart, under `TURN_CREDENTIALS`. Default:
+                      the relays of the Jitsi chart, or `clients.relays`.'
                     items:
-                      description: |-
-                        A STUN or TURN server that is advertised to clients (XEP-0215) so that calls work across
-                        firewalls.
+                      description: A STUN or TURN server that is advertised to clients
+                        (XEP-0215) so that calls work across firewalls.
                       properties:
                         host:
                           description: DNS name or IP address of the server.
@@ -3544,18 +3550,21 @@ spec:
                           nullable: true
                           type: integer
                         secretName:
-                          description: |-
-                            Name of a Secret whose key `secret` contains the TURN server's shared secret
-                            (`static-auth-secret` in coturn). Clients receive temporary passwords that are derived
-                            from this secret and expire after `ttl`.
+                          description: Name of a Secret whose key `secret` contains
+                            the TURN server's shared secret (`static-auth-secret`
+                            in coturn). Clients receive temporary passwords that are
+                            derived from this secret and expire after `ttl`.
                           maxLength: 253
                           minLength: 1
                           nullable: true
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           type: string
                         transport:
-                          description: Transport protocol of a relay.
+                          description: 'Transport protocol that clients use to reach
+                            the server. Default: `udp`, or `tcp` for `turns`.'
                           enum:
+                          - UDP
+                          - TCP
                           - udp
                           - tcp
                           nullable: true
@@ -3586,20 +3595,20 @@ spec:
                     maxItems: 16
                     type: array
                   release:
-                    description: |-
-                      Name of the Jitsi Helm release. The operator reads the credentials of the Jitsi components
-                      and the settings of Prosody from the release. These settings are the defaults of
-                      `login`, `tokens`, `directory`, `allowEmptyToken`, `guests`, `features`, `relays` and
-                      `admins`.
+                    description: Name of the Jitsi Helm release. The operator reads
+                      the credentials of the Jitsi components and the settings of
+                      Prosody from the release. These settings are the defaults of
+                      `login`, `tokens`, `directory`, `allowEmptyToken`, `guests`,
+                      `features`, `relays` and `admins`.
                     maxLength: 53
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   secrets:
-                    description: |-
-                      Secrets with the credentials of the Jitsi components, to use instead of the Secrets of the
-                      Helm release. This corresponds to `existingSecretName` in the Jitsi chart.
+                    description: Secrets with the credentials of the Jitsi components,
+                      to use instead of the Secrets of the Helm release. This corresponds
+                      to `existingSecretName` in the Jitsi chart.
                     nullable: true
                     properties:
                       jibri:
@@ -3653,9 +3662,9 @@ spec:
                     nullable: true
                     properties:
                       algorithm:
-                        description: |-
-                          The required signature algorithm, such as `RS256`. Default: any algorithm that matches the
-                          key type.
+                        description: 'The required signature algorithm: `EdDSA`, or
+                          `HS`, `RS`, `PS` or `ES` followed by `256`, `384` or `512`.
+                          Default: any algorithm that matches the key type.'
                         maxLength: 5
                         nullable: true
                         pattern: ^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$
@@ -3721,9 +3730,8 @@ spec:
                         - name
                         type: object
                       jwksUrl:
-                        description: |-
-                          URL of a JSON Web Key Set. The members' NetworkPolicy allows connections to the port in
-                          this URL.
+                        description: URL of a JSON Web Key Set. The members' NetworkPolicy
+                          allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
                         pattern: ^https?://[^/@ ]+(/[!-~]*)?$
@@ -3758,9 +3766,9 @@ spec:
                         - name
                         type: object
                       keyServer:
-                        description: |-
-                          URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`,
-                          where `<hash>` is the SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy
+                        description: URL of a server that provides public keys. Each
+                          key is fetched from `<URL>/<hash>.pem`, where `<hash>` is
+                          the SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy
                           allows connections to the port in this URL.
                         maxLength: 2048
                         nullable: true
@@ -3794,10 +3802,11 @@ spec:
                     nullable: true
                     properties:
                       secretRef:
-                        description: |-
-                          A Secret with at most 1000 users. Each key is a user name, and its value is the password.
-                          Deleting a key removes the user only if the operator created that user. For a user that
-                          already existed, the operator only sets the password.
+                        description: A Secret with at most 1000 users. Each key is
+                          a user name, and its value is the password. Deleting a key
+                          removes the user only if the operator created that user.
+                          For a user that already existed, the operator only sets
+                          the password.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -3823,9 +3832,8 @@ spec:
                     set together'
                   rule: (has(self.login) && self.login == 'Directory') == has(self.directory)
               jobTemplate:
-                description: |-
-                  Labels, annotations, resources and pod settings of the Jobs that create, verify and restore
-                  backups.
+                description: Labels, annotations, resources and pod settings of the
+                  Jobs that create, verify and restore backups.
                 nullable: true
                 properties:
                   metadata:
@@ -3849,9 +3857,8 @@ spec:
                         type: object
                     type: object
                   podTemplate:
-                    description: |-
-                      Further customizations of the pods, merged like `spec.podTemplate`. The container is named
-                      `xmpp`.
+                    description: Further customizations of the pods, merged like `spec.podTemplate`.
+                      The container is named `xmpp`.
                     nullable: true
                     properties:
                       metadata:
@@ -3874,92 +3881,123 @@ spec:
                             type: object
                         type: object
                       spec:
-                        description: |-
-                          Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or
-                          `containers`.
+                        description: Fields of a pod's `spec`, such as `affinity`,
+                          `tolerations`, `imagePullSecrets` or `containers`.
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                     type: object
                   resources:
-                    description: |-
-                      CPU and memory of a Job. By default, it requests `100m` and `64Mi`, and is limited to `1Gi`
-                      and to the CPU limit of the members. A passphrase needs 256 MiB of memory.
+                    description: CPU and memory of a Job. By default, it requests
+                      `100m` and `64Mi`, and is limited to `1Gi` and to the CPU limit
+                      of the members. A passphrase needs 256 MiB of memory.
                     nullable: true
                     properties:
                       limits:
-                        description: Maximum CPU and memory that the container may
-                          use.
+                        description: 'The most that the container may use: `cpu`,
+                          `memory`, `ephemeral-storage`, `hugepages-<size>`, or an
+                          extended resource such as `example.com/device`.'
+                        maxProperties: 16
                         nullable: true
                         properties:
                           cpu:
-                            description: CPU, such as `500m`.
+                            description: CPU, such as `1`, `0.5` or `500m`.
                             maxLength: 32
-                            minLength: 1
+                            minimum: 0
+                            not:
+                              maxLength: 1
+                              maximum: 1
+                              minLength: 2
+                              minimum: 2
                             nullable: true
-                            pattern: ^[0-9]+(\.[0-9]+)?m?$
-                            type: string
+                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(m|[eE][-+]?0?[0-9])?$
+                            x-kubernetes-preserve-unknown-fields: true
+                          ephemeral-storage:
+                            description: Space on the Kubernetes node for logs and
+                              temporary files, such as `1Gi`.
+                            maxLength: 32
+                            minimum: 0
+                            nullable: true
+                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                            x-kubernetes-int-or-string: true
                           memory:
                             description: Memory, such as `256Mi`.
                             maxLength: 32
-                            minLength: 1
+                            minimum: 0
                             nullable: true
-                            pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                            type: string
+                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                            x-kubernetes-int-or-string: true
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: CPU and memory that are reserved for the container.
+                        description: The resources that are reserved for the container.
+                          The names are those of `limits`.
+                        maxProperties: 16
                         nullable: true
                         properties:
                           cpu:
-                            description: CPU, such as `500m`.
+                            description: CPU, such as `1`, `0.5` or `500m`.
                             maxLength: 32
-                            minLength: 1
+                            minimum: 0
+                            not:
+                              maxLength: 1
+                              maximum: 1
+                              minLength: 2
+                              minimum: 2
                             nullable: true
-                            pattern: ^[0-9]+(\.[0-9]+)?m?$
-                            type: string
+                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(m|[eE][-+]?0?[0-9])?$
+                            x-kubernetes-preserve-unknown-fields: true
+                          ephemeral-storage:
+                            description: Space on the Kubernetes node for logs and
+                              temporary files, such as `1Gi`.
+                            maxLength: 32
+                            minimum: 0
+                            nullable: true
+                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                            x-kubernetes-int-or-string: true
                           memory:
                             description: Memory, such as `256Mi`.
                             maxLength: 32
-                            minLength: 1
+                            minimum: 0
                             nullable: true
-                            pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                            type: string
+                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                            x-kubernetes-int-or-string: true
                         type: object
+                        x-kubernetes-preserve-unknown-fields: true
                     type: object
                 type: object
               limits:
-                description: |-
-                  Limits on stanzas, connections and queues, and memory budgets for server modules such as
-                  `roster`. These settings apply to all members.
+                description: Limits on stanzas, connections and queues, and memory
+                  budgets for server modules such as `roster`. These settings apply
+                  to all members.
                 nullable: true
                 properties:
                   budgets:
                     additionalProperties:
                       description: A quantity of bytes.
                       maxLength: 32
-                      minLength: 1
-                      pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                      type: string
-                    description: |-
-                      Memory budgets by module name, such as `roster: 256Mi`. The container's memory limit must
-                      be at least twice the sum of the budgets. Changes do not restart pods. Modules that are
-                      not listed keep their current budget. The default budgets are calculated from
-                      `expectedUsers`.
+                      minimum: 0
+                      pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                      x-kubernetes-int-or-string: true
+                    description: 'Memory budgets by module name, such as `roster:
+                      256Mi`. The container''s memory limit must be at least twice
+                      the sum of the budgets. Changes do not restart pods. Modules
+                      that are not listed keep their current budget. The default budgets
+                      are calculated from `expectedUsers`.'
                     maxProperties: 32
                     type: object
                   connections:
-                    description: |-
-                      Maximum number of connections per member, counting both bridges and clients. Default: three
-                      times `expectedUsers` or 10000, whichever is higher.
+                    description: 'Maximum number of connections per member, counting
+                      both bridges and clients. Default: three times `expectedUsers`
+                      or 10000, whichever is higher.'
                     format: int64
                     maximum: 1000000
                     minimum: 1000
                     nullable: true
                     type: integer
                   detachTimeoutSeconds:
-                    description: |-
-                      Seconds to keep stanzas queued for a disconnected bridge before returning them to their
-                      senders as errors. Default 30.
+                    description: Seconds to keep stanzas queued for a disconnected
+                      bridge before returning them to their senders as errors. Default
+                      30.
                     format: int64
                     maximum: 3600
                     minimum: 5
@@ -3994,16 +4032,14 @@ spec:
                   rule: '(has(self.sessionQueueBytes) ? self.sessionQueueBytes : 16777216)
                     >= 2 * (has(self.maxStanzaBytes) ? self.maxStanzaBytes : 262144)'
               networkPolicy:
-                description: |-
-                  Narrows or disables the operator's NetworkPolicies. By default, the ports for bridges,
-                  clients, other servers and metrics are open to all sources. Changes do not restart
-                  pods.
+                description: Narrows or disables the operator's NetworkPolicies. By
+                  default, the ports for bridges, clients, other servers and metrics
+                  are open to all sources. Changes do not restart pods.
                 nullable: true
                 properties:
                   bridgePeers:
-                    description: |-
-                      The sources that may connect to the port for bridges.
-                      An empty list allows none. Default: all.
+                    description: 'The sources that may connect to the port for bridges.
+                      An empty list allows none. Default: all.'
                     items:
                       description: A source of connections, as in the `from` list
                         of a NetworkPolicy.
@@ -4119,9 +4155,9 @@ spec:
                     nullable: true
                     type: array
                   clientPeers:
-                    description: |-
-                      The sources that may connect to the ports for clients and browsers, including proxies.
-                      An empty list allows none. Default: all.
+                    description: 'The sources that may connect to the ports for clients
+                      and browsers, including proxies. An empty list allows none.
+                      Default: all.'
                     items:
                       description: A source of connections, as in the `from` list
                         of a NetworkPolicy.
@@ -4242,9 +4278,8 @@ spec:
                     nullable: true
                     type: boolean
                   metricsPeers:
-                    description: |-
-                      The sources that may connect to the port for metrics.
-                      An empty list allows none. Default: all.
+                    description: 'The sources that may connect to the port for metrics.
+                      An empty list allows none. Default: all.'
                     items:
                       description: A source of connections, as in the `from` list
                         of a NetworkPolicy.
@@ -4360,9 +4395,8 @@ spec:
                     nullable: true
                     type: array
                   serverPeers:
-                    description: |-
-                      The sources that may connect to the ports for federation.
-                      An empty list allows none. Default: all.
+                    description: 'The sources that may connect to the ports for federation.
+                      An empty list allows none. Default: all.'
                     items:
                       description: A source of connections, as in the `from` list
                         of a NetworkPolicy.
@@ -4479,14 +4513,14 @@ spec:
                     type: array
                 type: object
               paused:
-                description: |-
-                  Pauses reconciliation: the operator only updates the status and renews certificates. The
-                  cluster keeps running. Default false.
+                description: 'Pauses reconciliation: the operator only updates the
+                  status and renews certificates. The cluster keeps running. Default
+                  false.'
                 type: boolean
               podTemplate:
-                description: |-
-                  Customizes the member pods, for example with scheduling rules or additional containers. The
-                  main container is named `xmpp-node`. Changes cause a rolling restart.
+                description: Customizes the member pods, for example with scheduling
+                  rules or additional containers. The main container is named `xmpp-node`.
+                  Changes cause a rolling restart.
                 nullable: true
                 properties:
                   metadata:
@@ -4509,9 +4543,8 @@ spec:
                         type: object
                     type: object
                   spec:
-                    description: |-
-                      Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or
-                      `containers`.
+                    description: Fields of a pod's `spec`, such as `affinity`, `tolerations`,
+                      `imagePullSecrets` or `containers`.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
@@ -4528,51 +4561,85 @@ spec:
                     does not improve fault tolerance'
                   rule: self in [1, 3, 5, 7]
               resources:
-                description: |-
-                  CPU and memory of each member. The default requests are 100m of CPU and 128Mi of memory.
-                  The default memory limit is 1Gi, or 1900Mi with `clients`, and at least the memory
-                  request. These defaults follow `expectedUsers`. A cluster that has served clients with
-                  the former default of 1Gi keeps it until you set a limit or `expectedUsers`.
+                description: Resources of each member, as in a container. The default
+                  requests are 100m of CPU and 128Mi of memory. The default memory
+                  limit is 1Gi, or 1900Mi with `clients`, and at least the memory
+                  request. These defaults follow `expectedUsers`. A cluster that has
+                  served clients with the former default of 1Gi keeps it until you
+                  set a limit or `expectedUsers`.
                 nullable: true
                 properties:
                   limits:
-                    description: Maximum CPU and memory that the container may use.
+                    description: 'The most that the container may use: `cpu`, `memory`,
+                      `ephemeral-storage`, `hugepages-<size>`, or an extended resource
+                      such as `example.com/device`.'
+                    maxProperties: 16
                     nullable: true
                     properties:
                       cpu:
-                        description: CPU, such as `500m`.
+                        description: CPU, such as `1`, `0.5` or `500m`.
                         maxLength: 32
-                        minLength: 1
+                        minimum: 0
+                        not:
+                          maxLength: 1
+                          maximum: 1
+                          minLength: 2
+                          minimum: 2
                         nullable: true
-                        pattern: ^[0-9]+(\.[0-9]+)?m?$
-                        type: string
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(m|[eE][-+]?0?[0-9])?$
+                        x-kubernetes-preserve-unknown-fields: true
+                      ephemeral-storage:
+                        description: Space on the Kubernetes node for logs and temporary
+                          files, such as `1Gi`.
+                        maxLength: 32
+                        minimum: 0
+                        nullable: true
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                        x-kubernetes-int-or-string: true
                       memory:
                         description: Memory, such as `256Mi`.
                         maxLength: 32
-                        minLength: 1
+                        minimum: 0
                         nullable: true
-                        pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                        type: string
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                        x-kubernetes-int-or-string: true
                     type: object
+                    x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: CPU and memory that are reserved for the container.
+                    description: The resources that are reserved for the container.
+                      The names are those of `limits`.
+                    maxProperties: 16
                     nullable: true
                     properties:
                       cpu:
-                        description: CPU, such as `500m`.
+                        description: CPU, such as `1`, `0.5` or `500m`.
                         maxLength: 32
-                        minLength: 1
+                        minimum: 0
+                        not:
+                          maxLength: 1
+                          maximum: 1
+                          minLength: 2
+                          minimum: 2
                         nullable: true
-                        pattern: ^[0-9]+(\.[0-9]+)?m?$
-                        type: string
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(m|[eE][-+]?0?[0-9])?$
+                        x-kubernetes-preserve-unknown-fields: true
+                      ephemeral-storage:
+                        description: Space on the Kubernetes node for logs and temporary
+                          files, such as `1Gi`.
+                        maxLength: 32
+                        minimum: 0
+                        nullable: true
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                        x-kubernetes-int-or-string: true
                       memory:
                         description: Memory, such as `256Mi`.
                         maxLength: 32
-                        minLength: 1
+                        minimum: 0
                         nullable: true
-                        pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                        type: string
+                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                        x-kubernetes-int-or-string: true
                     type: object
+                    x-kubernetes-preserve-unknown-fields: true
                 type: object
               restoreFrom:
                 description: A backup from which to initialize the cluster. Ignored
@@ -4580,15 +4647,13 @@ spec:
                 nullable: true
                 properties:
                   identityRef:
-                    description: |-
-                      A Secret that contains the private key for decrypting the backup. This is the key that
-                      `xmpp backup key` generated.
+                    description: A Secret that contains the private key for decrypting
+                      the backup. This is the key that `xmpp backup key` generated.
                     nullable: true
                     properties:
                       key:
-                        description: |-
-                          Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
-                          `secret`.
+                        description: Key in the Secret. The value stored under this
+                          key must be 1 to 1024 bytes long. Default `secret`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -4603,10 +4668,17 @@ spec:
                     required:
                     - name
                     type: object
+                  isolated:
+                    description: 'Restore as an isolated drill, even if the operator
+                      cannot see the original, as in another Kubernetes cluster. A
+                      restore beside its running original is always isolated. The
+                      annotation `xmppcluster.dev/take-over` ends the isolation. Default:
+                      false.'
+                    nullable: true
+                    type: boolean
                   name:
-                    description: |-
-                      Name of the backup, such as `xmpp-20261221T030000Z-0123456789abcdef.backup`. Default: the
-                      newest one.
+                    description: 'Name of the backup, such as `xmpp-20261221T030000Z-0123456789abcdef.backup`.
+                      Default: the newest one.'
                     maxLength: 255
                     minLength: 1
                     nullable: true
@@ -4618,9 +4690,8 @@ spec:
                     nullable: true
                     properties:
                       key:
-                        description: |-
-                          Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
-                          `secret`.
+                        description: Key in the Secret. The value stored under this
+                          key must be 1 to 1024 bytes long. Default `secret`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -4655,9 +4726,8 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: |-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                                  `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -4677,9 +4747,8 @@ spec:
                             nullable: true
                             properties:
                               key:
-                                description: |-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                                  `ca.crt`.
+                                description: Key that contains the certificates. Its
+                                  value must not exceed 65 536 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -4699,12 +4768,12 @@ spec:
                         - message: a CA must have exactly one of secretRef and configMapRef
                           rule: has(self.secretRef) != has(self.configMapRef)
                       credentialsRef:
-                        description: |-
-                          A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In
-                          `chat.upload.s3`, this field is required. In `backup.s3` and `restoreFrom.s3`, it is
-                          optional and defaults to the workload identity of the service account in
-                          `podTemplate.spec.serviceAccountName`. A Secret for backups may also contain
-                          `AWS_SESSION_TOKEN`.
+                        description: A Secret with the keys `AWS_ACCESS_KEY_ID` and
+                          `AWS_SECRET_ACCESS_KEY`. In `chat.upload.s3`, this field
+                          is required. In `backup.s3` and `restoreFrom.s3`, it is
+                          optional and defaults to the workload identity of the service
+                          account in `podTemplate.spec.serviceAccountName`. A Secret
+                          for backups may also contain `AWS_SESSION_TOKEN`.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -4726,9 +4795,9 @@ spec:
                       env:
                         additionalProperties:
                           type: string
-                        description: |-
-                          Up to 16 additional environment variables for the `xmpp backup` command. Examples:
-                          `HTTPS_PROXY`, `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
+                        description: 'Up to 16 additional environment variables for
+                          the `xmpp backup` command. Examples: `HTTPS_PROXY`, `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`.
+                          Do not put secrets here.'
                         maxProperties: 16
                         type: object
                       prefix:
@@ -4770,18 +4839,17 @@ spec:
                     to decrypt the backup
                   rule: has(self.identityRef) != has(self.passphraseRef)
               roomServices:
-                description: |-
-                  Additional chat room services, at most 32. Changes do not restart pods. If you delete the
-                  entry of a service that the operator created, its rooms are disabled immediately and
-                  erased after `erasureGracePeriodSeconds`.
+                description: Additional chat room services, at most 32. Changes do
+                  not restart pods. If you delete the entry of a service that the
+                  operator created, its rooms are disabled immediately and erased
+                  after `erasureGracePeriodSeconds`.
                 items:
                   description: A chat room service and the settings that apply to
                     all its rooms.
                   properties:
                     creators:
-                      description: |-
-                        Addresses and user domains that may create rooms, at most 100. By default, anyone can
-                        create rooms.
+                      description: Addresses and user domains that may create rooms,
+                        at most 100. By default, anyone can create rooms.
                       items:
                         maxLength: 1023
                         minLength: 1
@@ -4850,9 +4918,8 @@ spec:
                       pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                       type: string
                     fixed:
-                      description: |-
-                        Room configuration fields that room owners cannot change. Omit the `muc#roomconfig_`
-                        prefix, as in `persistentroom`.
+                      description: Room configuration fields that room owners cannot
+                        change. Omit the `muc#roomconfig_` prefix, as in `persistentroom`.
                       items:
                         maxLength: 32
                         minLength: 1
@@ -4869,9 +4936,9 @@ spec:
                       maxItems: 100
                       type: array
                     senders:
-                      description: |-
-                        Up to 100 addresses and domains that may use the service. The addresses in `owners` may
-                        also use it. By default, anyone can use the service.
+                      description: Up to 100 addresses and domains that may use the
+                        service. The addresses in `owners` may also use it. By default,
+                        anyone can use the service.
                       items:
                         maxLength: 1023
                         minLength: 1
@@ -4883,9 +4950,9 @@ spec:
                         has configured it. Default false.
                       type: boolean
                     wildcard:
-                      description: |-
-                        Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches exactly
-                        one DNS label. Each tenant has separate rooms.
+                      description: Pattern for tenant domains, such as `conference.*.example.test`,
+                        where `*` matches exactly one DNS label. Each tenant has separate
+                        rooms.
                       maxLength: 253
                       nullable: true
                       pattern: ^[-a-z0-9.]+\.\*\.[-a-z0-9.]+$
@@ -4899,9 +4966,8 @@ spec:
                 - domain
                 x-kubernetes-list-type: map
               rooms:
-                description: |-
-                  Settings for the chat room service. If this field is not set, the operator leaves the
-                  service's current settings unchanged.
+                description: Settings for the chat room service. If this field is
+                  not set, the operator leaves the service's current settings unchanged.
                 nullable: true
                 properties:
                   creators:
@@ -4914,9 +4980,8 @@ spec:
                     maxItems: 100
                     type: array
                   domain:
-                    description: |-
-                      Domain of the room service. Changing it closes all existing rooms. Default:
-                      `conference.<XMPP domain>`.
+                    description: 'Domain of the room service. Changing it closes all
+                      existing rooms. Default: `conference.<XMPP domain>`.'
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -4939,9 +5004,9 @@ spec:
                 - enabled
                 type: object
               secretTemplate:
-                description: |-
-                  Additional labels and annotations for the Secrets that the operator creates for this
-                  resource, including those with the keys of its CAs.
+                description: Additional labels and annotations for the Secrets that
+                  the operator creates for this resource, including those with the
+                  keys of its CAs.
                 nullable: true
                 properties:
                   metadata:
@@ -4993,23 +5058,25 @@ spec:
                 nullable: true
                 properties:
                   size:
-                    description: |-
-                      Size of each volume, at least `64Mi`. Volumes can be expanded if the storage class allows
-                      it, but cannot shrink. The `VolumesReady` condition reports a pending or failed resize.
-                      Default `1Gi`, or `10Gi` if `chat` is set. If `expectedUsers` is set, the default for a
-                      new cluster is large enough for one year of message history.
+                    description: Size of each volume, at least `64Mi`. Volumes can
+                      be expanded if the storage class allows it, but cannot shrink.
+                      The `VolumesReady` condition reports a pending or failed resize.
+                      Default `1Gi`, or `10Gi` if `chat` is set. If `expectedUsers`
+                      is set, the default for a new cluster is large enough for one
+                      year of message history.
                     maxLength: 32
-                    minLength: 1
+                    minimum: 0
                     nullable: true
-                    pattern: ^[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|k|M|G|T)?$
-                    type: string
+                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
+                    x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: storage.size must be at least 64Mi
-                      rule: quantity(self).compareTo(quantity('64Mi')) >= 0
+                      rule: quantity(string(self)).compareTo(quantity('64Mi')) >=
+                        0
                   storageClassName:
-                    description: |-
-                      Storage class for new volumes. Existing volumes keep their class until you replace them.
-                      Default: the default class of the Kubernetes cluster.
+                    description: 'Storage class for new volumes. Existing volumes
+                      keep their class until you replace them. Default: the default
+                      class of the Kubernetes cluster.'
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -5024,17 +5091,16 @@ spec:
                     type: string
                 type: object
               tls:
-                description: |-
-                  The certificate that members present to bridges and clients. By default, the operator
-                  creates a CA and issues the certificate.
+                description: The certificate that members present to bridges and clients.
+                  By default, the operator creates a CA and issues the certificate.
                 nullable: true
                 properties:
                   bridgeCA:
-                    description: |-
-                      Requires every bridge to present a client certificate in addition to its secret. The
-                      certificate must be valid for the bridge's address and issued by one of the CAs that
-                      this field references. CA changes take effect without a restart. By default, no client
-                      certificate is required.
+                    description: Requires every bridge to present a client certificate
+                      in addition to its secret. The certificate must be valid for
+                      the bridge's address and issued by one of the CAs that this
+                      field references. CA changes take effect without a restart.
+                      By default, no client certificate is required.
                     nullable: true
                     properties:
                       configMapRef:
@@ -5042,9 +5108,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: |-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                              `ca.crt`.
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -5064,9 +5129,8 @@ spec:
                         nullable: true
                         properties:
                           key:
-                            description: |-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
-                              `ca.crt`.
+                            description: Key that contains the certificates. Its value
+                              must not exceed 65 536 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -5086,15 +5150,14 @@ spec:
                     - message: a CA must have exactly one of secretRef and configMapRef
                       rule: has(self.secretRef) != has(self.configMapRef)
                   generated:
-                    description: |-
-                      If set, the operator creates its own CA and uses it to issue and renew the server
-                      certificate.
+                    description: If set, the operator creates its own CA and uses
+                      it to issue and renew the server certificate.
                     nullable: true
                     type: object
                   issuerRef:
-                    description: |-
-                      The cert-manager issuer that issues and renews the certificate. The operator creates a
-                      Certificate resource for the XMPP domain.
+                    description: The cert-manager issuer that issues and renews the
+                      certificate. The operator creates a Certificate resource for
+                      the XMPP domain.
                     nullable: true
                     properties:
                       group:
@@ -5119,10 +5182,10 @@ spec:
                     - name
                     type: object
                   secretRef:
-                    description: |-
-                      A Secret of type `kubernetes.io/tls` with the keys `tls.crt`, `tls.key` and `ca.crt`, for
-                      example from cert-manager. The operator copies `ca.crt` into each bridge's Secret. A
-                      new certificate takes effect without a restart.
+                    description: A Secret of type `kubernetes.io/tls` with the keys
+                      `tls.crt`, `tls.key` and `ca.crt`, for example from cert-manager.
+                      The operator copies `ca.crt` into each bridge's Secret. A new
+                      certificate takes effect without a restart.
                     nullable: true
                     properties:
                       name:
@@ -5148,9 +5211,8 @@ spec:
                 nullable: true
                 type: string
               updateWindow:
-                description: |-
-                  The maintenance window in which updates may start. Applies when `updatePolicy` is
-                  `Automatic`. Default: any time.
+                description: 'The maintenance window in which updates may start. Applies
+                  when `updatePolicy` is `Automatic`. Default: any time.'
                 nullable: true
                 properties:
                   days:
@@ -5162,9 +5224,8 @@ spec:
                     pattern: ^(\*|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?(,([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)*)$
                     type: string
                   hours:
-                    description: |-
-                      Hours of the day in cron format. For example, `2-4` means 02:00 to 04:59. Default: all
-                      hours.
+                    description: 'Hours of the day in cron format. For example, `2-4`
+                      means 02:00 to 04:59. Default: all hours.'
                     maxLength: 100
                     minLength: 1
                     nullable: true
@@ -5180,9 +5241,9 @@ spec:
                     type: string
                 type: object
               volumeClaimTemplate:
-                description: |-
-                  Additional labels and annotations for the PersistentVolumeClaims of the members, and for
-                  the one that the operator creates for backups. Changes also apply to existing claims.
+                description: Additional labels and annotations for the PersistentVolumeClaims
+                  of the members, and for the one that the operator creates for backups.
+                  Changes also apply to existing claims.
                 nullable: true
                 properties:
                   metadata:
@@ -5206,23 +5267,23 @@ spec:
                     type: object
                 type: object
               web:
-                description: |-
-                  Enables the administration web pages. They are served only on the loopback address of each
-                  pod, so use `kubectl xmpp web` to open them. Adding or removing this field restarts the
-                  pods one at a time. Changing web accounts does not restart pods. Default: disabled.
+                description: 'Enables the administration web pages. They are served
+                  only on the loopback address of each pod, so use `kubectl xmpp web`
+                  to open them. Adding or removing this field restarts the pods one
+                  at a time. Changing web accounts does not restart pods. Default:
+                  disabled.'
                 nullable: true
                 properties:
                   adminsFrom:
-                    description: |-
-                      Administrator accounts. They can view all pages, download backups, and change users, rooms
-                      and domains.
+                    description: Administrator accounts. They can view all pages,
+                      download backups, and change users, rooms and domains.
                     nullable: true
                     properties:
                       secretRef:
-                        description: |-
-                          A Secret in which each key is an account name and each value is a password of 8 to 1024
-                          bytes. Deleting a key removes the account. A cluster can have a maximum of 100 web
-                          accounts.
+                        description: A Secret in which each key is an account name
+                          and each value is a password of 8 to 1024 bytes. Deleting
+                          a key removes the account. A cluster can have a maximum
+                          of 100 web accounts.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -5242,10 +5303,10 @@ spec:
                     nullable: true
                     properties:
                       secretRef:
-                        description: |-
-                          A Secret in which each key is an account name and each value is a password of 8 to 1024
-                          bytes. Deleting a key removes the account. A cluster can have a maximum of 100 web
-                          accounts.
+                        description: A Secret in which each key is an account name
+                          and each value is a password of 8 to 1024 bytes. Deleting
+                          a key removes the account. A cluster can have a maximum
+                          of 100 web accounts.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -5342,15 +5403,14 @@ spec:
                       nullable: true
                       type: string
                     registeredOn:
-                      description: |-
-                        The member to which the bridge is connected. For a shared bridge, this is the member that
-                        holds the bridge's oldest connection.
+                      description: The member to which the bridge is connected. For
+                        a shared bridge, this is the member that holds the bridge's
+                        oldest connection.
                       nullable: true
                       type: string
                     rotatingSince:
-                      description: |-
-                        Start time of the current secret rotation. The cluster accepts both the old and the new
-                        secret for ten minutes.
+                      description: Start time of the current secret rotation. The
+                        cluster accepts both the old and the new secret for ten minutes.
                       nullable: true
                       type: string
                     secretGeneration:
@@ -5370,9 +5430,47 @@ spec:
                       type: string
                     state:
                       default: ""
-                      description: |-
-                        `Registered` (connected), `Detached` (disconnected, with stanzas still being queued),
-                        `Absent` (disconnected), or `Pending` (not yet added to the cluster).
+                      description: '`Registered` (connected), `Detached` (disconnected,
+                        with stanzas still being queued), `Absent` (disconnected),
+                        or `Pending` (not yet added to the cluster).'
+                      type: string
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
+              certificates:
+                description: The certificates that members present and the CAs that
+                  they trust, with their expiry dates.
+                items:
+                  description: The expiry of a certificate with its whole chain, or
+                    of a bundle of trusted CAs.
+                  properties:
+                    name:
+                      default: ""
+                      description: '`server` (for bridges and clients), `service`
+                        (for the URLs of applications), `members` (between members),
+                        `public-ca`, `internal-ca`, or the field of the spec that
+                        references it.'
+                      type: string
+                    notAfter:
+                      default: ""
+                      description: The earliest expiry in the chain. For a bundle
+                        of trusted CAs, the latest expiry.
+                      type: string
+                    source:
+                      default: ""
+                      description: The Secret or ConfigMap that provides the certificate,
+                        or the CA that issues it.
+                      type: string
+                    subject:
+                      default: ""
+                      description: Subject of the certificate that expires at `notAfter`.
+                      type: string
+                    warnAfter:
+                      default: ""
+                      description: Time from which `CertificatesReady` warns of the
+                        expiry.
                       type: string
                   type: object
                 type: array
@@ -5434,11 +5532,12 @@ spec:
                       cluster.
                     type: string
                   zone:
-                    description: |-
-                      Records to add to the DNS zone of the XMPP domain. Bridges need these records if they are
-                      configured with the domain but no server address. If `spec.expose` is not set, the host
-                      names in the records resolve only inside the Kubernetes cluster. With
-                      `spec.federation`, the list includes the records for other XMPP servers.
+                    description: Records to add to the DNS zone of the XMPP domain.
+                      Bridges need these records if they are configured with the domain
+                      but no server address. If `spec.expose` is not set, the host
+                      names in the records resolve only inside the Kubernetes cluster.
+                      With `spec.federation`, the list includes the records for other
+                      XMPP servers.
                     items:
                       type: string
                     type: array
@@ -5483,10 +5582,10 @@ spec:
                 nullable: true
                 type: string
               level:
-                description: |-
-                  The cluster level, which determines the features and data formats in use. The cluster level
-                  is raised when all members support the next level. Members cannot be downgraded to a
-                  release that does not support the current cluster level.
+                description: The cluster level, which determines the features and
+                  data formats in use. The cluster level is raised when all members
+                  support the next level. Members cannot be downgraded to a release
+                  that does not support the current cluster level.
                 format: int32
                 nullable: true
                 type: integer
@@ -5496,9 +5595,9 @@ spec:
                   description: Status of a member.
                   properties:
                     address:
-                      description: |-
-                        The `host:port` address at which bridges outside the Kubernetes network reach this member.
-                        Present only if the member's own Service exposes the port for bridges.
+                      description: The `host:port` address at which bridges outside
+                        the Kubernetes network reach this member. Present only if
+                        the member's own Service exposes the port for bridges.
                       nullable: true
                       type: string
                     caughtUp:
@@ -5593,9 +5692,8 @@ spec:
                 type: string
               replicas:
                 default: 0
-                description: |-
-                  Number of pods that the operator currently wants to run. It differs from `spec.replicas`
-                  while members join or leave.
+                description: Number of pods that the operator currently wants to run.
+                  It differs from `spec.replicas` while members join or leave.
                 format: int32
                 type: integer
               selector:
@@ -5640,13 +5738,13 @@ kind: ClusterRole
 metadata:
   name: xmpp-operator-view
   labels:
-    app.kubernetes.io/name: xmpp-operator
-    app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.6.0"
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
@@ -5659,13 +5757,13 @@ kind: ClusterRole
 metadata:
   name: xmpp-operator-edit
   labels:
-    app.kubernetes.io/name: xmpp-operator
-    app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.6.0"
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -5681,13 +5779,13 @@ metadata:
   name: xmpp-operator
   namespace: xmpp-operator
   labels:
-    app.kubernetes.io/name: xmpp-operator
-    app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.6.0"
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
 rules:
   - apiGroups: ["xmppcluster.dev"]
     resources: ["xmppclusters"]
@@ -5750,13 +5848,13 @@ metadata:
   name: xmpp-operator-lease
   namespace: xmpp-operator
   labels:
-    app.kubernetes.io/name: xmpp-operator
-    app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.6.0"
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
 rules:
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
@@ -5773,13 +5871,13 @@ metadata:
   name: xmpp-operator
   namespace: xmpp-operator
   labels:
-    app.kubernetes.io/name: xmpp-operator
-    app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.6.0"
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5796,13 +5894,13 @@ metadata:
   name: xmpp-operator-lease
   namespace: xmpp-operator
   labels:
-    app.kubernetes.io/name: xmpp-operator
-    app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.6.0"
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5819,13 +5917,13 @@ metadata:
   name: xmpp-operator
   namespace: xmpp-operator
   labels:
-    app.kubernetes.io/name: xmpp-operator
-    app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.6.0"
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
 spec:
   replicas: 2
   selector:
@@ -5835,20 +5933,20 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: xmpp-operator
-        app.kubernetes.io/instance: "xmpp-operator"
-        app.kubernetes.io/version: "0.6.0"
         app.kubernetes.io/component: operator
+        app.kubernetes.io/instance: xmpp-operator
+        app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: xmpp-operator
         app.kubernetes.io/part-of: xmpp-cluster
-        app.kubernetes.io/managed-by: "Helm"
-        helm.sh/chart: "xmpp-operator-0.6.0"
+        app.kubernetes.io/version: 0.6.0
+        helm.sh/chart: xmpp-operator-0.6.0
     spec:
       serviceAccountName: xmpp-operator
       enableServiceLinks: false
       securityContext:
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       containers:
@@ -5893,9 +5991,10 @@ spec:
               memory: 32Mi
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
             capabilities:
-              drop: ["ALL"]
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -5913,13 +6012,13 @@ kind: ValidatingAdmissionPolicy
 metadata:
   name: xmpp-operator-copies
   labels:
-    app.kubernetes.io/name: xmpp-operator
-    app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.6.0"
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -5948,18 +6047,74 @@ spec:
       message: this pod was configured for an XmppCluster in another namespace; the operator creates the pods of a restored copy
 ---
 # Source: xmpp-operator/templates/admission.yaml
+# The CRD cannot check the names of resources, because it takes extended resources, and fractions of a CPU.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: xmpp-operator-resources
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
+    app.kubernetes.io/part-of: xmpp-cluster
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - apiGroups: ["xmppcluster.dev"]
+        apiVersions: ["v1alpha1"]
+        operations: ["CREATE", "UPDATE"]
+        resources: ["xmppclusters"]
+  matchConditions:
+    - name: changes-the-spec
+      expression: oldObject == null || object.spec != oldObject.spec
+  validations:
+    - expression: >-
+        dyn(object.spec).?resources.?requests.orValue({}).all(name, name.matches('^(cpu|memory|ephemeral-storage|hugepages-.+|.+/.+)$'))
+      message: the keys of spec.resources.requests must be cpu, memory, ephemeral-storage, hugepages-<size> or <domain>/<name>
+    - expression: >-
+        dyn(object.spec).?resources.?limits.orValue({}).all(name, name.matches('^(cpu|memory|ephemeral-storage|hugepages-.+|.+/.+)$'))
+      message: the keys of spec.resources.limits must be cpu, memory, ephemeral-storage, hugepages-<size> or <domain>/<name>
+    - expression: >-
+        dyn(object.spec).?jobTemplate.?resources.?requests.orValue({}).all(name, name.matches('^(cpu|memory|ephemeral-storage|hugepages-.+|.+/.+)$'))
+      message: the keys of spec.jobTemplate.resources.requests must be cpu, memory, ephemeral-storage, hugepages-<size> or <domain>/<name>
+    - expression: >-
+        dyn(object.spec).?jobTemplate.?resources.?limits.orValue({}).all(name, name.matches('^(cpu|memory|ephemeral-storage|hugepages-.+|.+/.+)$'))
+      message: the keys of spec.jobTemplate.resources.limits must be cpu, memory, ephemeral-storage, hugepages-<size> or <domain>/<name>
+---
+# Source: xmpp-operator/templates/admission.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: xmpp-operator-copies
   labels:
-    app.kubernetes.io/name: xmpp-operator
-    app.kubernetes.io/instance: "xmpp-operator"
-    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/managed-by: "Helm"
-    helm.sh/chart: "xmpp-operator-0.6.0"
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
 spec:
   policyName: xmpp-operator-copies
+  validationActions: ["Deny"]
+---
+# Source: xmpp-operator/templates/admission.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: xmpp-operator-resources
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
+    app.kubernetes.io/part-of: xmpp-cluster
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: xmpp-operator-0.6.0
+spec:
+  policyName: xmpp-operator-resources
   validationActions: ["Deny"]

@@ -40,15 +40,15 @@ spec:
         description: A bridge (XMPP component) that an application requests from an XmppCluster.
         properties:
           spec:
-            description: |-
-              A bridge (XMPP component) that an application requests from an XmppCluster. Its address is
-              `<name>.<domain of the cluster>`. The operator writes its connection settings to the Secret
-              `<name>-xmpp-bridge` in the same namespace.
+            description: >-
+              A bridge (XMPP component) that an application requests from an XmppCluster. Its
+              address is `<name>.<domain of the cluster>`. The operator writes its connection
+              settings to the Secret `<name>-xmpp-bridge` in the same namespace.
             properties:
               clusterRef:
-                description: |-
-                  The XmppCluster to connect to. Its `spec.bridgeResources.allowedNamespaces` must include
-                  the namespace of this resource. Cannot be changed later.
+                description: >-
+                  The XmppCluster to connect to. Its `spec.bridgeResources` must allow the
+                  namespace of this resource. Cannot be changed later.
                 properties:
                   name:
                     description: Name of the XmppCluster.
@@ -71,10 +71,11 @@ spec:
                   rule: self == oldSelf
               deletionPolicy:
                 default: Retain
-                description: |-
-                  What remains when this resource is deleted. `Retain` keeps the Secret, and reserves the
-                  name for this namespace during the cluster's grace period. `Delete` deletes the Secret
-                  and releases the name. With either policy, the bridge loses access at once.
+                description: >-
+                  What remains when this resource is deleted. `Retain` keeps the Secret, and
+                  reserves the name for this namespace during the cluster's grace period. `Delete`
+                  deletes the Secret and releases the name. With either policy, the bridge loses access
+                  at once.
                 enum:
                 - Retain
                 - Delete
@@ -84,36 +85,36 @@ spec:
                 nullable: true
                 properties:
                   bytesPerSecond:
-                    description: |-
-                      Maximum number of bytes per second that the bridge may send. Excess traffic is delayed, not
-                      rejected.
+                    description: >-
+                      Maximum number of bytes per second that the bridge may send. Excess traffic is
+                      delayed, not rejected.
                     format: int64
                     maximum: 1073741824.0
                     minimum: 1024.0
                     nullable: true
                     type: integer
                   queueBytes:
-                    description: |-
-                      Maximum number of bytes queued for the bridge. Values above `limits.sessionQueueBytes` have
-                      no effect.
+                    description: >-
+                      Maximum number of bytes queued for the bridge. Values above
+                      `limits.sessionQueueBytes` have no effect.
                     format: int64
                     maximum: 268435456.0
                     minimum: 65536.0
                     nullable: true
                     type: integer
                   queueStanzas:
-                    description: |-
-                      Maximum number of stanzas queued for the bridge. Values above `limits.sessionQueueStanzas`
-                      have no effect.
+                    description: >-
+                      Maximum number of stanzas queued for the bridge. Values above
+                      `limits.sessionQueueStanzas` have no effect.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
                     nullable: true
                     type: integer
                   stanzasPerSecond:
-                    description: |-
-                      Maximum number of stanzas per second that the bridge may send. Excess traffic is delayed,
-                      not rejected.
+                    description: >-
+                      Maximum number of stanzas per second that the bridge may send. Excess traffic
+                      is delayed, not rejected.
                     format: int64
                     maximum: 1000000.0
                     minimum: 1.0
@@ -121,16 +122,16 @@ spec:
                     type: integer
                 type: object
               secretRef:
-                description: |-
-                  An existing Secret in this namespace that contains the bridge's shared secret. It must have
-                  the label `xmppcluster.dev/xmpp-bridge` with the name of this resource. By default, the
-                  operator generates a secret.
+                description: >-
+                  An existing Secret in this namespace that contains the bridge's shared secret.
+                  It must have the label `xmppcluster.dev/xmpp-bridge` with the name of this
+                  resource. By default, the operator generates a secret.
                 nullable: true
                 properties:
                   key:
-                    description: |-
-                      Key in the Secret. The value stored under this key must be 1 to 1024 bytes long. Default
-                      `secret`.
+                    description: >-
+                      Key in the Secret. The value stored under this key must be 1 to 1024 bytes
+                      long. Default `secret`.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -179,7 +180,7 @@ spec:
             default:
               conditions:
               - lastTransitionTime: "1970-01-01T00:00:00Z"
-                message: "no operator has observed this resource: check clusterRef, that the XmppCluster is ready, and that the operator's Helm value bridgeNamespaces includes this namespace"
+                message: "no operator has observed this resource: check clusterRef, that the XmppCluster is ready, and that the operator's Helm value bridgeNamespaces includes this namespace. If the namespace was created or recreated after the operator's last `helm upgrade`, the operator has no Role in it: ask its owner to run `helm upgrade`, or to set the Helm value bridgeNamespaceSelector, which also serves new namespaces"
                 reason: NotServed
                 status: Unknown
                 type: Ready
@@ -241,9 +242,9 @@ spec:
                 nullable: true
                 type: integer
               rotatingSince:
-                description: |-
-                  Start time of the current secret rotation. The cluster accepts both the old and the new
-                  secret for ten minutes.
+                description: >-
+                  Start time of the current secret rotation. The cluster accepts both the old and
+                  the new secret for ten minutes.
                 nullable: true
                 type: string
               secretName:
