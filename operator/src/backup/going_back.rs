@@ -187,15 +187,20 @@ impl Progress {
         let mut usual = usual?;
         if let Some(Record::Started(id)) = observed.record(cluster) {
             let last = || serde_json::from_str(observed.recorded(cluster, WENT_BACK)?).ok();
+            // A pinned name is that of the backup which has just been restored.
+            let restore = cluster.spec.restore_from.as_ref();
+            let name = restore.and_then(|it| it.name.as_deref());
+            let name = name.filter(|_| decided.is_none());
+
             usual.message += APPENDIX;
-            usual.message += &offer(cluster, &id, decided.or_else(last).as_deref());
+            usual.message += &offer(cluster, &id, name, decided.or_else(last).as_deref());
         }
         Some(usual)
     }
 }
 
 /// Tells the owner of a cluster with data how to go back, or forward again.
-fn offer(cluster: &Cluster, id: &str, last: Option<&Decision>) -> String {
+fn offer(cluster: &Cluster, id: &str, name: Option<&str>, last: Option<&Decision>) -> String {
     let mut parts = Vec::from_iter(last.map(Decision::where_saved));
 
     let was_used = last.is_some_and(|it| confirmed(cluster, &it.replaced).is_some());
@@ -205,8 +210,7 @@ fn offer(cluster: &Cluster, id: &str, last: Option<&Decision>) -> String {
         ));
     }
 
-    let restore = cluster.spec.restore_from.as_ref();
-    let command = command(cluster, id, restore.and_then(|it| it.name.as_deref()));
+    let command = command(cluster, id, name);
     parts.push(format!(
         "to back up the present data and replace it with a backup, run `{command}`"
     ));

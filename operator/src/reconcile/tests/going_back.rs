@@ -16,9 +16,18 @@ struct Story {
     consent: String,
 }
 
+/// Scheduled backups resume only with a ready pod.
+fn run_ready_pod(world: &World, ip: &str) {
+    world.server.run_pod("xmpp", "xmpp-0", ip);
+    let mut pod = world.server.get("pods", "xmpp-0");
+    pod["status"]["conditions"] = json!([{ "type": "Ready", "status": "True" }]);
+    world.server.put("pods", "xmpp-0", pod);
+}
+
 impl Story {
     async fn new(ip: &str) -> Self {
         let (mut world, member) = started(ip).await;
+        run_ready_pod(&world, ip);
         for name in ["key", "old-key"] {
             secret(&world, name, &["secret"]);
         }
@@ -164,7 +173,7 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
 
     story.member.state().cluster_id = None;
     story.member.state().draining = false;
-    story.world.server.run_pod("xmpp", "xmpp-0", ip);
+    run_ready_pod(&story.world, ip);
     story.settle().await;
     assert!(
         story
@@ -177,6 +186,8 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
 
     story.world.resource.spec.restore_from = restore;
     story.member.state().cluster_id = story.id();
+    story.settle().await;
+    assert!(story.world.condition("Restored").2.contains("=BACKUP:"));
     story.end("restore", "Complete").await;
     story.confirm().await;
     story.settle().await;
@@ -263,13 +274,16 @@ async fn nothing_begins_without_all_that_it_needs() {
 
 #[tokio::test]
 async fn postgresql_is_emptied_only_after_the_members_have_stopped() {
-    let mut story = Story::new("127.88.41.4").await;
+    let ip = "127.88.41.4";
+    let mut story = Story::new(ip).await;
     secret(&story.world, "db", &["uri"]);
     set_fields(
         &mut story.world,
         &json!({ "chat": { "postgresql": { "secretName": "db" } } }),
     );
     story.settle().await;
+    // Chat has larger volumes, so the StatefulSet is a new one.
+    run_ready_pod(&story.world, ip);
     let before = story.id();
     story.begin_last_backup().await;
     story.end("save", "Complete").await;
