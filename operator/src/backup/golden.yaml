@@ -312,7 +312,7 @@ metadata:
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
     sidecar.istio.io/inject: "false"
-  name: xmpp-restore-2faf6815
+  name: xmpp-restore-76851ada
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -363,6 +363,8 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.namespace
+        - name: XMPP_RESTORE_BY_OPERATOR
+          value: "true"
         - name: XMPP_RESTORE_POSTGRESQL_URL_FILE
           value: /etc/xmpp/database/file
         - name: XMPP_RESTORE_POSTGRESQL_CA_FILE
@@ -630,7 +632,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
-  name: xmpp-restore-bfcdb936
+  name: xmpp-restore-a8657659
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -680,6 +682,8 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.namespace
+        - name: XMPP_RESTORE_BY_OPERATOR
+          value: "true"
         image: xmpp-node:0.2.0
         imagePullPolicy: IfNotPresent
         name: xmpp
