@@ -135,7 +135,8 @@ def test_a_missing_secret_stalls_within_two_minutes_despite_a_restart(cluster: C
     eventually(lambda: cluster.condition("Degraded")["status"] == "True", "the cluster is degraded", 120)
     eventually(lambda: both_are("Failed Failed") and stalled_series() == 2, "both are stalled", CHANGE)
 
-    bed.apply({"apiVersion": "v1", "kind": "Secret", "metadata": named, "stringData": {"juliet": "0123456789abcdef" * 2}})
+    labelled = named | {"labels": {"xmppcluster.dev/xmpp-bridge": "late"}}
+    bed.apply({"apiVersion": "v1", "kind": "Secret", "metadata": labelled, "stringData": {"juliet": "0123456789abcdef" * 2}})
     becomes_healthy(cluster)
     becomes_healthy(cluster, "xmb/late")
     eventually(lambda: both_are("Current Current") and stalled_series() == 0, "both have recovered", CHANGE)
