@@ -59,7 +59,7 @@ impl Slot {
         Facts::read(self.certificate(data)).is_some_and(|it| it.covers(name))
     }
 
-    fn copy(self, data: &Data) -> Data {
+    pub(super) fn copy(self, data: &Data) -> Data {
         let keys = [self.certificate, self.key, self.ca].into_iter();
         keys.filter_map(|key| Some((key.to_owned(), data.get(key)?.clone())))
             .collect()
@@ -125,7 +125,9 @@ impl Keyring {
         // A faulty chain never replaces a good one. But it is better than none, or than one that
         // expires: clients may trust other CAs than `ca.crt`.
         let candidate = self.candidate(cluster, secrets, now)?.filter(|it| {
-            DOMAIN.lasts(it, now, SignedDuration::ZERO) || !DOMAIN.lasts(held, now, LAST_RESORT)
+            *it == DOMAIN.copy(held)
+                || DOMAIN.lasts(it, now, SignedDuration::ZERO)
+                || !DOMAIN.lasts(held, now, LAST_RESORT)
         });
         let mut wanted = candidate.unwrap_or_else(|| DOMAIN.copy(held));
         if wanted.is_empty() {

@@ -87,7 +87,8 @@ impl Keyring {
         }
 
         let candidate = self.candidate(cluster, secrets, now).unwrap_or_default();
-        if let Some(fault) = candidate.and_then(|it| DOMAIN.chain(&it, now)?.fault(now)) {
+        let withheld = candidate.filter(|it| *it != DOMAIN.copy(&data));
+        if let Some(fault) = withheld.and_then(|it| DOMAIN.chain(&it, now)?.fault(now)) {
             let (reason, message) = source.message(fault);
             let message = message + "; members keep using the last valid certificate";
             survey.problem.get_or_insert((reason, message));
