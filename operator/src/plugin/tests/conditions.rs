@@ -46,7 +46,11 @@ fn after(subject: Subject, line: [&str; 7], reason: &str, seconds: i64) -> Vec<C
             "why",
         );
         conditions.set(kind, status.to_lowercase().parse().ok(), reason, "why");
-        conditions.finish(mode, |_| true)
+
+        // The status of a cluster has this order.
+        let mut all = conditions.finish(mode, |_| true);
+        all.sort_by(|a, b| a.type_.cmp(&b.type_));
+        all
     };
 
     let found = pass(&pass(&[], 0), seconds);
