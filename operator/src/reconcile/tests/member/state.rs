@@ -354,8 +354,8 @@ impl State {
         status.ready.ok &= !self.draining;
         if self.is_current {
             "0.4.0".clone_into(&mut status.version);
-            status.peer_certificate.not_after = Timestamp::from_unix_ms(1 << 42);
         }
+        status.peer_certificate.not_after = Timestamp::from_unix_ms(1 << 42);
         status.configuration_digest = format!("{} {:?}", json!(held), self.pending);
         status.level = Some(LevelStatus {
             current: self.level,
