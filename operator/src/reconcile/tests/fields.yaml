@@ -471,6 +471,7 @@ groups:
     says: [Restored, HasData]
     rows:
       name: backup
+      isolated: true
       passphraseRef.name: two
       passphraseRef.key: a
       identityRef.name: two
