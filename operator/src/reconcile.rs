@@ -282,7 +282,7 @@ impl Reconciler {
         }
 
         let going_back = self
-            .judge_going_back(cluster, &observed, &backup_jobs, &view)
+            .judge_going_back(resource, cluster, &observed, &backup_jobs, &view)
             .await?;
         view.going_back.clone_from(&going_back.next);
         view.is_replaced = going_back.stops_pods;

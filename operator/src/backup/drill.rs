@@ -17,6 +17,10 @@ use crate::plan::origin::{DRILL_OF, ORIGINAL, TAKEN_OVER};
 
 /// Key of the cluster's record: its lineage, oldest first, separated by spaces.
 pub(crate) const LINEAGE: &str = "lineage";
+/// Key of the cluster's record: the part of its lineage that it has had itself.
+pub(crate) const OWN_IDS: &str = "ownIds";
+/// Key of the cluster's record: present once it has had data as a drill.
+pub(crate) const RAN_AS_DRILL: &str = "ranAsDrill";
 /// Key of the cluster's record: a hash of the restore for which the original was looked for.
 pub(crate) const DECIDED: &str = "drillDecision";
 /// The most ids in a lineage.
@@ -72,11 +76,11 @@ pub(crate) fn original(
 
     let found = match maker {
         _ if neighbors.is_empty() => None,
-        Some(id) if contains(own, id) => None,
+        Some(id) if contains(own, id) => active().find(|it| it.has_id(id)),
         Some(id) => neighbors
             .iter()
             .find(|it| it.has_id(id))
-            .or_else(|| active().find(|it| it.descends_from(id)))
+            .or_else(|| active().find(|it| it.succeeds(id, namespace, restore)))
             .or_else(|| writers.find(|it| own.is_none() && it.is_restored())),
         // A restore without a name accepts only a location with the backups of one cluster.
         None => match writers.next() {
@@ -104,8 +108,12 @@ impl Neighbor {
             && (self.is_active() || self.record.text(DRILL_OF).is_some())
     }
 
-    fn descends_from(&self, id: &str) -> bool {
-        contains(self.record.text(LINEAGE), id)
+    /// Whether it has had this id, or has taken that cluster's place. One that has merely restored
+    /// its backup may be a forgotten test, which must not isolate a real restore.
+    fn succeeds(&self, id: &str, namespace: &str, restore: &RestoreSpec) -> bool {
+        let text = |key| self.record.text(key);
+        let is_heir = text(TAKEN_OVER) == Some("true") || self.backs_up_to(namespace, restore);
+        contains(text(OWN_IDS), id) || (is_heir && contains(text(LINEAGE), id))
     }
 
     fn is_restored(&self) -> bool {

@@ -29,7 +29,7 @@ use crate::observe::Observed;
 
 use self::consent::command;
 pub(crate) use self::consent::confirmed;
-pub use self::steps::progress;
+pub(crate) use self::steps::{correction, progress};
 
 /// Key of the cluster's record: the [`Decision`] that was carried out last.
 pub const WENT_BACK: &str = "wentBack";
@@ -122,11 +122,13 @@ fn decision(cluster: &Cluster, observed: &Observed) -> Option<Box<Decision>> {
 }
 
 /// *Pure.* After the point of no return, the cluster with the confirmed backup in
-/// `spec.restoreFrom`. If the restore fails, the owner can confirm another one.
+/// `spec.restoreFrom`. An edit of that field counts only with the confirmation of another backup,
+/// or after the restore has failed.
 #[must_use]
 pub fn pinned(cluster: &Cluster, observed: &Observed) -> Option<Cluster> {
     let decision = decision(cluster, observed)?;
-    let asked = confirmed(cluster, &decision.replaced).and_then(Result::ok);
+    let asked = decision.asked(cluster);
+    let asked = asked.filter(|it| it.name != decision.restore.name);
 
     let mut cluster = cluster.clone();
     cluster.spec.restore_from = Some(asked.unwrap_or(decision.restore));
@@ -140,6 +142,13 @@ pub fn without_appendix(message: &str) -> &str {
 }
 
 impl Decision {
+    /// The source that the manifest and the annotation name now. They cannot change the role.
+    fn asked(&self, cluster: &Cluster) -> Option<RestoreSpec> {
+        let mut asked = confirmed(cluster, &self.replaced)?.ok()?;
+        asked.isolated = self.restore.isolated;
+        Some(asked)
+    }
+
     fn where_saved(&self) -> String {
         let id = &self.replaced;
         match &self.saved_as {

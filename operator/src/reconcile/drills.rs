@@ -7,9 +7,10 @@ use serde_json::json;
 
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{hash, to_json};
-use crate::backup::drill::{self, DECIDED, LINEAGE, Neighbor, Original};
+use crate::backup::drill::{self, DECIDED, LINEAGE, Neighbor, OWN_IDS, Original, RAN_AS_DRILL};
 use crate::backup::restoring::{self, INSPECTING};
 use crate::backup::{BackupJobs, objects};
+use crate::build::parts::{StringMap, string_map};
 use crate::crd::RestoreSpec;
 use crate::members::view::{Pod, View};
 use crate::model::cluster::Cluster;
@@ -156,7 +157,7 @@ impl Reconciler {
             Original::Runs(original) => Some(original.as_str()),
             _ if restore.isolated == Some(true) => before.or(Some(id)),
             // Once a drill has run, only a take-over ends its isolation.
-            _ => before.filter(|_| record.text(LINEAGE).is_some()),
+            _ => before.filter(|_| record.text(RAN_AS_DRILL).is_some()),
         };
 
         let is_isolated_copy = cluster.is_isolated() && cluster.drill_of().is_none();
@@ -183,18 +184,23 @@ impl ReconcileContext<'_> {
         self.may_be_drill() && has_no_members(self.cluster, &self.observed)
     }
 
-    /// The key and the value of the lineage in the record of a started cluster.
-    pub(super) fn lineage(&self) -> (String, String) {
+    /// What the record of a started cluster keeps for later decisions.
+    pub(super) fn lineage(&self) -> StringMap {
         let mut conditions = self.resource.status.iter().flat_map(|it| &it.conditions);
         let restored = conditions.find(|it| it.type_ == "Restored" && it.status == "True");
         let source = restored.and_then(|it| drill::maker(&it.message));
 
-        let known = self.observed.recorded(self.cluster, LINEAGE);
-        let ids = source.into_iter().chain(self.view.record.id());
-        (
-            LINEAGE.to_owned(),
-            drill::extended(known.unwrap_or_default(), ids),
-        )
+        let recorded = |key| self.observed.recorded(self.cluster, key);
+        let known = |key| recorded(key).unwrap_or_default();
+        let id = self.view.record.id();
+        let lineage = drill::extended(known(LINEAGE), source.into_iter().chain(id));
+        let own = drill::extended(known(OWN_IDS), id.into_iter());
+
+        let mut data = string_map(&[(LINEAGE, &lineage), (OWN_IDS, &own)]);
+        if recorded(DRILL_OF).is_some() {
+            data.insert(RAN_AS_DRILL.to_owned(), "true".to_owned());
+        }
+        data
     }
 }
 

@@ -7,10 +7,10 @@ use super::{ReconcileContext, Reconciler, Result};
 use crate::api::Object;
 use crate::backup::drill::{self, LINEAGE, Original};
 use crate::backup::going_back::{
-    Action, Note, Progress, Scheduled, WENT_BACK, confirmed, pinned, progress,
+    Action, Note, Progress, Scheduled, WENT_BACK, confirmed, correction, pinned, progress,
 };
 use crate::backup::{BackupJobs, objects};
-use crate::crd::BackupSpec;
+use crate::crd::{BackupSpec, XmppCluster};
 use crate::members::view::View;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
@@ -32,22 +32,25 @@ impl Reconciler {
     /// *Reads.* How far the cluster has gone back.
     pub(super) async fn judge_going_back(
         &self,
+        resource: &XmppCluster,
         cluster: &Cluster,
         observed: &Observed,
         jobs: &BackupJobs,
         view: &View,
     ) -> Result<Progress> {
+        let source = resource.spec.restore_from.as_ref();
+        if let Some(next) = correction(cluster, source, observed, view) {
+            return Ok(next);
+        }
+
         let asked = view.record.id().and_then(|id| confirmed(cluster, id)?.ok());
-        let mut original = None;
+        let mut original = Original::Absent;
         if let Some(restore) = asked.filter(|_| !cluster.is_isolated()) {
             let neighbors = self.neighbors(cluster).await?;
             let own = observed.recorded(cluster, LINEAGE);
             let maker = restore.name.as_deref().and_then(drill::maker);
             let namespace = &cluster.names.namespace;
-            if let Original::Runs(it) = drill::original(namespace, &restore, own, &neighbors, maker)
-            {
-                original = Some(it);
-            }
+            original = drill::original(namespace, &restore, own, &neighbors, maker);
         }
         Ok(progress(
             cluster,

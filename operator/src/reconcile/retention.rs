@@ -75,7 +75,7 @@ impl Reconciler {
         if let Some(record) = record {
             let mut data = release(ctx);
             data.insert(HOME.to_owned(), cluster.names.resource());
-            data.extend([ctx.lineage()]);
+            data.extend(ctx.lineage());
             data.retain(|key, value| record.text(key) != Some(value));
             if !data.is_empty() {
                 let what = ("ConfigMap", namespace, record.name());

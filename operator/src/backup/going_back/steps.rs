@@ -8,13 +8,14 @@ use xmpp_node_api::status::NodeStatus;
 use super::jobs::{self, COMPONENT, Jobs};
 use super::{Action, Decision, Note, Progress, Scheduled, consent, note};
 use crate::api::Object;
+use crate::backup::drill::Original;
 use crate::backup::history::{end, has_component};
 use crate::backup::objects::{BACKUP, RESTORE};
 use crate::backup::{BackupJobs, missing};
 use crate::crd::{BackupSpec, PostgresqlSpec, RestoreSpec};
 use crate::members::view::{Pod, View};
 use crate::model::cluster::Cluster;
-use crate::model::{Record, Step, Waiting};
+use crate::model::{Record, Restoring, Step, Waiting};
 use crate::observe::{Observed, is_past};
 
 /// How long a draining member may still accept the backlog of a stream.
@@ -32,20 +33,19 @@ struct Facts<'a> {
     observed: &'a Observed,
     found: &'a BackupJobs,
     view: &'a View,
-    original: Option<String>,
+    original: Original,
     note: Option<Note>,
     now: Timestamp,
 }
 
-/// *Pure.* How far the cluster has gone back, and what comes next. `original` is another running
-/// `XmppCluster` that has made the confirmed backup.
-#[must_use]
-pub fn progress(
+/// *Pure.* How far the cluster has gone back, and what comes next. `original` says whether
+/// another running `XmppCluster` has made the confirmed backup.
+pub(crate) fn progress(
     cluster: &Cluster,
     observed: &Observed,
     found: &BackupJobs,
     view: &View,
-    original: Option<String>,
+    original: Original,
     now: Timestamp,
 ) -> Progress {
     let facts = Facts {
@@ -65,6 +65,26 @@ pub fn progress(
         (_, Record::Started(id)) => facts.before_decision(id),
         _ => facts.tidy(),
     }
+}
+
+/// *Pure.* After a failed restore, the step that accepts the `source` of the manifest in place of
+/// the pinned one.
+pub(crate) fn correction(
+    pinned: &Cluster,
+    source: Option<&RestoreSpec>,
+    observed: &Observed,
+    view: &View,
+) -> Option<Progress> {
+    let has_failed = matches!(view.restoring, Some(Restoring::Failed(_)));
+    let mut decision = super::decision(pinned, observed).filter(|_| has_failed)?;
+
+    let mut cluster = pinned.clone();
+    cluster.spec.restore_from = source.cloned();
+    let asked = decision.asked(&cluster);
+    decision.restore = asked.filter(|it| *it != decision.restore)?;
+
+    let why = "the restore has failed, and is repeated with the present spec.restoreFrom";
+    Some(Progress::act(Action::Decide(decision), why).with(Scheduled::Suspended))
 }
 
 impl Progress {
@@ -163,7 +183,13 @@ impl Facts<'_> {
     fn requirements(&self, restore: &RestoreSpec) -> Result<&BackupSpec, String> {
         // Going back never isolates a cluster, and without that it would act as the original.
         let fix = "for a drill, restore the backup into a new XmppCluster";
-        if let Some(original) = &self.original {
+        if self.original == Original::Unknown {
+            let problem = "another XmppCluster serves this domain, and the name of the backup does \
+                           not say whose it is: give the file its original name, \
+                           xmpp-<time>-<cluster id>.backup";
+            return Err(problem.to_owned());
+        }
+        if let Original::Runs(original) = &self.original {
             return Err(format!(
                 "the backup belongs to XmppCluster {original}, which is running: {fix}"
             ));

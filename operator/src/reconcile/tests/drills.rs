@@ -83,7 +83,10 @@ async fn only_a_restore_beside_its_running_original_is_a_drill() {
     let cases = json!([
         [named(), {}, {}, true],
         [named(), { "fieldOfLaterRelease": 1 }, {}, true],
-        [named(), {}, { "clusterId": OTHER_ID, "lineage": format!("{ID} {OTHER_ID}") }, true],
+        [named(), {}, { "clusterId": OTHER_ID, "ownIds": format!("{ID} {OTHER_ID}") }, true],
+        [named(), {}, { "clusterId": OTHER_ID, "lineage": ID, "takenOver": "true" }, true],
+        [named(), backs_up, { "clusterId": OTHER_ID, "lineage": ID }, true],
+        [named(), {}, { "clusterId": OTHER_ID, "lineage": ID }, false],
         [named(), backs_up, { "clusterId": OTHER_ID, "restored": "true" }, true],
         [{}, backs_up, {}, true],
         [{ "isolated": true }, { "domain": "other.test" }, {}, true],
@@ -146,13 +149,46 @@ async fn only_a_take_over_ends_a_drill() {
 #[tokio::test]
 async fn a_cluster_with_data_or_with_its_own_backup_is_not_isolated() {
     for (key, value) in [("started", "true"), ("lineage", ID)] {
-        let successor = json!({ "clusterId": OTHER_ID, "lineage": ID });
+        let successor = json!({ "clusterId": OTHER_ID, "lineage": ID, "takenOver": "true" });
         let mut world = beside(&named(), &json!({}), &successor);
         world.reconcile().await;
         edit(&world, "configmaps", "xmpp-cluster", |it| {
             it["data"][key] = value.into();
         });
         assert_eq!(claims(&mut world).await, [true; 4], "{key}");
+    }
+}
+
+#[tokio::test]
+async fn an_earlier_restore_does_not_hide_the_running_original() {
+    let mut world = beside(&named(), &json!({}), &json!({}));
+    world.reconcile().await;
+    edit(&world, "configmaps", "xmpp-cluster", |it| {
+        it["data"]["lineage"] = ID.into();
+    });
+    assert_eq!(claims(&mut world).await, [false; 4]);
+}
+
+#[tokio::test]
+async fn isolation_can_be_reverted_until_the_drill_has_had_data() {
+    for has_run in [false, true] {
+        let asked = json!({ "isolated": true });
+        let mut world = beside(&asked, &json!({ "hibernated": true }), &json!({}));
+        settle(&mut world).await;
+        for started in [has_run, false] {
+            edit(&world, "configmaps", "xmpp-cluster", |it| {
+                it["data"]["lineage"] = ID.into();
+                it["data"]["started"] = started.to_string().into();
+            });
+            settle(&mut world).await;
+        }
+
+        world.server.remove("statefulsets", "xmpp");
+        let restore = world.resource.spec.restore_from.as_mut();
+        restore.expect("a source").isolated = None;
+        settle(&mut world).await;
+        let record = world.server.get("configmaps", "xmpp-cluster");
+        assert_eq!(record["data"]["drillOf"].is_string(), has_run);
     }
 }
 

@@ -184,6 +184,19 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
     );
     assert_eq!(story.schedule(), (false, false));
 
+    // An edited source counts only after a failure, and never isolates the cluster.
+    let mut edited = json!(restore);
+    edited["volume"]["claimName"] = "mirror".into();
+    edited["isolated"] = true.into();
+    set_fields(&mut story.world, &json!({ "restoreFrom": edited }));
+    let uses_mirror = |it: &Story| json!(it.job("restore")).to_string().contains("mirror");
+    story.confirm().await;
+    assert!(!uses_mirror(&story));
+    story.end("restore", "Failed").await;
+    story.settle().await;
+    assert!(uses_mirror(&story));
+    assert_eq!(story.set()["template"], template);
+
     story.world.resource.spec.restore_from = restore;
     story.member.state().cluster_id = story.id();
     story.settle().await;
@@ -270,6 +283,25 @@ async fn nothing_begins_without_all_that_it_needs() {
     story.world.resource.metadata.uid = Some("copy".to_owned());
     story.confirm().await;
     story.assert_serves("HasData");
+}
+
+#[tokio::test]
+async fn a_backup_that_may_be_of_another_running_cluster_is_refused() {
+    let mut story = Story::new("127.88.41.5").await;
+    let other = json!({
+        "metadata": { "namespace": "prod", "labels": {} },
+        "spec": { "domain": story.world.resource.spec.domain },
+        "status": { "clusterId": "0123456789abcdef" },
+    });
+    story.world.server.put("prod/xmppclusters", "chat", other);
+    story.world.reconciler.namespaces = vec![Some("prod".to_owned())];
+
+    for (name, words) in [(CHOSEN, "prod/chat"), ("monday.backup", "original name")] {
+        let consent = story.consent.replace(CHOSEN, name);
+        story.annotate(Some(consent)).await;
+        story.assert_serves("CannotGoBack");
+        assert!(story.world.condition("Restored").2.contains(words));
+    }
 }
 
 #[tokio::test]
