@@ -76,7 +76,7 @@ fn has(resource: &Value, field: &str) -> bool {
 }
 
 /// Removes the pruned fields from the managed fields of a resource, and returns their paths.
-pub(super) fn take(resource: &mut Value) -> BTreeSet<String> {
+pub(super) fn take(kind: &str, resource: &mut Value) -> BTreeSet<String> {
     let listed = unmanaged_list(resource)
         .unwrap_or_default()
         .split_whitespace();
@@ -92,8 +92,20 @@ pub(super) fn take(resource: &mut Value) -> BTreeSet<String> {
             take_below(managed, &spec, "spec", &mut pruned);
         }
     }
+    pruned.retain(|it| is_at_risk(kind, it));
     pruned
 }
+
+/// Whether a CRD may lack the field. Mutating webhooks and Velero's resource modifiers also remove
+/// values and leave their managers.
+fn is_at_risk(kind: &str, field: &str) -> bool {
+    let mut schemas = RELEASES.into_iter().map(Schema::of);
+    let name = field.rsplit('.').next().unwrap_or_default();
+    VITAL.contains(&name) || schemas.any(|it| it.has(kind, "spec") && !it.has(kind, field))
+}
+
+/// Fields whose loss removes users, rooms or bridges. CRDs before [`RELEASES`] may lack them.
+const VITAL: [&str; 7] = ["bridges", "chat", "clients", "domains", "jitsi", "roomServices", "usersFrom"];
 
 fn take_below(managed: &mut Value, value: &Value, path: &str, pruned: &mut BTreeSet<String>) {
     let Some(managed) = managed.as_object_mut() else {

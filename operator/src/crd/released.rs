@@ -39,6 +39,20 @@ impl Schema {
         Self(forms)
     }
 
+    /// Whether the release has a field of a kind, such as `spec.bridges[0].name`.
+    #[must_use]
+    pub fn has(&self, kind: &str, field: &str) -> bool {
+        let without_indices: Vec<_> = field.split(['[', ']']).step_by(2).collect();
+        let path = format!("{kind}.{}", without_indices.join("[]"));
+
+        let mut parents = path.match_indices('.').map(|(end, _)| &path[..end]);
+        let takes_any_key = |parent: &str| {
+            self.0.get(parent).is_some_and(|it| it.contains(&"any"))
+                || self.0.contains_key(format!("{parent}.*").as_str())
+        };
+        self.0.contains_key(path.as_str()) || parents.any(takes_any_key)
+    }
+
     /// Removes what the release does not accept from the `spec` or `status` of a kind, and returns
     /// it. If the release lacks the kind, the only misfit is `part`.
     pub fn fit(&self, kind: &str, part: &str, value: &mut Value) -> Vec<Misfit> {

@@ -119,7 +119,7 @@ fn listed(paths: &BTreeSet<String>) -> String {
 impl<'de, K: OwnKind> Deserialize<'de> for Tolerant<K> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let mut value = Value::Object(Deserialize::deserialize(deserializer)?);
-        let pruned = pruned::take(&mut value);
+        let pruned = pruned::take(&K::kind(&()), &mut value);
         let (mut resource, unread) = read::<K>(value).map_err(D::Error::custom)?;
 
         if !unread.is_empty() {
@@ -291,6 +291,8 @@ mod tests {
         });
         for (managed, fields) in [
             (json!({ ".": {}, "f:domain": {}, "f:web": {} }), None),
+            (json!({ "f:backup": {}, "f:chat": { "f:upload": {} } }), None),
+            (json!({ "f:bridges": { r#"k:{"name":"a"}"#: { "f:shared": {} } } }), None),
             (json!({ "f:groups": {} }), Some("spec.groups")),
             (
                 json!({ "f:chat": { "f:next": {} } }),

@@ -135,7 +135,15 @@ impl Keyring {
         }
 
         let host = cluster.names.service_host();
-        if has_urls(cluster) && !DOMAIN.covers(&wanted, &host) {
+        let is_needed = if SERVICE.certificate(held).is_empty() {
+            // Its CA would displace those of the system, and verify nothing that old members present.
+            let is_early = DOMAIN.ca(&wanted).is_empty() && self.fleet.without_service_certificate().is_some();
+            has_urls(cluster) && !is_early
+        } else {
+            // The applications may be among the fields that the spec has lost.
+            has_urls(cluster) || cluster.spec.gap.is_some()
+        };
+        if is_needed && !DOMAIN.covers(&wanted, &host) {
             // Some applications ask for the host, but expect the domain.
             let names = [host, cluster.spec.domain.clone()];
             wanted.extend(SERVICE.issue(&self.internal, &names, held, now)?);

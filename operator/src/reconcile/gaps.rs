@@ -3,11 +3,12 @@
 use jiff::Timestamp;
 use serde_json::json;
 use tracing::warn;
-use xmpp_node_api::status::NodeStatus;
+use xmpp_node_client::issue::Facts;
 
 use super::{Done, ReconcileContext, Reconciler, Result};
 use crate::api::Object;
 use crate::crd::{ACCEPT_PRUNED, Gap, NEWER_FIELDS, XmppCluster, accepts_pruned, newer_fields};
+use crate::keyring::Data;
 use crate::model::Plan;
 use crate::model::cluster::Cluster;
 
@@ -25,12 +26,21 @@ impl Reconciler {
         done.refused = Some((gap.reason.to_owned(), gap.message.clone()));
         plan.why.clone_from(&gap.message);
 
+        // No missing field could let a copy keep its original's host names and backups.
+        if ctx.cluster.is_isolated() {
+            done.note(self.withdraw_host_names(ctx).await)?;
+            done.integrations = self.reconcile_integrations(ctx).await?;
+            if ctx.cluster.spec.backup.is_none() {
+                done.note(self.reconcile_backups(ctx).await)?;
+            }
+        }
+
         // A new certificate lacks the names that the missing fields ask for, so it is a last
         // resort.
-        let mut nodes = ctx.view.pods.iter().filter_map(|it| it.node.as_ref());
-        if nodes.any(|it| expires_soon(it, ctx.now)) {
-            done.note(self.renew_certificates(ctx, renewed).await)?;
-        }
+        let held = &ctx.observed.secrets.own;
+        let mut due = renewed.to_vec();
+        due.retain(|it| held.get(it.name()).is_some_and(|it| expires_soon(it, ctx.now)));
+        done.note(self.renew_certificates(ctx, &due).await)?;
         Ok(plan)
     }
 
@@ -73,12 +83,13 @@ impl Reconciler {
     }
 }
 
-fn expires_soon(node: &NodeStatus, now: Timestamp) -> bool {
-    let end = node
-        .certificate
-        .not_after
-        .min(node.peer_certificate.not_after);
-    i64::try_from(end.unix_ms()).is_ok_and(|end| end - now.as_millisecond() < SOON_MS)
+/// Whether any certificate whose key is in the Secret is near its end, or unusable.
+fn expires_soon(secret: &Data, now: Timestamp) -> bool {
+    let mut names = secret.keys().filter_map(|it| it.strip_suffix(".key"));
+    names.any(|name| {
+        let facts = secret.get(&format!("{name}.crt")).and_then(Facts::read);
+        facts.is_none_or(|it| it.not_after.as_millisecond() - now.as_millisecond() < SOON_MS)
+    })
 }
 
 /// Seven days.

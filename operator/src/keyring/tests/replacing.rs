@@ -4,6 +4,8 @@ use serde_json::json;
 use xmpp_node_api::status::CertificateStatus;
 
 use super::*;
+use crate::crd::Gap;
+use crate::model::release::Release;
 use crate::keyring::chain::is_issued_by;
 use crate::keyring::chain::tests::Party;
 use crate::keyring::served::{DOMAIN, SERVICE};
@@ -23,7 +25,9 @@ impl Site {
     fn new() -> Self {
         let mut cluster = cluster("small");
         let spec = &mut cluster.spec;
-        spec.clients = serde_json::from_value(json!({ "enabled": true, "webSocket": { "enabled": true } })).ok();
+        spec.clients =
+            serde_json::from_value(json!({ "enabled": true, "webSocket": { "enabled": true } }))
+                .ok();
         let hook = json!([{ "name": "alerts", "postTo": "a@example.test" }]);
         spec.applications = serde_json::from_value(hook).expect("a list");
         spec.backup = super::cluster("full").spec.backup;
@@ -182,6 +186,29 @@ fn nobody_is_refused_while_a_ca_is_replaced() {
             DOMAIN.ca(&site.mounted["xmpp-internal-ca"])
         );
     }
+}
+
+#[test]
+fn the_certificate_for_the_service_waits_for_new_members_and_outlasts_pruned_applications() {
+    let is_served = |site: &Site, release: &str| {
+        let mut keyring = Keyring::load(&site.cluster, &site.secrets).expect("loads");
+        let release = Release::of_version(release);
+        keyring.fleet = Fleet(vec![Loaded { release, ..Loaded::default() }]);
+        let data = keyring.served(&site.cluster, &site.secrets, site.now);
+        !SERVICE.certificate(&data.expect("issued")).is_empty()
+    };
+    let mut site = Site::new();
+    let applications = std::mem::take(&mut site.cluster.spec.applications);
+    site.give(&Party::ca("public"), 50, "");
+    site.settle();
+
+    site.cluster.spec.applications = applications;
+    assert!(!is_served(&site, "0.5.0") && is_served(&site, "0.6.0"));
+
+    site.settle();
+    site.cluster.spec.applications.clear();
+    site.cluster.spec.gap = Some(Gap { reason: Gap::PRUNED, fields: String::new(), message: String::new() });
+    assert!(is_served(&site, "0.6.0"));
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use kube::runtime::reflector;
 
+use super::copies::{edit, settle};
 use super::domains::{requests, started};
 use super::*;
 use crate::crd::{ACCEPT_PRUNED, Tolerant};
@@ -59,6 +60,29 @@ async fn an_incomplete_spec_changes_nothing_until_it_is_complete_or_accepted() {
     let left = world.server.get("xmppclusters", "xmpp")["metadata"].to_string();
     assert!(left.contains("f:domain"), "{left}");
     assert!(!left.contains("f:groups") && !left.contains(ACCEPT_PRUNED));
+}
+
+#[tokio::test]
+async fn a_held_cluster_renews_certificates_and_a_held_copy_gives_up_host_names() {
+    let mut world = World::new();
+    let backup = json!({ "schedule": "0 3 * * *", "passphraseRef": { "name": "users", "key": "juliet" }, "volume": { "claimName": "shared" } });
+    world.image = "xmpp-node:0.5.0";
+    world.server.install_all_kinds();
+    requests(&mut world, &json!({ "chat": {}, "backup": backup })).await;
+    let mut stored = json!(world.resource);
+    stored["spec"]["next"] = true.into();
+
+    edit(&world, "secrets", "xmpp-backup-certificate", |it| it["data"]["tls.crt"] = "".into());
+    assert_eq!(writes_for(&mut world, &stored).await, ["patch secrets xmpp-backup-certificate"]);
+
+    let exist = |world: &World| [("ingresses", "xmpp-websocket"), ("cronjobs", "xmpp-backup")].map(|(kind, name)| world.server.get(kind, name).is_object());
+    assert_eq!(exist(&world), [true; 2]);
+    edit(&world, "configmaps", "xmpp-cluster", |it| {
+        it["data"]["home"] = "prod/xmpp".into();
+        it["data"]["started"] = "true".into();
+    });
+    settle(&mut world).await;
+    assert_eq!(exist(&world), [false; 2]);
 }
 
 #[tokio::test]
