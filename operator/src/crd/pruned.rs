@@ -105,7 +105,15 @@ fn is_at_risk(kind: &str, field: &str) -> bool {
 }
 
 /// Fields whose loss removes users, rooms or bridges. CRDs before [`RELEASES`] may lack them.
-const VITAL: [&str; 7] = ["bridges", "chat", "clients", "domains", "jitsi", "roomServices", "usersFrom"];
+const VITAL: [&str; 7] = [
+    "bridges",
+    "chat",
+    "clients",
+    "domains",
+    "jitsi",
+    "roomServices",
+    "usersFrom",
+];
 
 fn take_below(managed: &mut Value, value: &Value, path: &str, pruned: &mut BTreeSet<String>) {
     let Some(managed) = managed.as_object_mut() else {

@@ -291,8 +291,14 @@ mod tests {
         });
         for (managed, fields) in [
             (json!({ ".": {}, "f:domain": {}, "f:web": {} }), None),
-            (json!({ "f:backup": {}, "f:chat": { "f:upload": {} } }), None),
-            (json!({ "f:bridges": { r#"k:{"name":"a"}"#: { "f:shared": {} } } }), None),
+            (
+                json!({ "f:backup": {}, "f:chat": { "f:upload": {} } }),
+                None,
+            ),
+            (
+                json!({ "f:bridges": { r#"k:{"name":"a"}"#: { "f:shared": {} } } }),
+                None,
+            ),
             (json!({ "f:groups": {} }), Some("spec.groups")),
             (
                 json!({ "f:chat": { "f:next": {} } }),

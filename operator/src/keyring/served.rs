@@ -136,8 +136,10 @@ impl Keyring {
 
         let host = cluster.names.service_host();
         let is_needed = if SERVICE.certificate(held).is_empty() {
-            // Its CA would displace those of the system, and verify nothing that old members present.
-            let is_early = DOMAIN.ca(&wanted).is_empty() && self.fleet.without_service_certificate().is_some();
+            // Its CA would displace those of the system, and verify nothing that old members
+            // present.
+            let is_early =
+                DOMAIN.ca(&wanted).is_empty() && self.fleet.without_service_certificate().is_some();
             has_urls(cluster) && !is_early
         } else {
             // The applications may be among the fields that the spec has lost.

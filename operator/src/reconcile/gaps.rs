@@ -39,7 +39,10 @@ impl Reconciler {
         // resort.
         let held = &ctx.observed.secrets.own;
         let mut due = renewed.to_vec();
-        due.retain(|it| held.get(it.name()).is_some_and(|it| expires_soon(it, ctx.now)));
+        due.retain(|it| {
+            held.get(it.name())
+                .is_some_and(|it| expires_soon(it, ctx.now))
+        });
         done.note(self.renew_certificates(ctx, &due).await)?;
         Ok(plan)
     }

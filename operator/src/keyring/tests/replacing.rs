@@ -5,10 +5,10 @@ use xmpp_node_api::status::CertificateStatus;
 
 use super::*;
 use crate::crd::Gap;
-use crate::model::release::Release;
 use crate::keyring::chain::is_issued_by;
 use crate::keyring::chain::tests::Party;
 use crate::keyring::served::{DOMAIN, SERVICE};
+use crate::model::release::Release;
 
 const SERVED: &str = "xmpp-certificate";
 const INTERNAL: &str = "xmpp-node-certificates";
@@ -193,7 +193,10 @@ fn the_certificate_for_the_service_waits_for_new_members_and_outlasts_pruned_app
     let is_served = |site: &Site, release: &str| {
         let mut keyring = Keyring::load(&site.cluster, &site.secrets).expect("loads");
         let release = Release::of_version(release);
-        keyring.fleet = Fleet(vec![Loaded { release, ..Loaded::default() }]);
+        keyring.fleet = Fleet(vec![Loaded {
+            release,
+            ..Loaded::default()
+        }]);
         let data = keyring.served(&site.cluster, &site.secrets, site.now);
         !SERVICE.certificate(&data.expect("issued")).is_empty()
     };
@@ -207,7 +210,11 @@ fn the_certificate_for_the_service_waits_for_new_members_and_outlasts_pruned_app
 
     site.settle();
     site.cluster.spec.applications.clear();
-    site.cluster.spec.gap = Some(Gap { reason: Gap::PRUNED, fields: String::new(), message: String::new() });
+    site.cluster.spec.gap = Some(Gap {
+        reason: Gap::PRUNED,
+        fields: String::new(),
+        message: String::new(),
+    });
     assert!(is_served(&site, "0.6.0"));
 }
 

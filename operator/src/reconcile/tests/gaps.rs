@@ -72,10 +72,18 @@ async fn a_held_cluster_renews_certificates_and_a_held_copy_gives_up_host_names(
     let mut stored = json!(world.resource);
     stored["spec"]["next"] = true.into();
 
-    edit(&world, "secrets", "xmpp-backup-certificate", |it| it["data"]["tls.crt"] = "".into());
-    assert_eq!(writes_for(&mut world, &stored).await, ["patch secrets xmpp-backup-certificate"]);
+    edit(&world, "secrets", "xmpp-backup-certificate", |it| {
+        it["data"]["tls.crt"] = "".into()
+    });
+    assert_eq!(
+        writes_for(&mut world, &stored).await,
+        ["patch secrets xmpp-backup-certificate"]
+    );
 
-    let exist = |world: &World| [("ingresses", "xmpp-websocket"), ("cronjobs", "xmpp-backup")].map(|(kind, name)| world.server.get(kind, name).is_object());
+    let exist = |world: &World| {
+        [("ingresses", "xmpp-websocket"), ("cronjobs", "xmpp-backup")]
+            .map(|(kind, name)| world.server.get(kind, name).is_object())
+    };
     assert_eq!(exist(&world), [true; 2]);
     edit(&world, "configmaps", "xmpp-cluster", |it| {
         it["data"]["home"] = "prod/xmpp".into();
