@@ -944,7 +944,7 @@ declare::requests! {
         /// stays valid.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         keep_previous: bool,
-        /// The IDs of current tokens that stay valid beside `tokens`: see `reveal_restored_secrets`.
+        /// IDs of current tokens that stay valid beside `tokens`: see `reveal_restored_secrets`.
         /// Unknown IDs are ignored, and at most the 16 oldest tokens are kept.
         #[cfg(feature = "internal")]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
