@@ -11,6 +11,7 @@ import xml.etree.ElementTree as ET
 import zlib
 from pathlib import Path
 
+import oldmemo.etree
 import omemo.storage
 import pytest
 import twomemo.etree
@@ -31,6 +32,8 @@ from web import LOOPBACK_ONLY, browser
 
 PATIENCE = 3 * CEILING
 LEGACY, NEWER = "eu.siacs.conversations.axolotl", "urn:xmpp:omemo:2"
+# Senders choose one of 100 prekeys at random. Converse.js publishes one with the ID 0, but cannot decrypt a session that uses it.
+LAPTOP_PREKEY, BOT_PREKEY = 1, 2
 
 
 def picture(width: int, height: int, colour: bytes) -> bytes:
@@ -130,6 +133,19 @@ class Bot(Client):
         await self.write(to, f"{slot['get']['url'].replace('https', 'aesgcm', 1)}#{(nonce + key).hex()}")
 
 
+@pytest.fixture
+def fixed_prekey(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Shows the bot only one prekey of each bundle."""
+    parse = oldmemo.etree.parse_bundle
+
+    def narrowed(bundle: ET.Element, *owner: object) -> object:
+        prekeys = bundle.find("{*}prekeys")
+        prekeys[:] = [prekeys[BOT_PREKEY]]
+        return parse(bundle, *owner)
+
+    monkeypatch.setattr(oldmemo.etree, "parse_bundle", narrowed)
+
+
 class Chat(Person):
     """Converse.js with one conversation."""
 
@@ -149,6 +165,7 @@ class Chat(Person):
 
 
 @pytest.mark.harms
+@pytest.mark.usefixtures("fixed_prekey")
 @pytest.mark.ceiling(240)
 @pytest.mark.judge("Converse.js and slixmpp-omemo")
 async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster: Cluster, package: Path) -> None:  # noqa: F811
@@ -181,6 +198,7 @@ async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster
         await expect(laptop.page.locator(".toggle-omemo converse-icon.fa-lock")).to_be_attached(timeout=PATIENCE * 1000)
 
         texts = ["A secret from ann", "A secret from bob", "Are you still there?", "Of course"]
+        await laptop.page.evaluate("index => { converse.env.u.getRandomInt = () => index }", LAPTOP_PREKEY)
         await laptop.write(texts[0])
         await eventually(lambda: texts[0] in bot.read, "bob reads ann", within=PATIENCE)
         await bot.write(ann, texts[1])
