@@ -33,6 +33,8 @@ def doctor(hosts, host, *arguments, ignored=MACHINE):
 def well(hosts):
     """The cluster is whole, and nobody finds anything."""
     hosts.settled()
+    # Several tests move a clock, and members compare their clocks at intervals.
+    wait_until(lambda: not any("Wrong clock" in host.printed("status") for host in hosts.nodes), "all clocks are known to be right")
     for host in [*hosts.nodes, hosts.others]:
         report = doctor(hosts, host, "--trust", hosts.authority.certificate)
         assert (report.findings, report.code) == ([], 0), host.name
@@ -62,7 +64,6 @@ def test_a_clock_that_is_off_is_found_from_every_host(hosts, seconds):
             wait_until(lambda: all(row in host.printed("status") for host in hosts.nodes), "each member names the clock")
     finally:
         wrong.machine()
-    wait_until(lambda: not any("Wrong clock" in host.printed("status") for host in hosts.nodes), "all members have seen the correction")
     well(hosts)
 
 
