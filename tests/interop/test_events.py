@@ -71,6 +71,7 @@ def test_an_event_has_its_text_only_as_long_as_the_archive(node: Node) -> None:
 
     page = shop.ask("read_events", limit=2)
     data = {"from": f"shop@{DOMAIN}", "to": ANN, "archive": ANN, "message": sent[1], "text": "<wrong>", "xml": ANY}
+    data |= {"author": data["from"], "origin_id": ANY}
     assert page["events"][1] == {"id": page["next"], "type": "message.created", "timestamp": ANY, "data": data}
     assert texts(shop.ask("read_events", after=page["next"])) == ["At noon"]
 

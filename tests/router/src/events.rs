@@ -1,6 +1,7 @@
 //! The events of applications. The tests of each subject are in the files of this folder.
 
 mod causes;
+mod changes;
 mod gaps;
 mod webhooks;
 
@@ -98,6 +99,15 @@ impl Shop {
             Subject::User(user, other) => [user].into_iter().chain(other).map(local).collect(),
             Subject::Room(room) => vec![local(&room.jid)],
             Subject::Occupant(_, client) => vec![client.nick.clone(), client.occupants.to_string()],
+            Subject::Removal { owner, removal, .. } => {
+                let id = removal.origin_id.clone().unwrap_or_default();
+                vec![local(owner), id, format!("{:?}", removal.by)]
+            }
+            Subject::Member { new, .. } => vec![new.as_str().to_owned()],
+            Subject::Conversation(user, with, id) => {
+                vec![local(user), local(with), id.clone().unwrap_or_default()]
+            }
+            Subject::Blocklist(user, entries) => vec![local(user), entries.join(" ")],
         };
 
         format!("{} {}", entry.kind.name(), words.join(" "))

@@ -16,6 +16,8 @@ mod chat;
 mod check;
 mod cluster;
 pub mod compatibility;
+#[cfg(feature = "internal")]
+mod conversations;
 mod declare;
 mod directory;
 mod domains;
@@ -30,6 +32,8 @@ mod groups;
 mod invitation;
 mod jitsi;
 pub mod merge;
+#[cfg(feature = "internal")]
+mod message_details;
 #[cfg(feature = "v0_5")]
 mod names;
 #[cfg(feature = "internal")]
@@ -64,6 +68,8 @@ pub use self::call::Request;
 pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
+#[cfg(feature = "internal")]
+pub use self::conversations::{Conversation, ConversationPage, ConversationSearch};
 pub use self::declare::{Call, Done, Operation, Payload, RequiredRole, Runs};
 pub use self::directory::*;
 pub use self::domains::*;
@@ -83,6 +89,8 @@ pub use self::jitsi::{
     JitsiProgram, JitsiStatus, Participant, Videobridge,
 };
 use self::merge::{ImportedOwner, Merged};
+#[cfg(feature = "internal")]
+pub use self::message_details::MessageDetails;
 #[cfg(feature = "v0_5")]
 pub use self::names::{NameKind, NameVisitor};
 #[cfg(feature = "internal")]
@@ -185,6 +193,9 @@ declare::responses! {
     TopConsumers(Vec<TopConsumers>),
     /// The results of a message search.
     Messages(MessagePage),
+    /// The conversations of a user.
+    #[cfg(feature = "internal")]
+    Conversations(ConversationPage),
     /// A message that was accepted.
     #[cfg(feature = "v0_5")]
     SentMessage(SentMessage),

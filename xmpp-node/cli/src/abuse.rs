@@ -47,6 +47,9 @@ pub(super) enum AbuseCommand {
         owner: String,
         /// Message ID, as printed by `xmpp abuse find-messages`.
         id: String,
+        /// In a direct chat, also delete the other local user's copy, and tell the apps of both.
+        #[arg(long)]
+        for_everyone: bool,
         #[command(flatten)]
         consent: Consent,
     },
@@ -134,7 +137,12 @@ impl AbuseCommand {
                 .await?;
                 Answer::of(output, &page, || shown::messages(&page))
             }
-            Self::DeleteMessage { owner, id, consent } => {
+            Self::DeleteMessage {
+                owner,
+                id,
+                for_everyone,
+                consent,
+            } => {
                 if consent.is_needed() {
                     let search = MessageSearch {
                         owner: owner.clone(),
@@ -147,7 +155,12 @@ impl AbuseCommand {
                     ))?;
                 }
                 let text = format!("deleted the message {id} of {owner}");
-                done(client, output, &Request::DeleteMessage { owner, id }, &text).await
+                let request = Request::DeleteMessage {
+                    owner,
+                    id,
+                    for_everyone,
+                };
+                done(client, output, &request, &text).await
             }
             Self::ShowFile { url } => {
                 let found = client

@@ -157,7 +157,7 @@ impl Node {
 fn archived(entry: &Entry) -> Option<Archived> {
     match &entry.subject {
         Subject::Message(message, _) => message.archived,
-        Subject::User(..) | Subject::Room(_) | Subject::Occupant(..) => None,
+        _ => None,
     }
 }
 

@@ -164,7 +164,17 @@ impl World {
             FoundMessage::of_row(collection, rows.get(choices.below(rows.len()))?)
         };
         if let Some(message) = find() {
-            self.delete(owner, abuse::Object::message(&self.router, message));
+            let object = abuse::Object::message(&self.router, message);
+            let announces = self.router.level() >= xmpp_core::router::Level::ANNOUNCED_DELETIONS
+                && choices.below(2) == 1;
+            self.delete(
+                owner,
+                if announces {
+                    object.announced()
+                } else {
+                    object
+                },
+            );
         }
     }
 
@@ -191,7 +201,7 @@ fn of_module(name: &str, json: &str) -> Command<'static> {
             }
         };
     }
-    among!(abuse accounts acme applications archive contact_addresses devices erasure events federation gateways groups invitations jitsi muc operator_records origins password pep push remote_presence roster shared_certificate shared_roster sleep spam_reports store transfer upload web_accounts web_client)
+    among!(abuse accounts acme applications archive contact_addresses conversations devices erasure events federation gateways groups invitations jitsi muc operator_records origins password pep push reach remote_presence roster shared_certificate shared_roster sleep spam_reports store transfer upload web_accounts web_client)
 }
 
 fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> T {

@@ -227,6 +227,11 @@ fn events_name_the_conference_of_a_breakout_room_and_omit_lobby_and_focus() {
     let mut meet = Meet::with(&["bob"]);
     let mut shop = events::Shop::new(&mut meet.harness, "*");
     meet.set("ann", "membersonly", "1");
+    let news = shop.news(&mut meet.harness);
+    assert!(
+        news.iter().all(|it| it == "member.added member"),
+        "{news:?}"
+    );
     knock(&mut meet, "cat");
     assert_eq!(shop.news(&mut meet.harness), [""; 0]);
 

@@ -38,7 +38,7 @@ pub struct MessageSearch {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
-    /// Whether to return whole texts instead of their first 500 characters.
+    /// Whether to return `xml`, and whole texts instead of their first 500 characters.
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub full: bool,
@@ -67,6 +67,14 @@ pub struct MessageSummary {
     pub to: Option<String>,
     /// The body, or else the subject. Without `full`, it is cut at 500 characters.
     pub text: String,
+    /// The nickname of the author in a room. Anybody can choose any free nickname.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nick: Option<String>,
+    /// The details of a message.
+    #[cfg(feature = "internal")]
+    #[serde(flatten)]
+    pub details: super::MessageDetails,
 }
 
 /// An uploaded file.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Secret;
 use crate::time::Timestamp;
 
-/// The types of events.
+/// The types of events in release 0.5.
 pub const EVENT_TYPES: [&str; 10] = [
     "message.created",
     "message.missed",
@@ -20,6 +20,19 @@ pub const EVENT_TYPES: [&str; 10] = [
     "room.ended",
     "room.joined",
     "room.left",
+];
+/// The types that later releases have added.
+pub(super) const ADDED_EVENT_TYPES: [&str; 10] = [
+    "message.deleted",
+    "message.read",
+    "member.added",
+    "member.updated",
+    "member.removed",
+    "member.banned",
+    "member.unbanned",
+    "user.blocked",
+    "user.unblocked",
+    "user.reported",
 ];
 /// The maximum number of events on a page.
 pub const MAX_EVENTS: u32 = 100;
@@ -63,7 +76,7 @@ pub struct EventData {
     /// The bare address of a message's recipient or room.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
-    /// The users who have missed a message.
+    /// The users who have missed a message, or the addresses that a user has blocked or unblocked.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub users: Vec<String>,
     /// The ID of a message in the archive of `archive`. Absent if it was not archived.
@@ -76,6 +89,7 @@ pub struct EventData {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
     /// The whole stanza of a message, as long as the archive has it.
+    #[cfg(not(feature = "internal"))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub xml: Option<String>,
     /// The bare address of a user or occupant.
@@ -108,6 +122,26 @@ pub struct EventData {
     /// When an occupant who leaves had joined, or when a room that ends was created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
+    /// The other party of a conversation, or the address that a user has reported.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub with: Option<String>,
+    /// Who has removed a message: `author`, `moderator` or `administrator`.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted_by: Option<String>,
+    /// The new affiliation with a room: `owner`, `admin`, `member`, `none` or `outcast`.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub affiliation: Option<String>,
+    /// The affiliation before the change.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_affiliation: Option<String>,
+    /// The details of a message.
+    #[cfg(feature = "internal")]
+    #[serde(flatten)]
+    pub details: super::MessageDetails,
 }
 
 /// The receiver of an application's events.

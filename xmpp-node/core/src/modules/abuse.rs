@@ -11,14 +11,14 @@
 use serde::{Deserialize, Serialize};
 
 use super::accounts::{self, DisabledBy};
-use super::archive::{self, FoundMessage, StoredMessage};
+use super::archive::{self, FoundMessage, Removal, Remover, StoredMessage};
 use super::offline::{self, Backlog};
 use super::retraction::{self, Remains};
 use super::store::{PAGE_BYTES, Row};
 use super::upload::{self, FileId, Head};
-use super::{incarnation, push};
+use super::{carbons, incarnation, push};
 use crate::error::StanzaCondition;
-use crate::jid::Jid;
+use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
 use crate::router::{ConfigureError, Effects, Level, Router, SessionId};
 use crate::stanza::RoutedStanza;
@@ -62,6 +62,9 @@ pub enum Object {
     /// A message with its corrections, queued copies and files. It needs
     /// [`Level::COMPLETE_REMOVAL`].
     WholeMessage(StoredMessage, Box<Remains>),
+    /// The same, and the clients of a user get a retraction. It needs
+    /// [`Level::ANNOUNCED_DELETIONS`].
+    AnnouncedMessage(StoredMessage, Box<Remains>),
 }
 
 impl Object {
@@ -72,6 +75,15 @@ impl Object {
         match remains.filter(|_| router.level() >= Level::COMPLETE_REMOVAL) {
             Some(remains) => Self::WholeMessage(found.stored, Box::new(remains)),
             None => Self::Message(found.stored),
+        }
+    }
+
+    /// Lets the deletion of a message reach the clients of a user.
+    #[must_use]
+    pub fn announced(self) -> Self {
+        match self {
+            Self::WholeMessage(message, remains) => Self::AnnouncedMessage(message, remains),
+            other => other,
         }
     }
 
@@ -94,7 +106,9 @@ impl Object {
 
     fn includes(&self, offline_message: &RoutedStanza) -> bool {
         match self {
-            Self::Message(message) | Self::WholeMessage(message, _) => message.is(offline_message),
+            Self::Message(message)
+            | Self::WholeMessage(message, _)
+            | Self::AnnouncedMessage(message, _) => message.is(offline_message),
             Self::OfflineMessages(sender) => sender
                 .as_ref()
                 .is_none_or(|it| is_from(offline_message, it)),
@@ -185,9 +199,9 @@ impl Module for Abuse {
                 // Only a file can belong to a bridge.
                 let entity = owner.entity().ok_or(ConfigureError::Unknown);
                 let existed = match &object {
-                    Object::Message(message) | Object::WholeMessage(message, _) => {
-                        archive::delete(cx, entity?, message)
-                    }
+                    Object::Message(message)
+                    | Object::WholeMessage(message, _)
+                    | Object::AnnouncedMessage(message, _) => archive::delete(cx, entity?, message),
                     Object::File(file, head) => upload::delete(cx, owner.bare_str(), *file, head),
                     Object::OfflineMessages(_) => {
                         cx.bounce_stored(entity?, |it| object.includes(it))
@@ -203,17 +217,60 @@ impl Module for Abuse {
                 }
 
                 match &object {
-                    Object::WholeMessage(_, remains) => remains.remove(cx, entity?),
+                    Object::Message(message) => complete(cx, entity?, message, None),
+                    Object::WholeMessage(message, remains) => {
+                        complete(cx, entity?, message, Some(&**remains));
+                    }
+                    Object::AnnouncedMessage(message, remains) => {
+                        complete(cx, entity?, message, Some(&**remains));
+                        announce(cx, entity?, message, remains);
+                    }
                     Object::File(file, _) => retraction::forget_file(cx, *file),
-                    Object::Message(_)
-                    | Object::OfflineMessages(_)
-                    | Object::StoredOfflineMessages(..) => {}
+                    Object::OfflineMessages(_) | Object::StoredOfflineMessages(..) => {}
                 }
                 cx.change_state(THIS, |it| it.0 += 1);
                 incarnation::request_scrubbing(cx);
             }
         }
         Ok(())
+    }
+}
+
+/// Reports a message that the archive has deleted, and removes its remains.
+fn complete(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    message: &StoredMessage,
+    remains: Option<&Remains>,
+) {
+    let removal = Removal {
+        id: message.id.clone(),
+        origin_id: remains.and_then(|it| it.ids().last()).cloned(),
+        peer: message.peer().to_owned(),
+        by: Remover::Administrator,
+    };
+    cx.emit(Event::MessageRemoved(owner, &removal));
+
+    if let Some(remains) = remains {
+        remains.remove(cx, owner);
+    }
+}
+
+/// Sends a retraction to the clients of a user. It is not routed, because the author may be blocked
+/// or disabled by now. A room has announced the deletion itself.
+fn announce(cx: &mut Effects<'_>, user: BareJid<'_>, message: &StoredMessage, remains: &Remains) {
+    let is_direct = cx.account(user).is_some() && !cx.is_at_service(message.peer());
+    let Some(target) = remains.original_id().filter(|_| is_direct) else {
+        return;
+    };
+
+    let retraction = archive::keep_retraction(cx, user, message, target);
+    if message.is_received() {
+        for session in cx.sessions_of(user) {
+            cx.send(session, retraction.clone());
+        }
+    } else {
+        carbons::copy_written(cx, &user.to_jid(), &[], &retraction);
     }
 }
 

@@ -105,7 +105,12 @@ pub(super) fn copy_sent(
     copy_written(cx, &client, except, message);
 }
 
-fn copy_written(cx: &mut Effects<'_>, client: &Jid, except: &[SessionId], message: &RoutedStanza) {
+pub(super) fn copy_written(
+    cx: &mut Effects<'_>,
+    client: &Jid,
+    except: &[SessionId],
+    message: &RoutedStanza,
+) {
     // A message to the user itself is copied when one of its clients receives it.
     if message
         .to()

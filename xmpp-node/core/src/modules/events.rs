@@ -11,15 +11,17 @@
 //! | `feed` | the numbers, quota and retention of one application's events |
 //! | `webhook` | the settings and the progress of a webhook |
 //! | `reader` | pages and gaps |
-//! | `messages`, `missed`, `users`, `rooms` | the causes of events |
+//! | `messages`, `missed`, `removals`, `users`, `rooms`, `members` | the causes of events |
 //!
 //! Bounds: [`MAX_FEEDS`] applications have events. The budget of `muc` bounds the times of joins.
 
 mod entry;
 mod feed;
+mod members;
 mod messages;
 mod missed;
 mod reader;
+mod removals;
 mod rooms;
 mod users;
 mod webhook;
@@ -88,6 +90,12 @@ impl Module for Events {
             }
             Event::Room(room, event) => rooms::follow(cx, room, event),
             Event::Posted(_, message) => messages::sent(cx, message),
+            Event::MessageRemoved(owner, removal) => removals::report(cx, owner, removal.clone()),
+            Event::Moderated(room, id, row) => removals::moderated(cx, room, id, row),
+            Event::Affiliating(room, address, new) => members::follow(cx, room, address, new),
+            Event::AccessChanged(user, access) => users::follow_blocklist(cx, user, access),
+            Event::Read(user, with, id) => users::read(cx, user, with, id),
+            Event::Reported(user, other, id) => users::reported(cx, user, other, id),
             Event::Rewound => feed::leap(cx),
             Event::Tick => {
                 missed::review(cx);

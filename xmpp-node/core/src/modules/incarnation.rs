@@ -11,18 +11,22 @@
 //!
 //! Anonymous users are not concerned: their names are random, and they store nothing.
 
+mod former;
 mod rename;
 
 use std::mem::take;
 
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::former::{renames, renames_of};
 pub use self::rename::{Command, rename_obstacle};
 use super::{roster, store};
 use crate::jid::{BareJid, Jid};
 pub use crate::module::RenameObstacle;
 use crate::module::{Event, Fact, Module, Renames, Stored};
-use crate::router::{ConfigureError, Effects, LargeMap, Level, Router, checksum, checksum_numbers};
+use crate::router::{
+    Added, ConfigureError, Effects, LargeMap, Level, Router, checksum, checksum_numbers,
+};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Incarnations(());
@@ -47,6 +51,7 @@ pub(crate) struct Removal {
     sweep: Sweep,
     /// The hashes of the former bare JIDs of removed and renamed users.
     names: LargeMap<u64, ()>,
+    former: Added<{ Level::FORMER_JIDS.0 }, former::FormerJids>,
 }
 
 /// The bare JIDs of removed and renamed users that the lists of others may still have.
@@ -125,6 +130,7 @@ pub(crate) fn end(cx: &mut Effects<'_>, user: BareJid<'_>) {
         return;
     }
     complete_renames(cx, user);
+    former::forget(cx, user);
     sweep_for(cx, user);
     request_scrubbing(cx);
 }
@@ -276,7 +282,7 @@ impl Stored for Removal {
                 sweep.current.checksum(),
                 checksum(&sweep.cursor),
                 sweep.next.checksum() ^ sweep.renames.checksum(),
-                self.names.checksum(),
+                self.names.checksum() ^ self.former.checksum(),
             ]),
         }
     }

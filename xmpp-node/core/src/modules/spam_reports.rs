@@ -160,6 +160,8 @@ impl Module for SpamReports {
             .filter_map(|it| read(user, &it, now))
             .take(MAX_OF_REPORTER)
         {
+            let message = report.stanza_ids.first().map(String::as_str);
+            cx.emit(Event::Reported(user, &report.reported, message));
             cx.change_state(THIS, |it| it.add(report));
         }
         None

@@ -99,6 +99,39 @@ impl Chat {
     }
 }
 
+#[test]
+fn each_removed_version_has_one_event_in_each_archive() {
+    use xmpp_core::modules::events::{Entry, Subject, feeds};
+
+    for way @ (by, to) in WAYS {
+        let mut chat = Chat::new();
+        events::subscribe(&mut chat.0.harness, "shop", "message.deleted", &[]);
+        chat.enter("cat");
+        chat.post_versions(to);
+        chat.post("cat", to, "r", &retract("e"));
+        chat.remove(way, "m", "one");
+
+        let query = Query::of(feeds(&chat.harness.router)["shop"].collection);
+        let rows = chat.1.query(&query).expect("a page").rows;
+        let mut ids = Vec::new();
+        for entry in rows.iter().filter_map(Entry::of_row) {
+            let Subject::Removal { removal, .. } = entry.subject else {
+                panic!("{:?}", entry.kind);
+            };
+            assert_eq!(format!("{:?}", removal.by), format!("{by:?}"));
+            ids.extend(removal.origin_id);
+        }
+
+        ids.sort();
+        let expected = if way == (By::Author, ANN) {
+            "ccddeemm"
+        } else {
+            "cdem"
+        };
+        assert_eq!(ids.concat(), expected, "{way:?}");
+    }
+}
+
 fn counts(text: &str) -> [usize; 2] {
     ["secret", "kept"].map(|it| text.matches(it).count())
 }

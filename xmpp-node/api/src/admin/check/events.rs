@@ -1,6 +1,7 @@
 //! Checks of event types, webhooks, and positions among events.
 
 use super::{count, field, first};
+use crate::admin::events::ADDED_EVENT_TYPES;
 use crate::admin::{EVENT_TYPES, MAX_EVENTS, MAX_WAIT_SECONDS, Secret, Webhook, WebhookFormat};
 use crate::config::Fault;
 use crate::url_text::UrlText;
@@ -11,10 +12,10 @@ const MAX_HEADER_BYTES: usize = 4096;
 /// Checks the event types and the webhook of an application.
 pub(in crate::admin) fn settings(events: &[String], webhook: Option<&Webhook>) -> Option<Fault> {
     let unknown = events.iter().any(|it| !is_pattern(it)).then(|| {
-        let types = EVENT_TYPES.join(", ");
+        let types = [EVENT_TYPES, ADDED_EVENT_TYPES].concat().join(", ");
         Fault::new(
             "events",
-            format!("must be among {types}, message.*, user.*, room.* and *"),
+            format!("must be among {types}, message.*, user.*, room.*, member.* and *"),
         )
     });
 
@@ -54,7 +55,9 @@ pub(in crate::admin) fn position(after: &str) -> Option<Fault> {
 }
 
 fn is_pattern(pattern: &str) -> bool {
-    EVENT_TYPES.contains(&pattern) || ["*", "message.*", "user.*", "room.*"].contains(&pattern)
+    EVENT_TYPES.contains(&pattern)
+        || ADDED_EVENT_TYPES.contains(&pattern)
+        || ["*", "message.*", "user.*", "room.*", "member.*"].contains(&pattern)
 }
 
 fn webhook_fault(events: &[String], webhook: &Webhook) -> Option<Fault> {
@@ -117,6 +120,7 @@ mod tests {
         for (events, webhook, expected) in [
             ("message.missed room.*", json!({"url": url}), None),
             ("*", json!({"url": url, "format": "event_sync"}), None),
+            ("message.deleted member.*", json!(null), None),
             ("message.sent", json!(null), Some("events")),
             ("", json!({"url": url}), Some("events")),
             (

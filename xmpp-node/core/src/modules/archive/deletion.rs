@@ -7,8 +7,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::moderation::Notice;
-use super::query;
 use super::transfer::{collection, id_of};
+use super::{References, query};
 use crate::jid::BareJid;
 use crate::module::MessageId;
 use crate::modules::muc;
@@ -33,9 +33,56 @@ pub struct StoredMessage {
 }
 
 impl StoredMessage {
+    /// The other party; in a room, the JID of the occupant.
+    #[must_use]
+    pub fn peer(&self) -> &str {
+        self.row.as_ref().map_or(&self.from, |(.., peer)| peer)
+    }
+
+    /// Whether the other party has sent it.
+    pub(in crate::modules) fn is_received(&self) -> bool {
+        self.from.split('/').next() == self.peer().split('/').next()
+    }
+
     /// Whether a stanza is this message.
     pub(in crate::modules) fn is(&self, stanza: &RoutedStanza) -> bool {
         first_id(stanza).as_ref() == Some(&self.id)
+    }
+}
+
+/// What identifies a message after its removal. Events store it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Removal {
+    /// The id under which clients know it.
+    pub id: String,
+    /// The id that its sender has given it.
+    pub origin_id: Option<String>,
+    /// The other party; in a room, the JID of the occupant, or nothing if that is unknown.
+    pub peer: String,
+    /// Who has removed it.
+    pub by: Remover,
+}
+
+/// Who removes a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Remover {
+    /// Its author.
+    Author,
+    /// A moderator of its room.
+    Moderator,
+    /// An administrator or an application.
+    Administrator,
+}
+
+impl Removal {
+    /// That of the message in a row, or of the one whose ids a tombstone has kept.
+    pub(in crate::modules) fn of_row(row: &Row, by: Remover) -> Self {
+        Self {
+            id: id_of(row),
+            origin_id: References::of(&row.data.0).origin_id,
+            peer: row.peer.clone(),
+            by,
+        }
     }
 }
 
@@ -88,6 +135,18 @@ impl FoundMessage {
     #[must_use]
     pub fn row_id(id: &str) -> RowId {
         query::id(id)
+    }
+
+    /// The whole stanza.
+    #[must_use]
+    pub fn xml(&self) -> &str {
+        str::from_utf8(&self.stanza.0).unwrap_or_default()
+    }
+
+    /// Its ids, and the messages that it refers to.
+    #[must_use]
+    pub fn references(&self) -> References {
+        References::of(&self.stanza.0)
     }
 
     fn read(id: String, row: &Row, collection: Option<Collection>) -> Option<Self> {
@@ -158,6 +217,36 @@ pub(in crate::modules) fn delete(
         .replace(cx, (owner, id), peer, &tombstone);
     }
     true
+}
+
+/// Archives a retraction in the name of the author of a user's message, which has the `id`
+/// `target`. Returns it for the user's clients, which accept a retraction from nobody else.
+pub(in crate::modules) fn keep_retraction(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    message: &StoredMessage,
+    target: &str,
+) -> RoutedStanza {
+    let peer = message.peer();
+    let (from, to) = match message.is_received() {
+        true => (peer, user.as_str()),
+        false => (user.as_str(), peer),
+    };
+    let id = format!("retract-{}", message.id);
+    let attributes = [("from", from), ("to", to), ("type", "chat"), ("id", &id)];
+    let retract = element("retract").ns(ns::RETRACT[1]).attr("id", target);
+    let retraction = RoutedStanza::made(Kind::Message, &attributes, &retract.empty());
+
+    let Ok(Some(entry)) = MessageId::of_user(cx, user, peer, &retraction) else {
+        return retraction;
+    };
+    entry.keep(cx, peer, &retraction, &Xml::default());
+
+    // A carbon gets its id when it is made.
+    match message.is_received() {
+        true => retraction.with(None, &stanza_id(entry.id, user)),
+        false => retraction,
+    }
 }
 
 /// Removes a message from the history of a room, tells the occupants, and returns the tombstone.

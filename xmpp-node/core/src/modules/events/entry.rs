@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::jid::Jid;
+use crate::modules::archive::Removal;
+use crate::modules::muc::Affiliation;
 use crate::modules::store::{Collection, Data, Row, RowId};
+use crate::router::Level;
 
 /// An event without its ID.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +35,16 @@ pub enum Kind {
     RoomEnded,
     RoomJoined,
     RoomLeft,
+    MessageDeleted,
+    MessageRead,
+    MemberAdded,
+    MemberUpdated,
+    MemberRemoved,
+    MemberBanned,
+    MemberUnbanned,
+    UserBlocked,
+    UserUnblocked,
+    UserReported,
 }
 
 /// What an event is about.
@@ -45,6 +58,30 @@ pub enum Subject {
     Room(RoomInfo),
     /// A client in a room.
     Occupant(RoomInfo, OccupantInfo),
+    /// A message that was removed.
+    Removal {
+        /// The user or the room that had it.
+        owner: Jid,
+        /// Whether that is a room.
+        is_room: bool,
+        /// The message.
+        removal: Removal,
+    },
+    /// A changed affiliation.
+    Member {
+        /// The room.
+        room: Jid,
+        /// A bare JID or a domain.
+        address: String,
+        /// The affiliation before.
+        old: Affiliation,
+        /// The affiliation afterwards.
+        new: Affiliation,
+    },
+    /// A user, the other party of a conversation, and the id of a message in it.
+    Conversation(Jid, Jid, Option<String>),
+    /// A user, and entries of its blocklist.
+    Blocklist(Jid, Vec<String>),
 }
 
 /// A message without its content.
@@ -133,6 +170,24 @@ impl Kind {
             Self::RoomEnded => "room.ended",
             Self::RoomJoined => "room.joined",
             Self::RoomLeft => "room.left",
+            Self::MessageDeleted => "message.deleted",
+            Self::MessageRead => "message.read",
+            Self::MemberAdded => "member.added",
+            Self::MemberUpdated => "member.updated",
+            Self::MemberRemoved => "member.removed",
+            Self::MemberBanned => "member.banned",
+            Self::MemberUnbanned => "member.unbanned",
+            Self::UserBlocked => "user.blocked",
+            Self::UserUnblocked => "user.unblocked",
+            Self::UserReported => "user.reported",
+        }
+    }
+
+    /// The level from which it is recorded.
+    pub(super) const fn since(self) -> Level {
+        match self as u8 > Self::RoomLeft as u8 {
+            true => Level::CHAT_EVENTS,
+            false => Level::EVENTS,
         }
     }
 

@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Delivery, Entry, Kind, State, THIS, Webhook, feeds};
+use super::{Delivery, Entry, Format, Kind, State, THIS, Webhook, feeds};
 use crate::module::Fact;
 use crate::modules::clock;
 use crate::modules::store::{self, Change, Collection, Content, RowId};
@@ -78,7 +78,11 @@ impl Feed {
 
     pub(super) fn wants(&self, kind: Kind) -> bool {
         let mut types = self.settings.iter().flat_map(|it| &it.types);
-        types.any(|it| kind.matches(it))
+        // That format cannot post later types, which would only use up its quota.
+        let is_fixed = self
+            .webhook()
+            .is_some_and(|it| it.format == Format::EventSync);
+        types.any(|it| kind.matches(it)) && (!is_fixed || kind.since() == Level::EVENTS)
     }
 
     /// Uses up so many numbers. The clock of a new leader may be behind.
@@ -216,6 +220,7 @@ pub(super) fn change<T>(
 pub(super) fn subscribers(router: &Router, kind: Kind, domain: &str) -> Vec<String> {
     feeds(router)
         .iter()
+        .filter(|_| router.level() >= kind.since())
         .filter(|(name, it)| it.wants(kind) && router.holds(Fact::Manages(name, domain)))
         .map(|(name, _)| name.clone())
         .collect()

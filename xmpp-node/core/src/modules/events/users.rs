@@ -5,6 +5,8 @@
 use super::feed::publish;
 use super::{Entry, Kind, Subject};
 use crate::jid::{BareJid, Jid};
+use crate::module::Access;
+use crate::modules::archive::references::ID_BYTES;
 use crate::modules::erasure::{self, Step, Target};
 use crate::modules::jitsi;
 use crate::router::{Effects, SessionId};
@@ -49,7 +51,39 @@ pub(super) fn follow_session(cx: &mut Effects<'_>, kind: Kind, session: SessionI
     }
 }
 
+pub(super) fn follow_blocklist(cx: &mut Effects<'_>, user: BareJid<'_>, access: Access<'_>) {
+    let (kind, list) = match access {
+        Access::Blocking(list) => (Kind::UserBlocked, list),
+        Access::Unblocked(list) => (Kind::UserUnblocked, list),
+        _ => return,
+    };
+
+    let entries: Vec<_> = list.entries().map(str::to_owned).collect();
+    if !entries.is_empty() {
+        publish_for(cx, kind, user, Subject::Blocklist(user.to_jid(), entries));
+    }
+}
+
+/// A client can write anything into its marker.
+pub(super) fn read(cx: &mut Effects<'_>, user: BareJid<'_>, with: &str, id: &str) {
+    if let Ok(with) = Jid::from_normalized(with)
+        && id.len() <= ID_BYTES
+    {
+        let subject = Subject::Conversation(user.to_jid(), with, Some(id.to_owned()));
+        publish_for(cx, Kind::MessageRead, user, subject);
+    }
+}
+
+pub(super) fn reported(cx: &mut Effects<'_>, user: BareJid<'_>, other: &Jid, id: Option<&str>) {
+    let subject = Subject::Conversation(user.to_jid(), other.clone(), id.map(str::to_owned));
+    publish_for(cx, Kind::UserReported, user, subject);
+}
+
 fn report(cx: &mut Effects<'_>, kind: Kind, user: BareJid<'_>, other: Option<Jid>) {
+    publish_for(cx, kind, user, Subject::User(user.to_jid(), other));
+}
+
+fn publish_for(cx: &mut Effects<'_>, kind: Kind, user: BareJid<'_>, subject: Subject) {
     let is_guest = cx.account(user).is_some_and(|it| it.is_temporary());
     if is_guest || jitsi::programs(cx).contains(user.as_str()) {
         return;
@@ -58,7 +92,7 @@ fn report(cx: &mut Effects<'_>, kind: Kind, user: BareJid<'_>, other: Option<Jid
     let entry = Entry {
         kind,
         domain: user.domain().to_owned(),
-        subject: Subject::User(user.to_jid(), other),
+        subject,
     };
     publish(cx, &entry);
 }

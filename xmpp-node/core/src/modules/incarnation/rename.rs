@@ -11,7 +11,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{THIS, begin, complete_renames, sweep_for, visit};
+use super::{THIS, begin, complete_renames, former, sweep_for, visit};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Module, RenameObstacle};
 use crate::router::{ConfigureError, Effects, Level, Router, User, each, first};
@@ -96,10 +96,12 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
     }
     complete_renames(cx, old);
     complete_renames(cx, new);
+    let incarnation = super::of(cx, old.as_str());
     let removed_generation = cx
         .move_user(old, new, sealed)
         .ok_or(ConfigureError::Unknown)?;
     begin(cx, new, removed_generation);
+    former::remember(cx, old, new, incarnation);
     cx.change_state(THIS, |it| it.sweep.renames.insert(old, new));
     // The new name may come before the cursor of the current pass.
     let sweep = cx.state(THIS).sweep.clone();

@@ -7,11 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::broadcast::{
-    Notice, broadcast_notice, broadcast_presence, occupant_id, sees_own_address, send_final_to_all,
+    Notice, broadcast_notice, broadcast_presence, sees_own_address, send_final_to_all,
 };
 use super::deferred_leaves::{DeferredLeave, defer, must_defer};
 use super::extension::{RoomEvent, emit, emit_left};
 use super::messages::is_forged;
+use super::occupant_ids::occupant_id;
 use super::owner::destroy_room;
 use super::shared_nicks::take_client;
 use super::suspension::is_held;

@@ -4,7 +4,7 @@
 use bytes::Bytes;
 
 use super::broadcast::{
-    Notice, broadcast_notice, broadcast_occupant, broadcast_presence, occupant_id, put_occupant,
+    Notice, broadcast_notice, broadcast_occupant, broadcast_presence, put_occupant,
     sees_own_address, send_final_to_all,
 };
 use super::deferred_leaves::broadcast_deferred_leave;
@@ -14,6 +14,7 @@ use super::guards::has_guards;
 use super::history::Wanted;
 use super::join::{introduce, join, join_codes, own_occupant, vacate};
 use super::messages::is_forged;
+use super::occupant_ids::occupant_id;
 use super::refusals::{is_blank, readable};
 use super::room::Introduction;
 use super::shared_nicks::{put_client, shares_nick, take_client};

@@ -72,6 +72,9 @@ pub(super) fn publish(
     }
     if name == markers::NODE {
         cx.emit(Event::Displayed(request.iq.sender, &id));
+        if let Some(message) = payload.child("stanza-id").and_then(|it| it.value("id")) {
+            cx.emit(Event::Read(owner, &id, &message));
+        }
     }
 
     let item = element("item").attr("id", id).empty();

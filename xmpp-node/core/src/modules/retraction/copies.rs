@@ -14,6 +14,7 @@ use super::versions::{Candidate, Versions};
 use super::windows::{Window, windows};
 use crate::jid::BareJid;
 use crate::module::Event;
+use crate::modules::archive::{self, References, Removal};
 use crate::modules::muc;
 use crate::modules::store::RowId;
 use crate::modules::upload::FileId;
@@ -106,17 +107,35 @@ pub(super) fn remove_in_room(
 
     let mut ids = Vec::new();
     let mut files = Vec::new();
-    for candidates in [history, queued] {
+    let mut removals = Vec::new();
+    for (candidates, is_history) in [(history, true), (queued, false)] {
         let mut versions = Versions::new(retraction, cx.level());
         candidates.iter().for_each(|it| versions.append(it, it));
         for found in versions.finish() {
             ids.extend(found.id.clone());
             files.extend(files::of(cx.level(), files::keys(cx), found));
+            if is_history {
+                removals.extend(unarchived(cx, found, retraction));
+            }
         }
     }
 
     remove_by_ids(cx, room, ids);
+    for removal in &removals {
+        cx.emit(Event::MessageRemoved(room, removal));
+    }
     files
+}
+
+/// The removal of a message that has no row. That of any other is reported with its tombstone.
+fn unarchived(router: &Router, found: &Candidate<'_>, retraction: &Retraction) -> Option<Removal> {
+    let id = found.id.clone();
+    Some(Removal {
+        id: id.filter(|it| archive::is_unarchived(router, it))?,
+        origin_id: References::of(found.message.whole.as_bytes()).origin_id,
+        peer: found.message.value("from")?.into_owned(),
+        by: retraction.remover(),
+    })
 }
 
 /// The messages of a room in the longest queue that has this id, oldest first. All occupants get

@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 
 use super::versions::Version;
 use crate::jid::Jid;
+use crate::modules::archive::Remover;
+use crate::modules::archive::references::is_retraction;
+pub(super) use crate::modules::archive::references::{ID_BYTES, id_of};
 use crate::ns;
 use crate::router::{Added, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, checked, parsed};
-
-/// Longer ids are ignored.
-pub(super) const ID_BYTES: usize = 256;
 
 /// The request to remove a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +59,14 @@ impl Retraction {
             id: id.map(String::from),
             author,
             removed: Added::default(),
+        }
+    }
+
+    pub(super) fn remover(&self) -> Remover {
+        match &*self.removed {
+            Some(removed) if removed.by_administrator => Remover::Administrator,
+            Some(_) => Remover::Moderator,
+            None => Remover::Author,
         }
     }
 
@@ -128,18 +136,6 @@ pub(super) fn target(stanza: &RoutedStanza) -> Option<String> {
 /// The attribute `id` of the first child with this name and namespace.
 pub(super) fn id_in(message: &Child<'_>, name: &str, namespace: &str) -> Option<String> {
     id_of(&message.children().find(|it| it.is(name, namespace))?)
-}
-
-pub(super) fn id_of(element: &Child<'_>) -> Option<String> {
-    let id = element.value("id");
-    id.filter(|it| (1..=ID_BYTES).contains(&it.len()))
-        .map(String::from)
-}
-
-fn is_retraction(child: &Child<'_>) -> bool {
-    child.is("retract", ns::RETRACT[1])
-        || child.is("apply-to", ns::FASTEN)
-            && child.children().any(|it| it.is("retract", ns::RETRACT[0]))
 }
 
 /// Clients that were offline need the retractions and tombstones. Changing a subject needs a right

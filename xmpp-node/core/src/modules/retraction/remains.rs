@@ -30,7 +30,7 @@ impl Remains {
     /// Those of a message that an administrator deletes.
     pub(in crate::modules) fn of_deleted(router: &Router, found: &FoundMessage) -> Option<Self> {
         let stored = &found.stored;
-        let peer = stored.row.as_ref().map_or(&stored.from, |(.., peer)| peer);
+        let peer = stored.peer();
         // The versions of a message that has no row are ordered by their time of day.
         let time = match stored.id.parse::<RowId>() {
             Ok(_) => found.time,
@@ -101,6 +101,17 @@ impl Remains {
             removed,
             files,
         })
+    }
+
+    /// The `id` and the `origin-id` of the message, as far as it has them.
+    pub(in crate::modules) fn ids(&self) -> &[String] {
+        &self.removed.version.ids
+    }
+
+    /// The `id` under which apps show the message, even if it is a correction.
+    pub(in crate::modules) fn original_id(&self) -> Option<&String> {
+        let version = &self.removed.version;
+        version.replaces.as_ref().or_else(|| version.ids.first())
     }
 
     /// Removes them from memory, and records what must be searched in the store.

@@ -4,6 +4,7 @@
 use super::matching::Retraction;
 use super::{Pending, THIS, copies, files};
 use crate::jid::BareJid;
+use crate::module::Event;
 use crate::modules::store::{self, Row};
 use crate::modules::upload::FileId;
 use crate::modules::{archive, offline};
@@ -105,7 +106,9 @@ pub(super) fn finish(
 
     copies::remove_by_ids(cx, owner, tombstones.iter().map(archive::id_of));
     for row in tombstones {
+        let removal = archive::Removal::of_row(&row, pending.retraction.remover());
         store::replace(cx, pending.collection, row);
+        cx.emit(Event::MessageRemoved(owner, &removal));
     }
     files::add(cx, owner, &pending.retraction, pending.sender, files);
     pending.scrub(cx);

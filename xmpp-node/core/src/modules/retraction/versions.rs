@@ -25,8 +25,8 @@ pub(super) struct Versions<T> {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Version {
     /// Its `id` and its `origin-id`.
-    ids: Vec<String>,
-    replaces: Option<String>,
+    pub(super) ids: Vec<String>,
+    pub(super) replaces: Option<String>,
 }
 
 /// A message that may be removed.

@@ -6,8 +6,9 @@ use super::origin_id;
 use crate::error::{StreamCondition, StreamError};
 use crate::framer::{Frame, Framer, Limits};
 use crate::jid::Jid;
+use crate::modules::archive::rules;
 use crate::ns;
-use crate::stanza::Stanza;
+use crate::stanza::{RoutedStanza, Stanza};
 use crate::xml::{element, stream_header};
 
 /// The parts of a message.
@@ -31,6 +32,14 @@ impl Draft<'_> {
     /// # Errors
     /// The error that would have ended that stream.
     pub fn compose(&self, attempt: u64, limits: Limits) -> Result<Stanza, StreamError> {
+        let stanza = self.with_hint("", attempt, limits)?;
+        if !self.text.is_empty() || !needs_hint(&stanza.to_routed()) {
+            return Ok(stanza);
+        }
+        self.with_hint(&element("store").ns(ns::HINTS).empty(), attempt, limits)
+    }
+
+    fn with_hint(&self, hint: &str, attempt: u64, limits: Limits) -> Result<Stanza, StreamError> {
         let id = origin_id(attempt);
         let message = element("message")
             .attr(
@@ -47,12 +56,13 @@ impl Draft<'_> {
 
         let mut framer = Framer::new(limits).portable();
         framer.limit_elements();
-        let parts: [&str; 6] = [
+        let parts: [&str; 7] = [
             &stream_header(ns::CLIENT).start_tag(),
             &message.start_tag(),
             &body.unwrap_or_default(),
             &origin.empty(),
             self.xml,
+            hint,
             "</message>",
         ];
         framer.buffer().extend_from_slice(parts.concat().as_bytes());
@@ -71,6 +81,15 @@ impl Draft<'_> {
         (stanza.from, stanza.to) = (Some(self.from.clone()), Some(self.to.clone()));
         Ok(stanza)
     }
+}
+
+/// Whether archives would drop a message only because they do not know its elements.
+fn needs_hint(message: &RoutedStanza) -> bool {
+    let has_hint = |name| message.has_child(name, ns::HINTS);
+    !(rules::is_conversation(message)
+        || message.is_chat_state()
+        || has_hint("no-store")
+        || has_hint("no-permanent-store"))
 }
 
 /// The hash of a key or of the fields of a request. All releases must compute the same.

@@ -128,8 +128,9 @@ pub fn check_rename(router: &Router, old: &str, new: &str) {
     }
 
     fn check<M: Listed>(router: &Router, old: &str, new: &str) {
+        // One module remembers former JIDs for the readers of archives. They grant nothing.
         assert!(
-            !occurs_in(old, &M::entry(&router.modules).state),
+            M::NAME == "incarnation" || !occurs_in(old, &M::entry(&router.modules).state),
             "{} has the old JID",
             M::NAME
         );

@@ -3,20 +3,26 @@
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
-use xmpp_core::jid::Jid;
+use xmpp_base::system::spawn_blocking;
+use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::abuse::Object;
+use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::archive::FoundMessage;
-use xmpp_core::modules::store::{Collection, Query, RowId, era, time_of_day};
+use xmpp_core::modules::store::{Collection, Query, RowId, era};
 use xmpp_core::modules::{retraction, transfer};
-use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch, MessageSummary};
+use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch};
 use xmpp_node_api::time::Timestamp;
+use xmpp_replication::consensus::ConsensusError;
 
 use super::{normalised, not_found};
 use crate::auth::domains::address;
 use crate::node::Node;
+use crate::node::messages::{authors, bare, peer, summaries};
 
 const DEFAULT_LIMIT: u32 = 20;
-const TEXT_CHARACTERS: usize = 500;
+/// The milliseconds by which the two copies of an imported message may be apart.
+const COPY_SKEW: u64 = 2000;
 const REMAINS_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Node {
@@ -24,43 +30,105 @@ impl Node {
         &self,
         search: &MessageSearch,
     ) -> Result<MessagePage, AdminError> {
-        let (_, found, more) = self.search_messages(search).await?;
-        let characters = if search.full {
-            usize::MAX
-        } else {
-            TEXT_CHARACTERS
-        };
-        let summary = |it: FoundMessage| MessageSummary {
-            id: it.stored.id,
-            time: Timestamp::from_unix_ms(time_of_day(it.time)),
-            from: it.stored.from,
-            to: it.stored.to,
-            text: it.text.chars().take(characters).collect(),
-        };
-        Ok(MessagePage {
-            messages: found.into_iter().map(summary).collect(),
-            more,
-        })
+        let (owner, found, more) = self.search_messages(search).await?;
+        let applied = &self.streams.applied;
+        let mut messages = summaries(&applied.router(), &owner, found.clone(), search.full);
+
+        // Trying all users must not hold the lock of the router.
+        let is_room = applied.router().is_service(owner.domain());
+        if is_room && messages.iter().any(|it| it.details.author.is_none()) {
+            let router = Router::clone(&applied.router());
+            let all = spawn_blocking(move || authors(&router, &owner, &found, usize::MAX)).await;
+            for (message, author) in messages.iter_mut().zip(all.unwrap_or_default()) {
+                message.details.author = author;
+            }
+        }
+        Ok(MessagePage { messages, more })
     }
 
     pub(in crate::admin::requests) async fn delete_message(
         &self,
         owner: &str,
         id: &str,
+        for_everyone: bool,
+        caller: Option<&Application>,
     ) -> Result<(), AdminError> {
+        if for_everyone {
+            if self.streams.applied.router().level() < Level::ANNOUNCED_DELETIONS {
+                let error = ConsensusError::Refused(ConfigureError::LevelTooLow);
+                return Err(self.level_failure(error, Level::ANNOUNCED_DELETIONS));
+            }
+
+            // The named copy goes last, so that a request that has failed can be repeated.
+            let (jid, message) = self.one_message(owner, id).await?;
+            if let Some((other, id)) = self.other_copy(&jid, &message, caller).await? {
+                match self.delete_copy(&other, &id, true).await {
+                    Err(error) if error.code != ErrorCode::NotFound => return Err(error),
+                    _ => {}
+                }
+            }
+        }
+        self.delete_copy(owner, id, for_everyone).await
+    }
+
+    async fn one_message(&self, owner: &str, id: &str) -> Result<(Jid, FoundMessage), AdminError> {
         let search = MessageSearch {
             owner: owner.to_owned(),
             id: Some(id.to_owned()),
             ..MessageSearch::default()
         };
+        let (jid, mut found, _) = self.search_messages(&search).await?;
+        Ok((jid, found.pop().ok_or_else(|| no_message("id", owner, id))?))
+    }
+
+    /// The owner and the id of the other party's copy, if the caller may delete that.
+    async fn other_copy(
+        &self,
+        owner: &Jid,
+        message: &FoundMessage,
+        caller: Option<&Application>,
+    ) -> Result<Option<(String, String)>, AdminError> {
+        let (other, archive) = {
+            let router = self.streams.applied.router();
+            let other = router.present_jid(bare(message.stored.peer()), message.time);
+            let user = BareJid::of(other)
+                .filter(|it| other != owner.bare_str() && !router.is_service(it.domain()))
+                .filter(|user| caller.is_none_or(|it| it.covers(&router, user.domain())));
+            (
+                other.to_owned(),
+                user.and_then(|it| transfer::archive_of(&router, it)),
+            )
+        };
+        let Some(collection) = archive else {
+            return Ok(None);
+        };
+
+        let query = Query {
+            times: message.time.saturating_sub(COPY_SKEW)..=message.time + COPY_SKEW,
+            ..Query::of(collection)
+        };
+        let ids = message.references();
+        let is_copy = |it: &FoundMessage| {
+            it.text == message.text && parties(it) == parties(message) && it.references() == ids
+        };
+        let (copies, _) = self.archived_messages(query, is_copy).await?;
+
+        let nearest = copies
+            .into_iter()
+            .min_by_key(|it| it.time.abs_diff(message.time));
+        Ok(nearest.map(|it| (other, it.stored.id)))
+    }
+
+    async fn delete_copy(&self, owner: &str, id: &str, announces: bool) -> Result<(), AdminError> {
         let find = || async {
-            let (jid, mut found, _) = self.search_messages(&search).await?;
-            let message = found.pop().ok_or_else(|| no_message("id", owner, id))?;
-            Ok((
-                jid,
-                Object::message(&self.streams.applied.router(), message),
-                (),
-            ))
+            let (jid, message) = self.one_message(owner, id).await?;
+            let object = Object::message(&self.streams.applied.router(), message);
+            let object = if announces {
+                object.announced()
+            } else {
+                object
+            };
+            Ok((jid, object, ()))
         };
         self.delete_found(find, no_message("id", owner, id)).await?;
 
@@ -104,7 +172,7 @@ impl Node {
         let backwards = query.backwards;
         let (mut found, more) = match archive {
             Some(collection) => {
-                self.archived_messages(Query {
+                self.messages_across_renames(Query {
                     collection,
                     ..query
                 })
@@ -200,11 +268,50 @@ impl Node {
         Ok(page.rows.first().map(|it| it.id))
     }
 
+    /// Like [`Self::archived_messages`], for each address that the peer of the query has had.
+    async fn messages_across_renames(
+        &self,
+        query: Query,
+    ) -> Result<(Vec<FoundMessage>, bool), AdminError> {
+        let applied = &self.streams.applied;
+        let present = query.peer.clone().unwrap_or_default();
+        let (former, is_user): (Vec<String>, _) = {
+            let router = applied.router();
+            let jids = router.former_jids(&present).into_iter().map(str::to_owned);
+            (
+                jids.collect(),
+                present.contains('@') && router.user(&present).is_some(),
+            )
+        };
+
+        // Each address may have belonged to somebody else. One that is free finds all its messages.
+        let is_own = |it: &FoundMessage| {
+            !is_user
+                || applied
+                    .router()
+                    .present_jid(bare(it.stored.peer()), it.time)
+                    == bare(&present)
+        };
+        let (mut found, mut more) = self.archived_messages(query.clone(), is_own).await?;
+        for jid in former {
+            let query = Query {
+                peer: Some(jid),
+                ..query.clone()
+            };
+            let (earlier, has_more) = self.archived_messages(query, is_own).await?;
+
+            found.splice(..0, earlier);
+            more |= has_more;
+        }
+        Ok((found, more))
+    }
+
     /// At least as many messages as the query asks for, if they exist, and whether there may be
     /// more.
     async fn archived_messages(
         &self,
         mut query: Query,
+        is_wanted: impl Fn(&FoundMessage) -> bool + Send + Sync,
     ) -> Result<(Vec<FoundMessage>, bool), AdminError> {
         let mut found = Vec::new();
         // A page may consist of tombstones.
@@ -214,7 +321,8 @@ impl Node {
             let messages = page
                 .rows
                 .iter()
-                .filter_map(|row| FoundMessage::of_row(query.collection, row));
+                .filter_map(|row| FoundMessage::of_row(query.collection, row))
+                .filter(&is_wanted);
             found.splice(at..at, messages);
 
             let goes_on = !page.is_complete && found.len() < query.limit as usize;
@@ -229,19 +337,17 @@ impl Node {
 
 /// The query of a search, without its collection.
 fn query(
-    router: &xmpp_core::router::Router,
+    router: &Router,
     search: &MessageSearch,
     owner: &Jid,
     is_room: bool,
 ) -> Result<Query, AdminError> {
     let peer = search.with.as_deref().map(|with| match is_room {
-        true => Jid::parse(&format!("{owner}/{with}")),
-        false if with.contains(['@', '.']) => router.parse_jid(with),
-        false => Jid::parse(&address(with, owner.domain())),
+        true => Jid::parse(&format!("{owner}/{with}"))
+            .map_err(|error| AdminError::new(ErrorCode::Invalid, format!("with: {error}"))),
+        false => peer(router, owner, with),
     });
-    let peer = peer
-        .transpose()
-        .map_err(|error| AdminError::new(ErrorCode::Invalid, format!("with: {error}")))?;
+    let peer = peer.transpose()?;
     let words = search
         .text
         .iter()
@@ -259,6 +365,11 @@ fn query(
         limit: search.limit.unwrap_or(DEFAULT_LIMIT),
         ..Query::of(Collection::default())
     })
+}
+
+fn parties(message: &FoundMessage) -> (&str, Option<&str>) {
+    let stored = &message.stored;
+    (bare(&stored.from), stored.to.as_deref().map(bare))
 }
 
 fn no_message(field: &str, owner: &str, id: &str) -> AdminError {

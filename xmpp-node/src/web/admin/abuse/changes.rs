@@ -32,6 +32,7 @@ async fn message(admin: Admin, mut form: Form) -> Page {
         Ok(Request::DeleteMessage {
             owner: form.trimmed("owner"),
             id: form.trimmed("id"),
+            for_everyone: false,
         })
     };
     if admin.submit(&mut form, request).await {

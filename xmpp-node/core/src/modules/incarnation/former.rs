@@ -1,0 +1,152 @@
+//! The former JIDs of renamed users. Archives keep the JIDs that their messages had, so readers
+//! need these to follow a conversation across a rename. They are erased with their user.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::THIS;
+use crate::jid::BareJid;
+use crate::modules::store::{self, Collection};
+use crate::router::{ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Router, Shared};
+
+/// Beyond this number, the oldest rename is forgotten.
+const MAX_RENAMES: usize = 10_000;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct FormerJids {
+    /// By the former JID, a space and [`Former::until`], so the users of a JID are in order.
+    all: Shared<ChecksummedMap<String, Former>>,
+    /// The present JID and the key of each.
+    by_user: Shared<BTreeSet<(String, String)>>,
+}
+
+impl FormerJids {
+    pub(super) fn checksum(&self) -> u64 {
+        self.all.checksum()
+    }
+
+    fn insert(&mut self, former: Former) {
+        let key = key(&former.jid, former.until);
+        self.remove(&key);
+        self.by_user
+            .to_mut()
+            .insert((former.present.clone(), key.clone()));
+        self.all.to_mut().insert(key, former);
+    }
+
+    fn remove(&mut self, key: &str) {
+        if let Some(former) = self.all.to_mut().remove(key) {
+            self.by_user
+                .to_mut()
+                .remove(&(former.present, key.to_owned()));
+        }
+    }
+}
+
+/// A JID that a user has given up.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::modules) struct Former {
+    pub(in crate::modules) jid: String,
+    /// The incarnation that the user had under it.
+    pub(in crate::modules) incarnation: u32,
+    pub(in crate::modules) present: String,
+    /// The time of the rename, as in the ids of rows.
+    until: u64,
+}
+
+impl ChecksumInput for Former {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        (&self.present, &self.incarnation).feed(hasher);
+    }
+}
+
+impl Router {
+    /// The present bare JID of whoever had this one at the time in the id of a row.
+    #[must_use]
+    pub fn present_jid<'a>(&'a self, bare: &'a str, time: u64) -> &'a str {
+        let all = &self.state(THIS).former.all;
+        if all.is_empty() {
+            return bare;
+        }
+
+        match all.range(key(bare, time)..).next() {
+            Some((_, former)) if former.jid == bare => &former.present,
+            _ => bare,
+        }
+    }
+
+    /// The other bare JIDs that a user has had. Other users may have had them at other times.
+    #[must_use]
+    pub fn former_jids(&self, bare: &str) -> Vec<&str> {
+        let own = renames_of(self, bare)
+            .into_iter()
+            .filter(|it| it.jid != bare);
+        let mut jids: Vec<_> = own.map(|it| it.jid.as_str()).collect();
+        jids.dedup();
+        jids
+    }
+}
+
+/// All renames that are remembered.
+pub(in crate::modules) fn renames(router: &Router) -> impl Iterator<Item = &Former> {
+    router.state(THIS).former.all.values()
+}
+
+/// The renames of the user who has this bare JID now.
+pub(in crate::modules) fn renames_of<'a>(router: &'a Router, bare: &str) -> Vec<&'a Former> {
+    let former = &router.state(THIS).former;
+    let keys = former.by_user.range((bare.to_owned(), String::new())..);
+    let own = keys.take_while(|(present, _)| present == bare);
+    own.filter_map(|(_, key)| former.all.get(key)).collect()
+}
+
+/// Notes the rename of a user who had this incarnation.
+pub(super) fn remember(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>, incarnation: u32) {
+    let mut own = of_user(cx, old);
+    own.push(Former {
+        jid: old.to_string(),
+        incarnation,
+        present: String::new(),
+        until: store::row_id(cx, Collection::default()).time,
+    });
+
+    change(cx, |jids| {
+        for mut former in own {
+            former.present = new.to_string();
+            jids.insert(former);
+        }
+
+        if jids.all.len() > MAX_RENAMES {
+            let oldest = jids.all.iter().min_by_key(|(_, it)| it.until);
+            let oldest = oldest.map(|(key, _)| key.clone()).unwrap_or_default();
+            jids.remove(&oldest);
+        }
+    });
+}
+
+pub(super) fn forget(cx: &mut Effects<'_>, user: BareJid<'_>) {
+    for former in of_user(cx, user) {
+        change(cx, |jids| jids.remove(&key(&former.jid, former.until)));
+    }
+}
+
+fn of_user(router: &Router, user: BareJid<'_>) -> Vec<Former> {
+    renames_of(router, user.as_str())
+        .into_iter()
+        .cloned()
+        .collect()
+}
+
+fn change(cx: &mut Effects<'_>, change: impl FnOnce(&mut FormerJids)) {
+    let level = cx.level();
+    cx.change_state(THIS, |it| {
+        if let Some(jids) = it.former.get_mut(level) {
+            change(jids);
+        }
+    });
+}
+
+fn key(jid: &str, time: u64) -> String {
+    format!("{jid} {time:016x}")
+}
