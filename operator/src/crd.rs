@@ -55,8 +55,8 @@ pub use self::chat::{ChatSpec, PostgresqlSpec, UploadS3Spec, UploadSpec};
 pub use self::clients::{CaKeyRef, CaRef, ClientsSpec, UsersFrom};
 pub use self::directory::{DirectorySpec, HookSpec, LdapSpec, LdapTlsKind, OidcSpec};
 pub use self::domains::{
-    DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyRef, TokenKeySource, TokensSpec,
-    UserSource,
+    DomainReach, DomainSpec, DomainTls, RoomDefaults, RoomServiceSpec, TokenKeyRef, TokenKeySource,
+    TokensSpec, UserSource,
 };
 pub use self::explain::for_explain;
 pub use self::expose::{ClientService, Expose, ExposeSpec, ExposedMember, NodePort};

@@ -64,6 +64,15 @@ def test_a_group_opens_its_room_only_to_its_present_members(harness: Harness) ->
     assert play(harness.binaries, steps.split("; ")) is None
 
 
+def test_a_closed_domain_follows_names_and_restores_and_can_be_reverted(harness: Harness) -> None:
+    steps = (
+        "connect ann d1; set_reach contacts nobody; befriend ann bob f1; set_reach contacts bob; rename bob cyd; back_up; remove cyd; "
+        "add cyd another; set_group ann add; set_group cyd add; put_application cyd send t1; set_reach all nobody; restore"
+    )
+
+    assert play(harness.binaries, steps.split("; ")) is None
+
+
 def test_the_usual_seeds_take_every_kind_of_step() -> None:
     taken = {step.split()[0] for seed in USUAL_SEEDS for step in generate(seed, LENGTH)}
 

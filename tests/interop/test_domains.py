@@ -135,6 +135,26 @@ async def test_namesakes_stay_apart_through_a_kill_and_the_removal_of_one_domain
         await cluster.whole()
 
 
+def test_the_command_line_closes_a_domain_on_all_members_and_reverts_that(cluster: Cluster) -> None:
+    node = cluster.nodes[0]
+    node.printed(f"domain add {RED} --reach domain --reach-also Help@{BLUE}")
+    node.printed(f"domain add {BLUE}")
+    others = f"bob@{RED}", f"help@{BLUE}", f"eve@{BLUE}"
+    for name in f"ann@{RED}", *others:
+        admin(cluster, "put_user", name=name, password=PASSWORD)
+
+    for options, expected in [
+        ("--resources 3", [200, 200, 403]),
+        ("--reach contacts", [403, 200, 403]),
+        ("--no-reach-also", [403, 403, 403]),
+        ("--reach all", [200, 200, 200]),
+    ]:
+        node.printed(f"domain set {RED} {options}")
+        for member in cluster.nodes:
+            found = [member.exchange("send_message", {"from": it, "to": f"ann@{RED}", "text": "Hello"})[0] for it in others]
+            assert found == expected, options
+
+
 async def test_guests_leave_when_their_domain_no_longer_admits_guests(cluster: Cluster) -> None:
     admin(cluster, "put_domain", domain={"name": RED, "passwords": True, "anonymous": True})
     admin(cluster, "put_user", name=f"ann@{RED}", password=PASSWORD)

@@ -20,6 +20,7 @@ pub(super) const URL: &str = r"^https?://[^/@ ]+(/[!-~]*)?$";
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("!has(self.passwords) || self.passwords || (has(self.anonymous) && self.anonymous) || has(self.tokens) || has(self.directory)").message("this domain has no login method: enable passwords, anonymous, tokens or a directory"))]
+#[x_kube(validation = Rule::new("!has(self.reachAlso) || has(self.reach)").message("reachAlso applies only to a closed domain: set reach to Domain or Contacts"))]
 pub struct DomainSpec {
     /// The domain name, in lower case. If it equals `spec.domain`, this entry overrides
     /// `clients.anonymous` and `clients.token`.
@@ -48,10 +49,34 @@ pub struct DomainSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub resources: Option<i32>,
+    /// With whom the domain's users and rooms exchange messages and presence. `All`: anybody.
+    /// `Domain`: only its own users and services. `Contacts`: the same, but among users only
+    /// mutual contacts, group members and applications. Deleting this field opens the domain
+    /// again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reach: Option<DomainReach>,
+    /// Up to 64 further addresses or domains that a closed domain reaches.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 64),
+        inner(length(min = 1, max = 256), regex(pattern = r"^[^/*, ]+$"))
+    )]
+    pub reach_also: Vec<String>,
     /// The source of this domain's users and their passwords. If this field is not set, the
     /// operator does not change the domain's users.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
+}
+
+/// With whom a domain exchanges stanzas.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DomainReach {
+    /// Anybody.
+    All,
+    /// Its own users and services.
+    Domain,
+    /// Its services, and contacts among its users.
+    Contacts,
 }
 
 /// The certificate of a domain.

@@ -7,6 +7,7 @@
 
 mod directory;
 mod jitsi;
+pub(crate) mod reach;
 mod record;
 mod rooms;
 #[cfg(test)]

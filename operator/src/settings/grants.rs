@@ -137,6 +137,6 @@ impl Grants {
     }
 }
 
-fn normal(address: &str) -> String {
+pub(super) fn normal(address: &str) -> String {
     Jid::parse(address).map_or_else(|_| address.to_owned(), |it| it.to_string())
 }

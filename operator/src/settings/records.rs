@@ -38,6 +38,7 @@ const NOTES: &[(&str, Rule)] = &[
     (BRIDGES, merge_bridges),
     ("cededDomains", follow_data),
     ("chat", follow_data),
+    ("closedDomains", follow_data),
     ("directoryPorts", follow_data),
     (DOMAINS, merge_domains),
     ("federation", follow_data),

@@ -40,6 +40,9 @@ def _of_application(state: State, token: str) -> Iterator[str]:
 
 def _of_new_session(state: State, name: str) -> Iterator[str]:
     yield from (f"{name} reads the note of {it}" for it in state.accounts[name].devices)
+    yield from (f"{name} reaches {it}" for it in NAMES if state.reaches(name, it))
+    if state.reach == "all":
+        yield f"{name} reaches another domain"
     if name in state.lists["readers"]:
         yield f"{name} reads the private node"
 

@@ -148,7 +148,18 @@ class Model:
         require(kind != "inviters" or name == EVERYBODY or name in self.state.accounts)
         self.state.lists[kind] = {name}
 
+    def set_reach(self, reach: str, helper: str) -> None:
+        self.state.reach = reach
+        self.state.lists["helpers"] = {helper} if reach != "all" else set()
+        self.state.rooms["hall"].is_unreachable = reach != "all"
+
+    def befriend(self, name: str, other: str, key: str) -> None:
+        require(name != other)
+        for account in self._account(name), self._account(other):
+            account.friendships.add(key)
+
     def replace_tenant(self) -> None:
+        self.set_reach("all", "nobody")
         hall = self.state.rooms["hall"]
         is_banned = hall.affiliations.get(EVERYBODY) == "outcast"
         for name in *NAMES, EVERYBODY:
@@ -200,8 +211,9 @@ class Model:
         for inviter in state.accounts.values():
             if link in inviter.devices:
                 inviter.devices[link].live.remove("invitation")
+                inviter.friendships.add(link)
 
-        account = state.accounts.setdefault(name, Account())
+        account = state.accounts.setdefault(name, Account(friendships={link}))
         account.replace_password(password)
         account.end(EVERYTHING)
 
@@ -264,7 +276,7 @@ class Model:
     def invite_to_room(self, room: str, name: str) -> None:
         found = self._room(room)
         require(name in self.state.accounts and found.affiliation(name) == "none")
-        if "members_only" in found.settings:
+        if "members_only" in found.settings and not found.is_unreachable:
             found.affiliate(name, "member")
 
     def register_nickname(self, room: str, name: str) -> None:

@@ -145,6 +145,10 @@ def _of_new_session(app: App, name: str, text: str) -> Iterator[str]:
     if app.may("get", f"<pubsub xmlns='{PUBSUB}'><items node='private'/></pubsub>", HOST):
         yield f"{name} reads the private node"
 
+    for who, to in ("another domain", f"other-{HOST}"), *((it, address(it)) for it in NAMES):
+        if app.ask("get", "<query xmlns='urn:example'/>", to).find("*/{*}policy-violation") is None:
+            yield f"{name} reaches {who}"
+
     for room in ROOMS:
         yield from _of_reader(app, name, room, text)
         if app.enter(address(room), name):

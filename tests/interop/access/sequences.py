@@ -62,6 +62,8 @@ FEATURES = {
 RENEWALS = {"add {name} {password}": 10, "enable {name}": 4, "connect {name} {new_devices}": 0.7}
 #: These come between the other steps, with dice of their own, because they change no user's rights.
 APPLICATION = {"put_application {name} {scope} {token}": 3, "rotate_token {token}": 2, "retire_token": 3, "remove_application": 1}
+#: The same in every fourth sequence, because a closed domain hides all that happens in the hall.
+REACH = {"set_reach {reach} {name}": 2, "befriend {name} {other} {key}": 1}
 
 
 def generate(seed: int, length: int) -> list[str]:
@@ -82,7 +84,20 @@ def generate(seed: int, length: int) -> list[str]:
         with suppress(Inapplicable):
             model.take(step)
             steps.append(step)
+
+    if seed % 4 == 2:
+        steps = _with_reach(steps, dice)
     return _with_application(steps, random.Random(seed), user)
+
+
+def _with_reach(others: list[str], dice: random.Random) -> list[str]:
+    steps = []
+    for number, step in enumerate(others):
+        (pattern,) = dice.choices(list(REACH), list(REACH.values()))
+        name, other = dice.sample([*NAMES, "nobody"], 2)
+        own = pattern.format(reach=dice.choice(["all", "domain", "contacts", "contacts"]), name=name, other=other, key=f"f{number}")
+        steps += [own, step] if dice.random() < 0.25 else [step]
+    return steps
 
 
 def _with_application(others: list[str], dice: random.Random, user: str) -> list[str]:

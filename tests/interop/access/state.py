@@ -59,6 +59,8 @@ class Account:
     origin: Origin | None = None
     reset: str | None = None
     is_in_group: bool = False
+    #: Two accounts that share one of these keys are mutual contacts.
+    friendships: set[str] = field(default_factory=set)
     devices: dict[str, Devices] = field(default_factory=dict)
 
     def end(self, parts: set[str]) -> None:
@@ -106,13 +108,15 @@ class Room:
     #: The `owners`, `senders` and `creators` of the service, if they are set.
     lists: dict[str, set[str]] = field(default_factory=dict)
     is_suspended: bool = False
+    #: Whether it belongs to another domain while the users' domain is closed.
+    is_unreachable: bool = False
     has_group: bool = False
     #: The members who are members only because of the group.
     by_group: set[str] = field(default_factory=set)
 
     def permits(self, kind: str, name: str) -> bool:
         is_listed = bool({name, EVERYBODY} & self.lists.get(kind, {EVERYBODY}))
-        return not self.is_suspended and (is_listed or name in self.lists.get("owners", ()))
+        return not self.is_suspended and not self.is_unreachable and (is_listed or name in self.lists.get("owners", ()))
 
     def affiliate(self, name: str, affiliation: str) -> None:
         self.by_group.discard(name)
@@ -169,8 +173,9 @@ class State:
 
     accounts: dict[str, Account] = field(default_factory=dict)
     rooms: dict[str, Room] = field(default_factory=dict)
-    #: The `inviters`, the `contacts` of the server, and the `readers` of a private PEP node.
-    lists: dict[str, set[str]] = field(default_factory=lambda: {"inviters": set(), "contacts": set(), "readers": set()})
+    #: The `inviters`, the `contacts` of the server, the `readers` of a private PEP node, and the `helpers` in `reach_also`.
+    lists: dict[str, set[str]] = field(default_factory=lambda: {it: set() for it in ("inviters", "contacts", "readers", "helpers")})
+    reach: str = "all"
     #: The name in each invitation of an administrator, or `anybody`.
     invitations: dict[str, str] = field(default_factory=dict)
     #: The names that have lost an account.
@@ -200,8 +205,18 @@ class State:
 
     def is_taken(self, name: str) -> bool:
         """Whether an invitee cannot choose this name."""
-        lists = self.accounts, self.freed, self.invitations.values(), self.lists["inviters"], self.lists["contacts"], *self.service_lists()
+        granted = (self.lists[it] for it in ("inviters", "contacts", "helpers"))
+        lists = self.accounts, self.freed, self.invitations.values(), *granted, *self.service_lists()
         return any(name in it for it in lists) or any(it.affiliations.get(name, "outcast") != "outcast" for it in self.rooms.values())
+
+    def reaches(self, name: str, other: str) -> bool:
+        """Whether the domain lets two of its names exchange stanzas."""
+        exempt = self.lists["helpers"] | {self.application and self.application.user}
+        if self.reach != "contacts" or name == other or exempt & {name, other}:
+            return True
+
+        first, second = (self.accounts.get(it, Account()) for it in (name, other))
+        return bool(first.friendships & second.friendships) or (first.is_in_group and second.is_in_group)
 
     def may_invite(self, name: str) -> bool:
         return not self.directory and bool({name, EVERYBODY} & self.lists["inviters"])

@@ -11,7 +11,7 @@ from application_api import BackEnd
 from harness import wait_until
 
 from . import source
-from .app import HOST, MUC, NOTARY, PUBSUB, SERVICES, TENANT, App, address
+from .app import APP_SERVER, HOST, MUC, NOTARY, PUBSUB, SERVICES, TENANT, App, address
 from .deployment import Deployment, seconds
 from .directory import Directories
 from .model import REFUSED, Model
@@ -154,6 +154,14 @@ class World(Deployment):
         else:
             items = "".join(f"<affiliation jid='{address(it)}' affiliation='{'member' if it == name else 'none'}'/>" for it in NAMES)
             self.host.set(f"<pubsub xmlns='{PUBSUB}#owner'><affiliations node='private'>{items}</affiliations></pubsub>")
+
+    def set_reach(self, reach: str, helper: str) -> None:
+        # The app server itself is not listed, and must get notifications all the same.
+        also = [HOST, NOTARY, f"sink@{APP_SERVER}", address(helper)]
+        self.ask("set_reach", name=TENANT, reach=reach, reach_also=also if reach != "all" else [])
+
+    def befriend(self, name: str, other: str, _key: str) -> None:
+        self.ask("put_roster_item", name=address(name), contact=address(other), mutual=True)
 
     def replace_tenant(self) -> str | None:
         self.ask("remove_domain", name=TENANT, users=True)

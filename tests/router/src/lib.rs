@@ -30,6 +30,7 @@ mod offline;
 mod password;
 mod pep;
 mod push;
+mod reach;
 mod recovery;
 mod remote;
 mod remote_contacts;

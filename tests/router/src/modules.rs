@@ -101,6 +101,7 @@ fn used() -> Fixture {
     events::subscribe(&mut fixture.harness, "events", "message.*", &[]);
     let trim = xmpp_core::modules::store::Command::Trim(u64::MAX);
     fixture.harness.propose(1, &trim.into());
+    reach::use_reach(&mut fixture.harness);
     // The last of these joins waits.
     for number in 0..5 {
         let join = format!("<x xmlns='{}'/>", ns::MUC);

@@ -1,6 +1,7 @@
 //! What users can do with JIDs at other servers, and what those cannot do. The remote contact has
 //! the same localpart as the local user.
 
+mod closed;
 mod crowding;
 mod messages;
 mod outages;

@@ -2,6 +2,7 @@
 //! each.
 
 pub(super) mod directory;
+mod reach;
 mod remove;
 mod shown;
 pub(super) mod tokens;
@@ -11,7 +12,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{
-    Certificate, Directory, Domain, DomainPart, DomainStatus, Request, Secret, Settings, call,
+    Certificate, Directory, Domain, DomainPart, DomainStatus, Done, Request, Secret, Settings, call,
 };
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_client::admin::AdminClient;
@@ -19,6 +20,7 @@ use xmpp_node_client::nearest::instead;
 use xmpp_node_client::progress::say;
 
 use self::directory::DirectoryOptions;
+use self::reach::ReachOptions;
 use self::shown::{render, ways};
 use self::tokens::{TokenOptions, described};
 use super::confirm;
@@ -113,6 +115,8 @@ struct Change {
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
+    reach: ReachOptions,
+    #[command(flatten)]
     tokens: TokenOptions,
     #[command(flatten)]
     directory: DirectoryOptions,
@@ -192,6 +196,49 @@ impl Change {
         before: Option<&DomainStatus>,
         output: Output,
     ) -> Result<Answer, Failure> {
+        let Some(closing) = self.reach.request(&self.domain, before)? else {
+            let text = self.put(client, before).await?;
+            return Answer::of(output, &Done {}, || format!("Success: {text}\n"));
+        };
+
+        // `put_domain` would detach the first domain from the configuration files.
+        let subject = match before.is_none() || self.names_more_than_reach() {
+            true => self.put(client, before).await? + ", and",
+            false => self.domain.clone(),
+        };
+        let reached = reach::described(closing.reach, &closing.reach_also);
+        let text = format!("{subject} reaches {reached}");
+        let answer = done(client, output, &closing.clone().into(), &text).await;
+
+        // Removing a new domain again could take existing rooms below it out of service.
+        if answer.is_ok() {
+            self.reach.warn(client, &closing).await;
+        } else if before.is_none() {
+            let name = &self.domain;
+            say(format_args!(
+                "Warning: {name} was added, but is open\nFix: close it with `xmpp domain set {name} \
+                 --reach domain` before you add users\n"
+            ));
+        }
+        answer
+    }
+
+    fn names_more_than_reach(&self) -> bool {
+        (self.passwords, self.anonymous, self.resources) != (None, None, None)
+            || self.certificate_file.is_some()
+            || self.no_certificate
+            || self.no_tokens
+            || self.no_directory
+            || self.tokens.is_named()
+            || self.directory.is_named()
+    }
+
+    /// Stores all settings but the reach, and returns what to say.
+    async fn put(
+        &self,
+        client: &AdminClient,
+        before: Option<&DomainStatus>,
+    ) -> Result<String, Failure> {
         let is_partial = before.is_some_and(|it| {
             (it.tokens.is_some() && self.tokens.is_named())
                 || (it.directory.is_some() && self.directory.is_named())
@@ -221,13 +268,13 @@ impl Change {
             );
         }
 
-        let answer = done(client, output, &request, &text).await?;
+        client.call(&request).await?;
         kept::warn(kept);
 
         if self.no_directory && before.is_some_and(|it| it.directory.is_some()) {
             warn_of_former_passwords();
         }
-        Ok(answer)
+        Ok(text)
     }
 
     /// The request for a new domain or for an existing one, and what to say after it.

@@ -4,7 +4,7 @@
 //! Hooks run in the order of the list, so the order is a rule that all nodes must share. A module
 //! that only answers IQs can go anywhere. The others follow these rules:
 //!
-//! - `erasure` comes first.
+//! - `erasure` comes first, and `reach` second.
 //! - `spam_reports` comes before `blocking`.
 //! - `remote_requests` comes directly after `blocking`.
 //! - `blocking` and `strangers` come before all modules that deliver stanzas.
@@ -21,6 +21,7 @@ use crate::router::Level;
 
 modules! {
     erasure::Erasure(Command),
+    reach::Reach(Command),
     spam_reports::SpamReports(Command),
     blocking::Blocking,
     remote_requests::RemoteRequests,
@@ -55,6 +56,7 @@ modules! {
     abuse::Abuse(Command),
     devices::Devices(Command),
     sending::Sending(Command),
+    conversations::Conversations(Command),
     shared_roster::SharedRoster(Command),
     groups::Groups(Command),
     transfer::Transfer(Command),

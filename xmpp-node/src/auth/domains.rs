@@ -19,11 +19,11 @@ use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_base::security::tls::{Shown, Swapped};
 use xmpp_base::system::{self, HashMap};
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::{accounts, erasure};
+use xmpp_core::modules::{accounts, erasure, reach};
 use xmpp_core::router::{self, Router};
 use xmpp_core::scram::Hash;
 use xmpp_core::stream::{self, Anonymous};
-use xmpp_node_api::admin::{Domain, DomainStatus};
+use xmpp_node_api::admin::{Domain, DomainStatus, ReachMode};
 use xmpp_node_api::config::{Clients, Fault};
 use xmpp_node_api::time::Timestamp;
 use zeroize::Zeroizing;
@@ -258,7 +258,14 @@ impl Served {
             ..
         } = &self.settings;
         let [lack_sha256, lack_sha1] = Hash::ALL.map(|hash| accounts::lacking(router, name, hash));
+        let rule = reach::rule(router, name);
+
         DomainStatus {
+            reach: rule.map(|it| match it.contacts_only {
+                true => ReachMode::Contacts,
+                false => ReachMode::Domain,
+            }),
+            reach_also: rule.iter().flat_map(|it| &it.also).cloned().collect(),
             directory: self.directory.as_ref().map(|it| it.status(router)),
             lack_sha256,
             lack_sha1,

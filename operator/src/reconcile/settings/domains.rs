@@ -4,6 +4,7 @@
 
 mod directories;
 mod jitsi;
+mod reach;
 mod removal;
 
 use std::collections::BTreeMap;
@@ -97,6 +98,7 @@ impl Setting for Domains {
         let progress = &mut self.progress;
         for one in wanted.iter_mut() {
             one.fit_level(level(leader));
+            reach::fit_level(run, one);
         }
         run.reconciler.try_directories(ctx, leader, wanted).await?;
 
@@ -111,7 +113,8 @@ impl Setting for Domains {
         let result = async {
             progress.put_back(run, wanted, &pending).await?;
             progress.remove(run, wanted).await?;
-            progress.send(run, wanted).await
+            progress.send(run, wanted).await?;
+            progress.set_reach(run).await
         };
         let result = result.await;
         // Successful changes are recorded even if a later one failed.

@@ -62,6 +62,26 @@ impl Fixture {
 }
 
 #[test]
+fn a_client_leaves_when_its_domain_is_closed() {
+    let mut fixture = Fixture::in_remote_room(100);
+    fixture.see_in_den("ann", "", &[110]);
+
+    fixture
+        .harness
+        .propose(1, &reach::closing(DOMAIN, false, &[]));
+    assert!(fixture.heard("ann").concat().contains("333"));
+    assert!(
+        fixture
+            .sent_to_den()
+            .concat()
+            .contains("type='unavailable'")
+    );
+
+    fixture.hear_in_den("eve", "groupchat", "late");
+    assert!(fixture.heard("ann").is_empty());
+}
+
+#[test]
 fn a_client_stays_while_it_can_resume_and_leaves_once_with_its_session() {
     let mut fixture = Fixture::in_remote_room(100);
     let (ann, stream) = (session("ann"), fixture.streams[0]);

@@ -36,6 +36,21 @@ pub struct Domain {
     pub resources: Option<u32>,
 }
 
+/// With whom the users and services of a domain exchange stanzas.
+#[cfg(feature = "internal")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ReachMode {
+    /// Anybody.
+    #[default]
+    All,
+    /// The users and services of the domain, and the listed addresses.
+    Domain,
+    /// The same, but among the domain's users only mutual contacts, members of a common group, and
+    /// the users of applications.
+    Contacts,
+}
+
 /// A part of a [`Domain`] that a request can leave unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -186,6 +201,14 @@ pub struct DomainStatus {
     pub lacks_certificate: bool,
     /// The number of relays configured for the domain.
     pub relays: u32,
+    /// With whom the domain exchanges stanzas; absent if it is open to all.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reach: Option<ReachMode>,
+    /// The further addresses and domains that a closed domain reaches.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub reach_also: Vec<String>,
     /// See [`Domain::resources`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resources: Option<u32>,

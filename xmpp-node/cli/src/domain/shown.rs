@@ -53,6 +53,12 @@ pub(super) fn render(domain: &DomainStatus) -> String {
                 tokens,
             )),
         ),
+        (
+            "Reach",
+            domain
+                .reach
+                .map(|it| super::reach::described(it, &domain.reach_also)),
+        ),
         ("Key error", domain.keys_fault.clone()),
         (
             "Directory",

@@ -6,7 +6,7 @@ use super::Renames;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::store::{Answer, Collection, Lookup, Page, Row, RowId};
-use crate::modules::{blocking, erasure, muc};
+use crate::modules::{archive, blocking, erasure, muc};
 use crate::router::{SessionId, TokenClaims};
 use crate::stanza::RoutedStanza;
 
@@ -30,6 +30,8 @@ pub(crate) enum Event<'a> {
     /// A request of the server's own has not reached another server. The second stanza is the error
     /// that answers it.
     Undelivered(&'a RoutedStanza, &'a RoutedStanza),
+    /// A queued message from a bare JID, as the API sends it, was answered by this error.
+    Returned(&'a RoutedStanza),
     /// The roster or the blocklist of a user changes who may see that user.
     AccessChanged(BareJid<'a>, Access<'a>),
     /// The presence for such a change was sent. Other stanzas follow it.
@@ -41,6 +43,12 @@ pub(crate) enum Event<'a> {
     SubscriptionRequested(BareJid<'a>),
     /// This client has published that its user has read the conversation with this JID (XEP-0490).
     Displayed(SessionId, &'a str),
+    /// A user's read marker for the conversation with this JID now names the message with this id.
+    Read(BareJid<'a>, &'a str, &'a str),
+    /// A user has reported this JID for spam or abuse, perhaps with the id of a message.
+    Reported(BareJid<'a>, &'a Jid, Option<&'a str>),
+    /// A message has left the archive of this user, or the archive or the history of this room.
+    MessageRemoved(BareJid<'a>, &'a archive::Removal),
     /// A user was added in any way. Guests are not announced.
     UserCreated(BareJid<'a>),
     /// A user or guest is about to be removed.
@@ -96,6 +104,8 @@ pub(crate) enum Event<'a> {
     Posted(&'a Jid, &'a RoutedStanza),
     /// The affiliation of this address with a room was set. The room has not reacted to that yet.
     Affiliated(BareJid<'a>, &'a str),
+    /// The affiliation of this address with a room is about to be set to this one.
+    Affiliating(BareJid<'a>, &'a str, muc::Affiliation),
     /// The service of this room is about to get other owners or senders.
     ServiceListsChanging(BareJid<'a>),
     /// An administrator has changed a room. These users are new members who must learn of it.
@@ -121,6 +131,10 @@ pub(crate) enum Event<'a> {
     Offload(BareJid<'a>),
     /// A domain of users has got new settings, or was removed.
     DomainChanged(&'a str),
+    /// A domain was closed or opened, so the clients of this user may have outdated presence.
+    ReachChanged(BareJid<'a>),
+    /// The sweep after such a change takes a step through the rooms.
+    ReachSweeping,
     /// The erasure of a target takes a step. The module that has its data acts on it.
     Erasure(&'a erasure::Target, erasure::Step),
     /// The [deadline](super::Module::deadline) of a module has come.
@@ -195,6 +209,10 @@ pub(crate) enum Fact<'a> {
     Manages(&'a str, &'a str),
     /// The rooms at this domain serve conferences.
     Conferences(&'a str),
+    /// The upload service answers at this domain.
+    Uploads(&'a str),
+    /// Two users are mutual contacts or share a group, or one of them belongs to an application.
+    Acquainted(BareJid<'a>, BareJid<'a>),
     /// The capabilities of clients are in use.
     UsesCapabilities,
 }

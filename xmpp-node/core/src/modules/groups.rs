@@ -112,6 +112,11 @@ impl Module for Groups {
             | Event::PasswordAssigned(user) => everyone::settle(cx, user),
             Event::GroupsChanged(user, groups) => follow_groups(cx, user, groups),
             Event::Bound(session) => seats::retry(cx, session),
+            Event::ReachChanged(user) => {
+                if let Some(session) = cx.sessions_of(user).pop() {
+                    seats::retry(cx, session);
+                }
+            }
             Event::Affiliated(room, address) => follow_affiliation(cx, room, address),
             Event::RoomAdministered(room, newcomers) => {
                 if muc::find_room(cx, room).is_some_and(|it| it.bookmark().is_none()) {

@@ -11,6 +11,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `state`, `snapshot` | all rooms with their indices, and their stored form |
+//! | `overview` | the public rooms and the numbers of occupants |
 //! | `services` | the domains of rooms, and their rules |
 //! | `extension` | what other modules may do with rooms |
 //! | `room`, `counted` | a room, its occupants and its lists; no side effects |
@@ -62,10 +63,10 @@
 //! misses a message without knowing it.
 //!
 //! # Bounds
-//! [`ROOMS`] rooms, and [`OCCUPANTS`] occupants of each. An address may be in [`ROOMS_OF_ONE`]
-//! rooms, or in [`ROOMS_OF_ANONYMOUS`] if its user is temporary, unless it owns all rooms. A room
-//! has [`AFFILIATIONS`] affiliations of at most [`AFFILIATION_BYTES`], and a history as `history`
-//! says.
+//! The rooms that `cost` allows, and [`OCCUPANTS`] occupants of each. An address may be in
+//! [`ROOMS_OF_ONE`] rooms, or in [`ROOMS_OF_ANONYMOUS`] if its user is temporary, unless it owns
+//! all rooms. A room has [`AFFILIATIONS`] affiliations of at most [`AFFILIATION_BYTES`], and a
+//! history as `history` says.
 
 mod admin;
 mod blocking;
@@ -87,7 +88,9 @@ mod invitations;
 mod join;
 mod legacy;
 mod messages;
+mod occupant_ids;
 mod occupants;
+mod overview;
 mod owner;
 mod posting;
 mod presence;
@@ -116,7 +119,6 @@ use std::borrow::Cow;
 
 pub(super) use self::admin::{CHANGES, change_affiliation};
 use self::blocking::{hide_blocked, show_unblocked};
-pub(crate) use self::broadcast::occupant_id;
 pub use self::commands::{Command, RoomChange};
 pub(crate) use self::commands::{destroy, serve};
 pub use self::cost::ROOM_LIMITS;
@@ -133,6 +135,8 @@ pub use self::extras::RoomExtras;
 pub(super) use self::extras::set_extras;
 pub(super) use self::granted::{is_shut_to, set_group_member, try_add_member};
 pub(super) use self::guards::{is_banned, may_know};
+pub(crate) use self::occupant_ids::occupant_id;
+pub use self::occupant_ids::{identify, occupant_ids};
 pub use self::occupants::Occupants;
 pub(super) use self::owner::destroy_room;
 pub use self::privileges::{Affiliation, Role};
@@ -148,7 +152,7 @@ use crate::module::{Access, Entity, Envelope, Event, Fact, Info, Module, Outcome
 use crate::router::{ConfigureError, Digest, Effects, Item, Level, Router, SessionId, Tally};
 use crate::stanza::{Kind, RoutedStanza};
 
-/// Rooms in all.
+/// The lowest limit on the number of rooms.
 pub const ROOMS: usize = 10_000;
 /// Occupants of a room.
 pub(crate) const OCCUPANTS: u32 = 1000;
@@ -229,6 +233,7 @@ impl Module for Muc {
             Event::Offload(room) => stored_history::time_out(cx, room),
             Event::AccessAnnounced(user, Access::Blocking(jids)) => hide_blocked(cx, user, jids),
             Event::AccessAnnounced(user, Access::Unblocked(jids)) => show_unblocked(cx, user, jids),
+            Event::ReachSweeping => rights::remove_separated(cx),
             Event::Tick => destroyed_rooms::expire(cx),
             _ => {}
         }
@@ -420,6 +425,18 @@ impl Occupant {
 
 pub(super) fn find_room<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a Room> {
     router.state(THIS).get(room)
+}
+
+/// The rooms in which a bare JID has an affiliation, which may be a ban.
+pub(super) fn affiliations_of<'a>(
+    router: &'a Router,
+    bare: &str,
+) -> impl Iterator<Item = &'a Jid> + use<'a> {
+    router
+        .state(THIS)
+        .affiliations_of(bare)
+        .into_iter()
+        .flatten()
 }
 
 pub(super) fn find_occupant<'a>(

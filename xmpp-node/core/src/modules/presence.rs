@@ -17,6 +17,7 @@
 //! session, or [`DIRECTED_BY_ANONYMOUS`] if its user is anonymous. If the budget is used up,
 //! only the fact that the client is available is stored.
 
+mod closed;
 mod directed;
 mod probes;
 mod state;
@@ -25,7 +26,7 @@ pub(super) use self::directed::{directed_by, directed_to, forget_directed};
 use self::probes::{answer_probe, probe};
 pub(super) use self::state::Availability;
 use self::state::State;
-use super::{blocking, roster};
+use super::{blocking, reach, roster};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Envelope, Event, Fact, Module, NoCommand, Outcome};
@@ -99,11 +100,28 @@ impl Module for Presence {
         if let Event::Unavailable(session, farewell) = event
             && let Some(client) = cx.jid_of(session)
         {
+            // The sweep would come too late for this client.
+            if let Some(user) = client.entity().filter(|_| reach::is_changing(cx)) {
+                closed::withdraw(cx, user);
+            }
             end(cx, (session, &client), farewell);
+        } else if let Event::ReachChanged(user) = event {
+            closed::correct(cx, user);
         } else if let Event::AccessChanged(user, access) = event {
             match access {
                 Access::Granted(contact) => show(cx, user, contact),
-                Access::Revoked(contact) => hide(cx, user, contact),
+                Access::Revoked(contact) => {
+                    hide(cx, user, contact);
+
+                    // The remaining direction of a mutual subscription is no longer enough.
+                    if reach::needs_contact(cx, user.as_str(), contact)
+                        && reach::separates(cx, user.as_str(), contact)
+                        && let Some(other) = BareJid::of(contact)
+                        && roster::is_subscribed(cx, user.as_str(), other)
+                    {
+                        hide(cx, other, user.as_str());
+                    }
+                }
                 Access::Blocking(list) => {
                     let covers = blocking::coverage(cx, list);
                     hide_from(cx, user, covers);
@@ -148,8 +166,15 @@ pub(super) fn is_available(router: &Router, user: BareJid<'_>) -> bool {
 
 /// Sends a stanza of the server's own to a JID: to the client with that full JID, to all available
 /// clients of a user, or to a bridge or another server. Only subscriptions pass between a user and
-/// a JID that the user has blocked.
+/// a JID that the user has blocked, and nothing where a closed domain forbids it.
 pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
+    if !(reach::is_used(cx) && reach::separates(cx, &stanza.from().unwrap_or_default(), to)) {
+        send_unless_blocked(cx, to, stanza);
+    }
+}
+
+/// The same regardless of closed domains, for the last stanza between two JIDs.
+pub(super) fn send_unless_blocked(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
     if blocking::is_used(cx)
         && roster::Subscription::of(stanza).is_none()
         && blocking::are_apart(cx, &stanza.from().unwrap_or_default(), to)
@@ -220,9 +245,14 @@ fn show(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
 
 /// Sends unavailable presence to a contact that may not see the user any more.
 fn hide(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str) {
+    // Users who have just ceased to be contacts are separated already, but must still be told.
+    if reach::crosses(cx, user.as_str(), contact) && !reach::is_changing(cx) {
+        return;
+    }
+
     for (_, client) in clients(cx, user) {
         let presence = presence_of("unavailable", client.as_str(), contact);
-        send_to(cx, contact, &presence);
+        send_unless_blocked(cx, contact, &presence);
     }
 }
 
@@ -249,7 +279,7 @@ fn exchange_with(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: impl Fn(&str) 
     }
     for contact in roster::contacts(cx, user, |jid, it| it.to && chosen(jid)) {
         for (session, client) in clients(cx, user) {
-            if is_offline(cx, &contact) {
+            if is_offline(cx, &contact) || reach::separates(cx, user.as_str(), &contact) {
                 // A contact that has gone meanwhile still seems to be there.
                 let gone = presence_of("unavailable", &contact, client.as_str());
                 cx.send(session, gone);

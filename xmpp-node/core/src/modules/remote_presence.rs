@@ -104,6 +104,11 @@ impl Module for RemotePresence {
                 remote,
             } => pairs::on_gone(cx, local, remote),
             Event::RemoteReached { local, remote } => pairs::on_reached(cx, local, remote),
+            Event::ReachChanged(user) => {
+                for client in cx.sessions_of(user) {
+                    view::hide_separated(cx, client);
+                }
+            }
             Event::FederationChanged => pairs::follow_policy(cx),
             Event::LinkFailed { local, remote } => checks::on_gap(cx, &name_of(local, remote)),
             Event::RemoteConnected { local, remote } => checks::on_connected(cx, local, remote),

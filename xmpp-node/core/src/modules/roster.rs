@@ -40,7 +40,7 @@ pub(super) use self::transfer::{export, import, replace};
 use super::shared_roster;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Access, Envelope, Event, Iq, Module, Outcome, Target};
+use crate::module::{Access, Envelope, Event, Fact, Iq, Module, Outcome, Target};
 use crate::ns;
 use crate::router::{ConfigureError, Effects, Level, Position, Router};
 use crate::shared_map::SharedMap;
@@ -109,6 +109,12 @@ impl Module for Rosters {
             }
             _ => None,
         }
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!(fact, Fact::Acquainted(one, other)
+            if is_subscribed(router, one.as_str(), other) && is_subscribed(router, other.as_str(), one))
     }
 
     /// A former user of the same name had other rosters, so no old version may match.

@@ -32,7 +32,7 @@ pub(crate) use self::usage::{bytes_of, bytes_of_bridges};
 use super::erasure::{self, Step, Target};
 use super::store::{self, Content, Data, Owners};
 use crate::jid::BareJid;
-use crate::module::{Entity, Envelope, Event, Info, Module, Outcome, Stored};
+use crate::module::{Entity, Envelope, Event, Fact, Info, Module, Outcome, Stored};
 use crate::router::{ConfigureError, Digest, Effects, Level, Merged, Router, checksum_numbers};
 
 #[derive(Clone, Copy)]
@@ -364,6 +364,12 @@ impl Module for Upload {
         let bridges = uploaders::bridges(router).values();
         owners.numbers.extend(bridges.map(Usage::collection));
         owners.files_since = u64::from(uploads(router).first_day) * DAY;
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!(fact, Fact::Uploads(domain) if service::is_served(router, domain))
+            && uploads(router).settings().is_some()
     }
 
     fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {

@@ -177,6 +177,7 @@ impl Node {
             return Err(taken("domain", &name));
         }
         federating::reject(&router, &names)?;
+        super::reach::require_open(&router, &names)?;
         // The users of a domain that Jitsi takes over may be there for chat.
         let is_new = |it: &&Domain| old.is_none_or(|old| !Names::of(old).users.contains(&it.name));
         for new in wanted.iter().filter(is_new) {

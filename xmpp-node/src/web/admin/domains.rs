@@ -49,7 +49,7 @@ async fn list(admin: Admin, form: Form) -> Page {
     let row = |domain: DomainStatus| {
         let link = |path, label: &str| html! { a href=(about(path, &domain.name)) { (label) span.unseen { " " (domain.name) } } };
         [
-            html! { (domain.name) @if domain.first { " " span.sub { "first domain" } } },
+            html! { (domain.name) @if domain.first { " " span.sub { "first domain" } } @if domain.reach.is_some() { " " span.sub { "closed" } } },
             log_ins(&domain),
             html! { @match domain.certificate_expires { Some(end) => { "domain certificate, expires " (when(end)) }, None => "node certificate" } },
             html! {

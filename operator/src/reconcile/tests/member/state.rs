@@ -67,6 +67,7 @@ pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) chat: Option<Value>,
     /// By domain and name.
     pub(in crate::reconcile) groups: BTreeMap<String, GroupDetails>,
+    reach: BTreeMap<String, DomainStatus>,
     push_timeout: Option<u64>,
     web_client: (bool, String),
     store: Option<Value>,
@@ -181,6 +182,11 @@ impl State {
                     domain["directory"] = held.domains[&name]["directory"].clone();
                 }
                 held.domains.insert(name, domain);
+            }
+            "set_reach" if fields["reach"] == "all" => drop(held.reach.remove(&name)),
+            "set_reach" => {
+                let status = serde_json::from_value(fields.clone()).expect("fields of the status");
+                held.reach.insert(name, status);
             }
             "remove_domain" => drop(held.domains.remove(&name)),
             "put_room_service" => drop(held.services.insert(name, fields.clone())),
@@ -371,13 +377,13 @@ impl State {
         let domains = held.domains.clone().into_iter().chain([found]);
         let domains = domains.filter(|(name, _)| self.is_in_service("domain", name));
         let domain = |(name, settings): (String, Value)| DomainStatus {
-            name,
+            name: name.clone(),
             replicated: true,
             directory: settings["directory"].is_object().then(|| DirectoryStatus {
                 fault: self.directories_fail.then(fault),
                 ..DirectoryStatus::default()
             }),
-            ..DomainStatus::default()
+            ..held.reach.get(&name).cloned().unwrap_or_default()
         };
         status.domains = domains.map(domain).collect();
         status.jitsi = held.jitsi.as_ref().map(|jitsi| JitsiStatus {

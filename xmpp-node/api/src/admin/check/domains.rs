@@ -182,6 +182,26 @@ fn relays(relays: &[Relay]) -> Result<(), Fault> {
     })
 }
 
+#[cfg(feature = "internal")]
+pub(in crate::admin) fn reach(reach: crate::admin::ReachMode, also: &[String]) -> Result<(), Fault> {
+    require(
+        reach != crate::admin::ReachMode::All || also.is_empty(),
+        "reach_also",
+        "applies only to a closed domain: set the reach to `domain` or `contacts`",
+    )?;
+    require(
+        also.len() <= 64 && also.iter().all(|it| it.len() <= 256),
+        "reach_also",
+        "must have at most 64 entries of up to 256 bytes",
+    )?;
+    require(
+        also.iter()
+            .all(|it| !it.is_empty() && !it.contains(['/', '*', ',', ' '])),
+        "reach_also",
+        "each entry must be one bare address or one domain, without a wildcard",
+    )
+}
+
 pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Fault> {
     name("domain", &service.domain)?;
     for (field, list) in [

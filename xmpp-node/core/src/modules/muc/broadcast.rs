@@ -6,12 +6,10 @@
 //! An occupant whose queue has no space leaves the room with the code 333. The presence that tells
 //! it so uses the space that queues reserve for replies.
 
-use data_encoding::HEXLOWER;
-use ring::digest::{SHA256, digest};
-
 use super::blocking::is_blocked_by;
 use super::departures::remove_full;
 use super::extension::{RoomEvent, emit};
+use super::occupant_ids::occupant_id;
 use super::presence::change_occupant;
 use super::remote::is_remote;
 use super::shared_nicks::Recipient;
@@ -20,7 +18,7 @@ use super::stored_history::hold_or_send;
 use super::{Affiliation, Occupant, Role, Room, THIS, find_occupant, find_room, room_history};
 use crate::jid::{BareJid, Jid};
 use crate::module::OwnPresence;
-use crate::modules::incarnation;
+use crate::modules::reach;
 use crate::ns;
 use crate::router::{Effects, Level, Position, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -150,6 +148,14 @@ pub(super) fn broadcast(
     stanza: &RoutedStanza,
     position: Position,
 ) -> bool {
+    // A domain was just closed, and the sweep has not removed this occupant yet.
+    if reach::is_changing(cx)
+        && let Some(from) = stanza.from()
+        && reach::separates(cx, to.address.as_str(), &from)
+    {
+        return true;
+    }
+
     match to.session {
         Some(session) => is_blocked_by(cx, to, stanza) || cx.broadcast(session, stanza, position),
         None if is_remote(cx, to.address) => cx.broadcast_to_route(to.address, stanza, position),
@@ -188,7 +194,7 @@ pub(super) fn send_final(cx: &mut Effects<'_>, to: Recipient<'_>, stanza: &Route
         }
         None => {
             let to = to.address.as_str();
-            crate::modules::presence::send_to(cx, to, &stanza.with(Some(to), ""));
+            crate::modules::presence::send_unless_blocked(cx, to, &stanza.with(Some(to), ""));
         }
     }
 }
@@ -352,25 +358,4 @@ pub(super) fn put_occupant(
 ) {
     cx.change_state(THIS, |rooms| rooms.put_place(&occupant.address, room, nick));
     shares::change_seat(cx, room, nick, |room| room.occupants.insert(nick, occupant));
-}
-
-/// The element that tells occupants apart who use the same nick one after the other (XEP-0421).
-/// Nobody can compute the address from it.
-pub(crate) fn occupant_id(router: &Router, room: BareJid<'_>, bare: &str) -> Xml {
-    let salt = router
-        .state(THIS)
-        .service_at(room.domain())
-        .map_or(0, |service| service.salt);
-    let mut text = salt.to_be_bytes().to_vec();
-    // A slash occurs in neither of the two.
-    text.extend_from_slice(format!("{}/{bare}", router.state(THIS).name_of(room)).as_bytes());
-    if let number @ 1.. = incarnation::of(router, bare) {
-        text.extend_from_slice(format!("/{number}").as_bytes());
-    }
-    let digest = digest(&SHA256, &text);
-    let id = HEXLOWER.encode(&digest.as_ref()[..16]);
-    element("occupant-id")
-        .ns(ns::OCCUPANT_ID)
-        .attr("id", id)
-        .empty()
 }

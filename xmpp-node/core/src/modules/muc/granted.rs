@@ -6,7 +6,7 @@
 use super::admin::{change_affiliation, check_space_for_affiliation};
 use super::guards::is_banned;
 use super::remote::is_shut_out;
-use super::rights::is_excluded;
+use super::rights::{is_excluded, is_no_sender};
 use super::{Affiliation, Room, RoomChange, THIS, change_room, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact};
@@ -30,14 +30,15 @@ impl Room {
     }
 }
 
-/// Whether a ban or the room's service keeps a user out, even as a member.
+/// Whether a ban or the room's service keeps a user out, even as a member. A closed domain does not
+/// count, because it ends no membership.
 pub(in crate::modules) fn is_shut_to(
     router: &Router,
     room: BareJid<'_>,
     user: BareJid<'_>,
 ) -> bool {
     let user = user.to_jid();
-    is_banned(router, room, &user) || is_excluded(router, &user, room)
+    is_banned(router, room, &user) || is_no_sender(router, &user, room)
 }
 
 /// Makes a user without an affiliation a member, if there is space. Returns whether it has done so.

@@ -14,7 +14,7 @@ use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
-use crate::modules::blocking as blocklists;
+use crate::modules::{blocking as blocklists, reach};
 use crate::ns;
 use crate::router::{Effects, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -85,6 +85,14 @@ fn invite(
     {
         return Ok(refusal);
     }
+    let is_separated = |to: &Jid| {
+        reach::separates(cx, request.bare(), to.as_str())
+            || reach::separates(cx, request.room.as_str(), to.as_str())
+    };
+    if invited.iter().any(is_separated) {
+        return Ok(reach::REFUSAL);
+    }
+
     let address = request.room;
     let inviter = format!("{address}/{nick}");
     let payload = |(invite, to): (&Child<'_>, &Jid)| {
@@ -172,11 +180,12 @@ fn fallbacks(router: &Router, request: &RoomRequest<'_>, inviter: &str, password
     added
 }
 
-/// Whether the sender or the recipient has blocked the other (XEP-0191). The address of the room
-/// would hide that.
+/// Whether the sender or the recipient has blocked the other (XEP-0191), or a closed domain
+/// separates them. The address of the room would hide that.
 fn keeps_apart(router: &Router, request: &RoomRequest<'_>, recipient: &Jid) -> bool {
     router.level() >= Level::CONFORMANCE
         && blocklists::are_apart(router, request.from.as_str(), recipient.as_str())
+        || reach::separates(router, request.bare(), recipient.as_str())
 }
 
 /// Where an invitation goes: to the client that it names, if that is there, and else to the bare

@@ -5,13 +5,14 @@
 //! through the room like any other stanza.
 
 use super::admin::{handle_admin_get, handle_admin_set};
-use super::broadcast::{broadcast_filtered, occupant_id, send_final};
+use super::broadcast::{broadcast_filtered, send_final};
 use super::departures::remove_full;
 use super::discovery::{describe_room, known_room, list_occupants};
 use super::errors::handle_error;
 use super::guards::{guard_request, has_guards};
 use super::history::HistoryEntry;
 use super::invitations::handle_normal_message;
+use super::occupant_ids::occupant_id;
 use super::owner::{handle_owner_iq, show_settings};
 use super::presence::is_ours;
 use super::registration::{register, show_registration};
@@ -159,10 +160,8 @@ pub(super) fn say(
     } else if kept && shares::may_grow_history(cx, request.room) {
         change_room(cx, request.room, |room| room.history.push(said));
     } else if kept && cx.level() >= Level::CONFORMANCE {
-        let before = room.history.bytes();
-        change_room(cx, request.room, |room| {
-            room.history.push_within(said, before)
-        });
+        let archive = stored.map(|it| it.collection);
+        super::stored_history::push_without_growth(cx, request.room, said, archive);
     }
     if let Some(id) = stored {
         each!(cx, M => M::message_accepted(cx, message(&stanza), id));
@@ -265,6 +264,10 @@ pub(super) fn pass_on(
     {
         return answer;
     }
+    if crate::modules::reach::separates(cx, request.bare(), target.address.as_str()) {
+        return Ok(crate::modules::reach::REFUSAL);
+    }
+
     // An IQ has exactly one child (RFC 6120, 8.2.3).
     let mut insert = match message {
         true => element("x").ns(ns::MUC_USER).empty() + occupant_id(cx, room, request.bare()),

@@ -17,6 +17,7 @@ use super::presence::change_occupant;
 use super::{Affiliation, Role, Room, THIS, change_room, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact};
+use crate::modules::reach;
 use crate::router::{Effects, Level, Router};
 
 /// The rights of some occupants of a room before a change.
@@ -165,8 +166,13 @@ impl Rights {
     }
 }
 
-/// Whether the senders of a room's service do not include an address.
+/// Whether a room's service or a closed domain keeps an address out.
 pub(super) fn is_excluded(router: &Router, address: &Jid, room: BareJid<'_>) -> bool {
+    is_no_sender(router, address, room) || reach::separates(router, address.as_str(), room.as_str())
+}
+
+/// Whether the senders of a room's service do not include an address.
+pub(super) fn is_no_sender(router: &Router, address: &Jid, room: BareJid<'_>) -> bool {
     let service = router.state(THIS).service_at(room.domain());
     service.is_some_and(|it| !it.admits(address))
 }
@@ -177,6 +183,29 @@ pub(super) fn remove_all_excluded(cx: &mut Effects<'_>) {
     for room in rooms.iter().filter_map(Jid::entity) {
         remove_excluded(cx, room);
     }
+}
+
+/// Takes one step of the sweep that removes the occupants whom a closed domain excludes.
+pub(super) fn remove_separated(cx: &mut Effects<'_>) {
+    let Some(mut cursor) = reach::room_cursor(cx) else {
+        return;
+    };
+
+    let mut work = 0;
+    while work < reach::WORK {
+        let next = cx.state(THIS).after(&cursor).next();
+        let next = next.map(|(jid, _)| jid.to_jid());
+        let Some(room) = next.as_ref().and_then(Jid::entity) else {
+            return reach::set_room_cursor(cx, None);
+        };
+
+        let size = |router: &Router| find_room(router, room).map_or(0, |it| it.occupants.len());
+        let before = size(cx);
+        remove_excluded(cx, room);
+        work += ROOM_WORK + before * (1 + before.saturating_sub(size(cx)));
+        room.as_str().clone_into(&mut cursor);
+    }
+    reach::set_room_cursor(cx, Some(cursor));
 }
 
 /// A mistake in the senders must erase no archive. So a temporary room that has one stays, and ends
@@ -220,5 +249,7 @@ fn change_role_quietly(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str, role
     remove_full(cx, room, full);
 }
 
+/// What the visit of an empty room counts for in a sweep.
+const ROOM_WORK: usize = 4;
 /// The reason for a removal by the list of senders.
 const EXCLUDED: &str = "The room service no longer admits this user";

@@ -10,7 +10,7 @@ use super::RoomSettings;
 use super::state::Rooms;
 use crate::jid::{BareJid, Jid};
 use crate::module::Fact;
-use crate::modules::erasure;
+use crate::modules::{erasure, reach};
 use crate::router::{Level, Router};
 
 /// The most services beside the default one.
@@ -130,6 +130,7 @@ pub(super) fn shared_service<'a>(router: &'a Router, domain: &str) -> Option<&'a
         all()
             .filter(|it| it.policy.senders.is_empty() || names(&it.policy.senders))
             .filter(|it| !router.holds(Fact::Conferences(&it.domain)))
+            .filter(|it| !reach::crosses(router, domain, &it.domain))
     };
     let is_common = |it: &&RoomService| {
         router.room_service() == Some(*it) || router.domain_above(&it.domain) == router.domain()

@@ -5,7 +5,7 @@ use super::directory::{Node, bare};
 use super::{PepError, existing};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::modules::{blocking, erasure, roster};
+use crate::modules::{blocking, erasure, reach, roster};
 use crate::router::Router;
 
 /// Stands for somebody who asks through a room, and so is nobody's contact.
@@ -28,6 +28,7 @@ pub(super) fn may_read(router: &Router, owner: BareJid<'_>, node: &Node, reader:
             .copied()
             .unwrap_or_else(by_model)
             && !(blocking::is_used(router) && blocking::are_apart(router, owner.as_str(), reader))
+            && (reader == STRANGER || !reach::separates(router, owner.as_str(), reader))
             && !erasure::is_hidden(router, owner)
 }
 

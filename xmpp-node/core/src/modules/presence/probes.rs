@@ -1,7 +1,7 @@
 //! Probes on behalf of a client: how it learns the presence of a contact (RFC 6121, 4.3).
 
 use super::{Client, is_available, is_offline, send_all, send_to};
-use crate::modules::{blocking, roster};
+use crate::modules::{blocking, reach, roster};
 use crate::router::Effects;
 use crate::stanza::presence_of;
 
@@ -36,6 +36,7 @@ pub(super) fn probe(cx: &mut Effects<'_>, contact: &str, (session, client): Clie
             if is_available(cx, other)
                 && roster::is_subscribed(cx, own, other)
                 && !blocking::are_apart(cx, own, contact)
+                && !reach::separates(cx, own, contact)
             {
                 send_all(cx, other, (session, client), None);
             }

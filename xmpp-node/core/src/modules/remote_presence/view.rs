@@ -14,7 +14,7 @@ use super::{THIS, bare_of, checks, domain_of, pairs};
 use crate::jid::{BareJid, Jid};
 use crate::module::Stored;
 use crate::modules::federation::{self, Access};
-use crate::modules::{caps, presence, push, remote_requests, roster};
+use crate::modules::{caps, presence, push, reach, remote_requests, roster};
 use crate::ns;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Level, Router, SessionId, Shared,
@@ -208,6 +208,26 @@ pub(super) fn hide(cx: &mut Effects<'_>, session: SessionId, remote: &str, reaso
     all.len()
 }
 
+/// Tells a client that the contacts and rooms are gone which its closed domain does not reach.
+/// `presence` tells the other side.
+pub(super) fn hide_separated(cx: &mut Effects<'_>, session: SessionId) {
+    let Some(client) = cx.jid_of(session) else {
+        return;
+    };
+    let mut all = starting_with(cx, session, "");
+    cx.add_work(all.len());
+    all.retain(|(jid, _)| reach::separates(cx, client.as_str(), jid));
+
+    for (jid, entry) in &all {
+        if entry.is_contact() {
+            hide_contact(cx, (session, &client), jid);
+        } else if entry.is_joined() {
+            cx.send(session, removal(jid, &client, "Your domain is now closed"));
+            put(cx, session, key_of(jid), None);
+        }
+    }
+}
+
 /// Brings a client and a remote domain up to date after an interruption. Returns the number of JIDs
 /// there.
 pub(super) fn show(cx: &mut Effects<'_>, session: SessionId, remote: &str) -> usize {
@@ -228,7 +248,7 @@ pub(super) fn show(cx: &mut Effects<'_>, session: SessionId, remote: &str) -> us
 
 /// Tells a room that a client has left which already knows that.
 fn leave(cx: &mut Effects<'_>, (session, client): (SessionId, &Jid), nick: &str) {
-    presence::send_to(cx, nick, &presence_of("unavailable", client.as_str(), nick));
+    presence::send_unless_blocked(cx, nick, &presence_of("unavailable", client.as_str(), nick));
     forget_room(cx, session, nick);
 }
 

@@ -10,10 +10,11 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::accounts::registered;
 use crate::modules::blocking::has_blocked;
+use crate::modules::reach;
 use crate::router::{ConfigureError, Effects, Level, Router};
 
-/// The commands of this module. They fail with [`ConfigureError::InUse`] if a blocklist forbids a
-/// subscription, or a shared group a removal.
+/// The commands of this module. They fail with [`ConfigureError::InUse`] if a blocklist or a closed
+/// domain forbids a subscription, or a shared group a removal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Adds or changes a contact.
@@ -94,6 +95,7 @@ fn partner<'a>(
     let other = registered(cx, contact)?;
     if has_blocked(cx, user.as_str(), other.as_str())
         || has_blocked(cx, other.as_str(), user.as_str())
+        || reach::crosses(cx, user.as_str(), other.as_str())
     {
         return Err(ConfigureError::InUse);
     }

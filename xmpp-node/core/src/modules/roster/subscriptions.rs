@@ -9,7 +9,7 @@ use super::{THIS, change_contact, check_space, remote, versions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Event, Fact};
-use crate::modules::{blocking, shared_roster};
+use crate::modules::{blocking, reach, shared_roster};
 use crate::router::{Effects, Level, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza, presence_of};
 
@@ -25,6 +25,9 @@ pub(super) fn send(
     // The domain itself has no presence and would never answer.
     if jid == user.as_str() || cx.is_local(jid) || cx.is_anonymous(user) {
         return Err((StanzaCondition::NotAllowed, None));
+    }
+    if is_confined(cx, user, jid, what) {
+        return Err((StanzaCondition::PolicyViolation, None));
     }
     if remote::is_remote(cx, jid) {
         remote::check_policy(cx, user, jid, what)?;
@@ -146,6 +149,7 @@ pub(in crate::modules) fn pending_requests(
         it.pending_in
             && !blocking::has_blocked(router, user.as_str(), jid)
             && !remote::is_blocked(router, jid)
+            && !reach::separates(router, user.as_str(), jid)
             && (router.level() < Level::COLLEAGUE_REQUESTS
                 || !shared_roster::are_colleagues(router, user, jid))
     });
@@ -179,6 +183,10 @@ fn forward(
     what: Subscription,
     stanza: &RoutedStanza,
 ) {
+    if is_confined(cx, from, to, what) {
+        return;
+    }
+
     if let Some(user) = cx.local_user(to) {
         receive(cx, from.as_str(), user, what, stanza);
     } else if let Ok(to) = Jid::from_normalized(to) {
@@ -186,9 +194,24 @@ fn forward(
     }
 }
 
+/// Whether a closed domain stops a subscription stanza that the server sends for a user. A
+/// cancellation passes, or the next user of a removed name would inherit the subscription.
+fn is_confined(router: &Router, from: BareJid<'_>, to: &str, what: Subscription) -> bool {
+    matches!(what, Subscription::Subscribe | Subscription::Subscribed)
+        && reach::crosses(router, from.as_str(), to)
+}
+
 fn update_presence(cx: &mut Effects<'_>, user: BareJid<'_>, contact: &str, effect: Effect) {
     if effect.show_presence {
         cx.emit(Event::AccessChanged(user, Access::Granted(contact)));
+
+        // The presence of the contact was withheld until the subscription became mutual.
+        if reach::needs_contact(cx, user.as_str(), contact)
+            && let Some(other) = BareJid::of(contact)
+            && super::is_subscribed(cx, user.as_str(), other)
+        {
+            cx.emit(Event::AccessChanged(other, Access::Granted(user.as_str())));
+        }
     }
     if effect.hide_presence && !shared_roster::are_colleagues(cx, user, contact) {
         cx.emit(Event::AccessChanged(user, Access::Revoked(contact)));

@@ -40,7 +40,7 @@ pub(super) fn listed(router: &Router, domain: &str) -> Option<String> {
     Some(format!("{LABEL}{domain}")).filter(|it| is_served(router, it))
 }
 
-fn is_served(router: &Router, name: &str) -> bool {
+pub(super) fn is_served(router: &Router, name: &str) -> bool {
     let above = name.strip_prefix(LABEL);
     above.is_some_and(|it| router.is_local(it)) && !router.is_domain_taken(name)
 }

@@ -1,0 +1,93 @@
+//! The request that closes or opens a domain.
+
+use std::collections::BTreeSet;
+
+use xmpp_base::runtime::managed;
+use xmpp_core::modules::jitsi;
+use xmpp_core::modules::reach::{self, Command, Rule};
+use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_node_api::admin::{AdminError, ErrorCode, ReachMode};
+use xmpp_replication::consensus::ConsensusError;
+
+use super::jitsi::Names;
+use super::rooms::any_address;
+use crate::node::Node;
+
+impl Node {
+    pub(super) async fn set_reach(
+        &self,
+        name: &str,
+        wanted: ReachMode,
+        also: &[String],
+    ) -> Result<(), AdminError> {
+        let needed = Level::CLOSED_DOMAINS;
+        let rule = {
+            let router = self.streams.applied.router();
+            if wanted == ReachMode::All && router.level() < needed && router.is_local(name) {
+                return Ok(());
+            }
+            rule(&router, name, wanted, also)?
+        };
+
+        let command = Command::Set(name.to_owned(), rule);
+        let done = self.configure_at_level(&command.into(), needed).await;
+        done.map_err(|error| match error {
+            ConsensusError::Refused(ConfigureError::Unknown) => self.unknown_domain(name),
+            error => self.level_failure(error, needed),
+        })
+    }
+}
+
+/// Fails if Jitsi would use a closed domain.
+pub(super) fn require_open(router: &Router, names: &Names) -> Result<(), AdminError> {
+    let mut domains = names.users.iter();
+    let Some(closed) = domains.find(|it| reach::rule(router, it).is_some()) else {
+        return Ok(());
+    };
+
+    let text = format!("domain: {closed} is closed, which Jitsi Meet does not support");
+    Err(
+        AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+            format!(
+                "use a separate domain for Jitsi, or run `xmpp domain set {closed} --reach all`"
+            ),
+            "use a separate domain for Jitsi, or remove `reach` from the entry in spec.domains",
+        )),
+    )
+}
+
+fn rule(
+    router: &Router,
+    name: &str,
+    wanted: ReachMode,
+    also: &[String],
+) -> Result<Option<Rule>, AdminError> {
+    if wanted == ReachMode::All {
+        return Ok(None);
+    }
+    if jitsi::site(router).is_some_and(|site| Names::of(site).users.iter().any(|it| it == name)) {
+        let text = format!("name: {name} is in use by Jitsi, whose domains must reach each other");
+        return Err(AdminError::new(ErrorCode::Conflict, text)
+            .with_fix("close your other domains instead, which keeps Jitsi's users out of them"));
+    }
+
+    let mut listed = BTreeSet::new();
+    for entry in also {
+        let jid = any_address(router, "reach_also", entry)?;
+
+        // Other requests take such a word for a user of the first domain.
+        if !entry.contains(['@', '.']) && !router.is_domain_taken(jid.as_str()) {
+            let text = format!("reach_also: {entry:?} is neither a whole address nor a domain");
+            return Err(AdminError::new(ErrorCode::Invalid, text).with_fix(format!(
+                "use an address such as {entry}@{}",
+                router.domain()
+            )));
+        }
+        listed.insert(jid.as_str().to_owned());
+    }
+
+    Ok(Some(Rule {
+        contacts_only: wanted == ReachMode::Contacts,
+        also: listed,
+    }))
+}
