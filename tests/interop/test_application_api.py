@@ -10,6 +10,7 @@ from admin_api import PASSWORD, call
 from application_api import SCOPES, BackEnd
 from directories import SECRET, Hook, password
 from harness import DOMAIN, SASL, Authority, Cluster, Harness, Stream, wait_until
+from uploads import Web
 
 
 @pytest.fixture
@@ -92,6 +93,43 @@ def test_the_audit_log_names_the_application_and_has_no_text_or_password(shop: B
     log = shop.node.log.read_text()
     assert f'done request="put_user" caller=application:shop object="audited@{DOMAIN}"' in log
     assert not [it for it in (PASSWORD, "confidential", "send_message") if it in log]
+
+
+def test_a_hook_cuts_a_huge_alert_and_every_node_knows_its_last_refusal(cluster: Cluster, shop: BackEnd) -> None:
+    hook, other = BackEnd.add(shop.node, "alerts", post_to="ops"), cluster.nodes[1]
+    storm = json.dumps({"attachments": [{"title": "Outage", "text": "A pod is down.\n" * 200_000}]}).encode()
+
+    def post() -> int:
+        return Web(hook.node).ask_now("POST", f"{hook.url}/api/hook/{hook.token}", body=storm).status
+
+    assert post() == 404
+    assert "there is no room ops@" in other.printed("app show alerts")
+    assert [it["recovered"] for it in other.status()["hook_refusals"]] == [False]
+
+    shop.ask("create_room", name="ops")
+    assert post() == 200
+    (message,) = shop.ask("find_messages", owner=f"ops@conference.{DOMAIN}", full=True)["messages"]
+    assert message["text"].startswith("Outage\nA pod") and message["text"].endswith("[truncated]")
+    assert "a later post was accepted" in other.printed("app show alerts")
+
+
+async def test_a_back_end_reads_the_profile_the_rooms_and_the_last_visit_of_a_user(shop: BackEnd) -> None:
+    seller = shop.node.user("seller", PASSWORD)
+    for affiliation in "admin", "member", "none", "outcast":
+        shop.ask("create_room", name=f"as-{affiliation}", affiliations={seller: affiliation})
+    first = shop.ask("find_rooms", member="seller", limit=1)
+    second = shop.ask("find_rooms", member="seller", after=first["next"])
+    assert [it["name"] for it in first["rooms"] + second["rooms"]] == ["as-admin", "as-member"]
+
+    shop.ask("set_profile", name="seller", nickname="Tea & Co", avatar="iVBORw0K" + "A" * 60_000)
+    user = shop.ask("show_user", name="seller")
+    assert (user["nickname"], len(user["avatar_hash"]), user.get("last_seen")) == ("Tea & Co", 40, None)
+
+    phone = await Stream.user(shop.node, seller, PASSWORD, "phone")
+    for presence, field in ("<presence/>", "available"), ("<presence type='unavailable'/>", "last_seen"):
+        phone.send(presence)
+        await phone.fence(f"{seller}/phone", DOMAIN)
+        assert shop.ask("show_user", name="seller").keys() & {"available", "last_seen"} == {field}
 
 
 def test_a_removed_user_can_be_restored_with_the_roster_for_a_week(shop: BackEnd) -> None:

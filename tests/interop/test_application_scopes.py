@@ -27,6 +27,7 @@ REQUESTS = [
     ("find_users", "users", {"domain": OWN}, 200),
     ("set_user", "users", {"name": ANN, "display_name": "Ann"}, 200),
     *((f"{verb}_user", "users", {"name": ANN}, 200) for verb in ("show", "lock_out", "disable", "remove", "enable")),
+    ("set_profile", "users", {"name": ANN, "nickname": "Ann"}, 200),
     ("reset_password", "users", {"name": ANN}, 200),
     ("end_session", "users", {"name": ANN, "resource": "desk"}, 200),
     ("revoke_device", "users", {"name": ANN, "device": "0123456789ab"}, 200),
@@ -37,10 +38,14 @@ REQUESTS = [
     ("set_room", "rooms", {"name": HALL, "affiliations": {BOB: "member", OWN: "member"}}, 200),
     ("show_room", "rooms", {"name": HALL}, 200),
     ("find_rooms", "rooms", {"domain": f"conference.{OWN}"}, 200),
+    ("find_rooms", "rooms", {"member": ANN}, 200),
     ("destroy_room", "rooms", {"name": ANNEX}, 200),
     *(("send_message", "send send_as", {"to": it, "from": ANN, "text": "Hello"}, 200) for it in (BOB, HALL)),
     *(("find_messages", "history", {"owner": it}, 200) for it in (ANN, HALL)),
     *(("delete_message", "history", {"owner": it, "id": "none"}, 404) for it in (ANN, HALL)),
+    ("list_conversations", "history", {"name": BOB}, 200),
+    ("list_conversations", "history", {"name": BOB, "with": HALL}, 200),
+    ("mark_read", "send_as", {"name": BOB, "with": HALL}, 200),
     ("read_events", "events", {}, 200),
 ]
 

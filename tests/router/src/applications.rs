@@ -71,6 +71,73 @@ fn ann_and_bob() -> Clients {
 }
 
 #[test]
+fn only_the_recipient_of_a_hook_returns_a_post_and_its_erasure_removes_the_refusal() {
+    let mut clients = ann_and_bob();
+    let hook = Application {
+        post_to: Some(jid("ann")),
+        ..shop_as("bot")
+    };
+    clients.configure(&put(hook, false)).expect("new");
+    let is_refused =
+        |it: &Clients| applications::refusals::last(&it.harness.router, "shop").is_some();
+
+    for (sender, expected) in [("bob", false), ("ann", true)] {
+        clients.say(
+            sender,
+            "message",
+            &format!("to='{}' type='error'>", jid("bot")),
+        );
+        assert_eq!(is_refused(&clients), expected);
+    }
+    let router = &clients.harness.router;
+    assert_eq!(&restored(&snapshot(router)).expect("whole"), router);
+
+    clients
+        .configure(&Command::RemoveUser { name: "ann" })
+        .expect("a user");
+    assert!(!is_refused(&clients));
+}
+
+#[test]
+fn the_user_of_an_application_has_a_higher_daily_quota_unless_one_is_set() {
+    use xmpp_core::modules::{archive, store};
+
+    let set_quota = |fixture: &mut rooms::Fixture, daily_bytes| {
+        let settings = archive::Settings {
+            is_on: true,
+            days: None,
+            daily_bytes,
+        };
+        fixture
+            .harness
+            .propose(1, &archive::Command::Set(settings).into());
+    };
+    let text = "x".repeat(200 << 10);
+    let send = |fixture: &mut rooms::Fixture| {
+        fixture
+            .harness
+            .propose(1, &store::Command::Trim(u64::MAX).into());
+        fixture.post(&sending::author("shop"), "bob@example.test", &text)
+    };
+
+    let mut fixture = rooms::Fixture::with_limits(Limits {
+        queue_stanzas: 2,
+        ..Limits::default()
+    });
+    fixture.harness.twins = None;
+    fixture.harness.start_store();
+    fixture.harness.propose(1, &put(shop_as("shop"), false));
+    set_quota(&mut fixture, None);
+
+    // Both archives count, so this is more than 101 MiB.
+    for _ in 0..260 {
+        assert_eq!(send(&mut fixture), "sent");
+    }
+    set_quota(&mut fixture, Some(101 << 20));
+    assert_eq!(send(&mut fixture), "resource-constraint");
+}
+
+#[test]
 fn a_late_change_does_not_bring_a_revoked_token_back() {
     let mut clients = Clients::new(&[]);
     clients.configure(&add("shop")).expect("new");

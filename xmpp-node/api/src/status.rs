@@ -205,6 +205,10 @@ pub struct NodeStatus {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub webhooks: Vec<crate::admin::WebhookStatus>,
+    /// The last refusal of each incoming hook, sorted by application.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub hook_refusals: Vec<crate::admin::HookRefusal>,
     /// The domains whose clients get a certificate that is not from a public CA.
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

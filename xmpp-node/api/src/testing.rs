@@ -104,6 +104,8 @@ pub fn sample(number: u64) -> NodeStatus {
         removed_users_listed: Vec::new(),
         #[cfg(feature = "v0_5")]
         webhooks: Vec::new(),
+        #[cfg(feature = "internal")]
+        hook_refusals: Vec::new(),
         overridden: Vec::new(),
         capacities: Vec::new(),
         #[cfg(feature = "v0_5")]

@@ -141,6 +141,7 @@ codes! {
     RemovedUserListed = "removed_user_listed", "A room service lists a removed user, whose rights the next user of that name would get.";
     SpamReported = "spam_reported", "Users have reported spam or abuse, and the reports have not been dismissed.";
     WebhookBehind = "webhook_behind", "The receiver of an application's webhook rejects its events, or does not keep up with them.";
+    HookRefused = "hook_refused", "A post to the incoming hook of an application has not arrived. After the next accepted post, this is a notice until the refusal is a day old.";
     WebhookGap = "webhook_gap", "Within the last day, events of an application's webhook were lost, skipped or declined.";
     ErasurePending = "erasure_pending", "Users, rooms, history or files are disabled and will be erased when their grace period ends.";
     KeyOverridden = "key_overridden", "A key in a node's configuration file is overridden by a cluster-wide setting.";

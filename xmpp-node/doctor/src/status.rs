@@ -13,6 +13,7 @@ mod distance;
 pub(crate) mod divergence;
 mod domains;
 mod erasures;
+mod hooks;
 mod jitsi;
 mod overridden;
 mod readiness;
@@ -53,6 +54,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(directory::findings(status));
     found.extend(erasures::finding(status));
     found.extend(webhooks::findings(status, now));
+    found.extend(hooks::findings(status, now));
     let federation = status.federation.iter();
     found.extend(federation.flat_map(|it| crate::federation::findings(&status.name, it, now)));
     found.extend(jitsi::findings(status));

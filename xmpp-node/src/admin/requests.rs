@@ -9,6 +9,7 @@ mod bridges;
 mod chat;
 mod cluster;
 mod consumers;
+mod conversations;
 mod database;
 mod deletion;
 mod directory;
@@ -26,6 +27,7 @@ mod jitsi;
 mod majority;
 mod operator_records;
 mod paging;
+mod reach;
 mod rooms;
 mod sending;
 mod settings;
@@ -124,9 +126,10 @@ impl Node {
             PutBridge { name, secret } => self.put_bridge(&name, secret).await?,
             RotateBridge { name, secret } => self.rotate_bridge(&name, secret).await?,
             ListUsers {} => self.list_users().await,
-            FindUsers(search) => self.find_users(&search, caller).await,
+            FindUsers(search) => self.find_users(&search, caller).await?,
             ShowUser { name } => self.show_user_to(&name, caller).await?,
             SetUser { name, display_name, groups } => self.set_user(&name, display_name, groups).await?,
+            SetProfile { name, nickname, avatar } => self.set_profile(&name, nickname, avatar).await?,
             DisableUser { name } => self.disable_user(&name).await?,
             EnableUser { name } => self.enable_user(&name).await?,
             LinkUser { name } => self.link_user(&name).await?,
@@ -143,10 +146,10 @@ impl Node {
             ServeRooms { domain, creators, owners } => self.serve_rooms(domain, &creators, &owners).await?,
             StopRooms {} => self.stop_rooms().await?,
             ListRooms {} => self.list_rooms().await,
-            FindRooms(search) => self.find_rooms(&search, caller).await,
+            FindRooms(search) => self.find_rooms(&search, caller).await?,
             ShowStorage {} => self.storage().await?,
             ShowRoom { name } => self.show_room(&name, caller)?,
-            CreateRoom { name, settings, affiliations, bookmark } => self.put_room(&name, true, &settings, &affiliations, bookmark).await?,
+            CreateRoom { name, settings, affiliations, bookmark } => self.create_room(&name, settings, &affiliations, bookmark, caller).await?,
             SetRoom { name, settings, affiliations, bookmark } => self.put_room(&name, false, &settings, &affiliations, bookmark).await?,
             DestroyRoom { name } => self.destroy_room(&name).await?,
             ListGroups {} => self.list_groups(),
@@ -158,6 +161,7 @@ impl Node {
                 self.require_unused("name", &name)?;
                 self.remove_domain(&name, users).await?;
             },
+            SetReach { name, reach, reach_also } => self.set_reach(&name, reach, &reach_also).await?,
             ListDomains {} => self.list_domains(),
             PutRoomService(service) => self.put_room_service(&service).await?,
             RemoveRoomService { domain } => {
@@ -193,7 +197,9 @@ impl Node {
             SetUserInvitations { inviters, url } => self.set_user_invitations(inviters, url).await?,
             TopConsumers { limit } => self.top_consumers(limit),
             FindMessages(search) => self.find_messages(&search).await?,
-            DeleteMessage { owner, id } => self.delete_message(&owner, &id).await?,
+            DeleteMessage { owner, id, for_everyone } => self.delete_message(&owner, &id, for_everyone, caller).await?,
+            ListConversations(search) => self.list_conversations(&search, caller).await?,
+            MarkRead { name, with, id } => self.mark_read(&name, &with, id, caller).await?,
             ShowFile { url } => self.show_file(&url).await?,
             DeleteFile { url } => self.delete_file(&url).await?,
             DeleteOfflineMessages { name, from } => self.delete_offline_messages(&name, from.as_deref()).await?,

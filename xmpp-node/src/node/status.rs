@@ -257,6 +257,7 @@ impl Node {
         let budgets = budgets(&self.streams.applied.router());
         let removed_users_listed = self.streams.applied.router().removed_users_listed(20);
         let webhooks = super::webhooks::statuses(&self.streams.applied.router());
+        let hook_refusals = super::hooks::last_refusals(&self.streams.applied.router());
         let unusable_names = names::unusable(&self.streams.applied.router());
         NodeStatus {
             name: local.name.clone(),
@@ -312,6 +313,7 @@ impl Node {
             unusable_names,
             removed_users_listed,
             webhooks,
+            hook_refusals,
             overridden: self.overridden_keys(),
             size: self.size_status(),
             incoming_snapshot: self.consensus.incoming_snapshot(),
@@ -347,11 +349,8 @@ impl Node {
             tokens: clients.token.is_some(),
             relays: self.settings.relays.status(),
             temporary_users,
-            rooms: router.rooms().count() as u64,
-            occupants: router
-                .rooms()
-                .map(|(_, room)| room.occupants.len() as u64)
-                .sum(),
+            rooms: router.room_count() as u64,
+            occupants: router.occupant_count() as u64,
         }
     }
 

@@ -42,6 +42,35 @@ fn hashes(world: &mut World, user: &str) -> Vec<String> {
 }
 
 #[test]
+fn a_profile_reaches_contacts_once_and_keeps_the_rest_of_the_vcard() {
+    let mut world = World::new();
+    world.request("ann", "set", ANN, &card("<FN>Ann</FN>"));
+    world.befriend("bob");
+    world.log_in("bob", &[METADATA, ns::NICK]);
+    world.got("bob");
+
+    let named = "<NICKNAME>A &amp; B</NICKNAME>";
+    for (nickname, picture, events, content) in [
+        (Some("A & B"), Some("YWJj"), 2, [named, PHOTO]),
+        (Some("A & B"), Some("YWJj"), 0, [named, PHOTO]),
+        (Some("Refused"), Some("?"), 0, [named, PHOTO]),
+        (Some(""), None, 1, ["", PHOTO]),
+        (None, Some(""), 1, ["", ""]),
+    ] {
+        let command = pep::Command::SetProfile(Box::new(pep::profile::Change {
+            user: accounts::jid("ann"),
+            nickname: nickname.map(str::to_owned),
+            avatar: picture.map(|it| ("image/png".to_owned(), it.to_owned())),
+        }));
+        world.harness.propose(1, &command.into());
+
+        assert_eq!(world.events("bob").len(), events, "{nickname:?}");
+        let expected = card(&format!("<FN>Ann</FN>{}", content.concat()));
+        assert_eq!(world.request("bob", "get", ANN, GET), expected);
+    }
+}
+
+#[test]
 fn xep_0398_3_2_the_photo_of_a_vcard_becomes_the_avatar() {
     let mut world = World::new();
     assert_eq!(world.request("ann", "get", ANN, GET), card(""));

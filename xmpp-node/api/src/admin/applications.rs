@@ -37,6 +37,12 @@ pub struct Application {
     /// application with a hook has no scopes, because its token is part of a URL.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub post_to: Option<String>,
+    /// Whether the rooms that it creates are members-only and unlisted by default, and it can post
+    /// for a user only where that user may speak. Recommended with the scope `rooms`. By default,
+    /// it keeps its value, which is false at first.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private_rooms: Option<bool>,
     /// Its rate limit on each node, 1 to 100 000; by default 100.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests_per_second: Option<u32>,
@@ -46,6 +52,19 @@ pub struct Application {
     /// The receiver of its events. Responses omit the secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<Webhook>,
+}
+
+#[cfg(feature = "internal")]
+impl Application {
+    /// What [`Self::has_open_rooms`] means, for warnings.
+    pub const OPEN_ROOMS: &str =
+        "its new rooms can be open to all users, and the scope rooms lets it post for banned users";
+
+    /// Whether it has the scope `rooms` without [`Self::private_rooms`].
+    #[must_use]
+    pub fn has_open_rooms(&self) -> bool {
+        self.scopes.contains(&Scope::Rooms) && self.private_rooms != Some(true)
+    }
 }
 
 /// An application as the cluster has it.
@@ -64,9 +83,27 @@ pub struct ApplicationState {
     /// The progress of the webhook.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook_status: Option<WebhookStatus>,
+    /// The last post to its incoming hook that has not arrived.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_refusal: Option<HookRefusal>,
     /// The public URL of the HTTPS port, if the cluster knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
+}
+
+/// A post that an incoming hook, or its recipient, has refused.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HookRefusal {
+    /// The name of the application.
+    pub application: String,
+    /// When the post was refused.
+    pub time: crate::time::Timestamp,
+    /// The error. It quotes nothing of the post.
+    pub cause: String,
+    /// Whether a later post was accepted.
+    pub recovered: bool,
 }
 
 /// A group of requests that an application may make.

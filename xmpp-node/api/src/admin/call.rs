@@ -250,6 +250,21 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name],
         change: [audit::user(display_name.as_deref(), groups.as_deref())],
         scopes: [Users], names: [user("name", name)];
+    /// Sets the nickname and the avatar that a user's contacts see. Both are public, like a vCard.
+    #[cfg(feature = "internal")]
+    "set_profile" SetProfile {
+        /// Name of the user.
+        name: String,
+        /// The nickname, at most 255 bytes. An empty string removes it. Unchanged if omitted.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        nickname: Option<String>,
+        /// A PNG, JPEG, GIF or WebP picture in Base64. About 47 KiB fit into a request. An empty
+        /// string removes it. Unchanged if omitted.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        avatar: Option<Secret>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), roster::nickname(nickname.as_deref())],
+        object: [name], change: [], scopes: [Users], names: [user("name", name)];
     /// Ends the sessions of a user and rejects new logins. The user's data is kept.
     "disable_user" DisableUser {
         /// Name of the user.
@@ -342,7 +357,7 @@ declare::requests! {
     /// Searches for chat rooms.
     "find_rooms" FindRooms(body: Search) -> RoomPage,
         role: Reader, writes: false, runs: CaughtUp, check: [search_fault(body)], object: [], change: [],
-        scopes: [Rooms], names: [domain("domain", &mut body.domain)];
+        scopes: [Rooms], names: [search(body)];
     /// Shows a chat room and its occupants.
     "show_room" ShowRoom {
         /// The room's address. The domain can be omitted for the default room service.
@@ -478,6 +493,21 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::name("name", name).err()], object: [name],
         change: [users.then_some("with its users")?];
+    /// Closes or opens a user domain. No contact, membership or message is erased.
+    #[cfg(feature = "internal")]
+    "set_reach" SetReach {
+        /// The domain.
+        name: String,
+        /// With whom its users and services exchange stanzas.
+        reach: ReachMode,
+        /// Up to 64 further bare addresses or domains that a closed domain reaches. They replace
+        /// the current list.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        reach_also: Vec<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [domains::name("name", name).err(), domains::reach(*reach, reach_also).err()],
+        object: [name], change: [format!("reach={reach:?} also={}", audit::list(reach_also)).to_lowercase()];
     /// Lists the user domains.
     "list_domains" ListDomains {} -> Vec<DomainStatus>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
@@ -746,10 +776,35 @@ declare::requests! {
         owner: String,
         /// The message ID in the archive or history of `owner`.
         id: String,
+        /// In a direct chat, also deletes the copy of the other party if that is a user in the
+        /// caller's domains, and sends a retraction to the apps of both.
+        #[cfg(feature = "internal")]
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        for_everyone: bool,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
         check: [field("owner", address_fault(owner)), abuse::text("id", id)], object: [owner], change: [],
         scopes: [History], names: [address("owner", owner)];
+    /// Lists the direct chats and rooms of a user, each with its last message and unread count.
+    #[cfg(feature = "internal")]
+    "list_conversations" ListConversations(body: Box<ConversationSearch>) -> ConversationPage,
+        role: Admin, writes: false, runs: CaughtUp, check: [body.fault()], object: [body.name], change: [],
+        scopes: [History], names: [user("name", &mut body.name)];
+    /// Marks a conversation as read, also on the user's devices. The mark never moves backwards.
+    #[cfg(feature = "internal")]
+    "mark_read" MarkRead {
+        /// The user's name or address.
+        name: String,
+        /// The contact or room, as in `list_conversations`.
+        with: String,
+        /// The ID of the last read message, in the archive of the room or else of the user. By
+        /// default, the whole conversation is read.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        id: Option<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [field("name", address_fault(name)), abuse::text("with", with), id.as_ref().and_then(|it| abuse::text("id", it))],
+        object: [name], change: [], scopes: [SendAs], names: [user("name", name)];
     /// Shows an uploaded file.
     "show_file" ShowFile {
         /// The file's URL.

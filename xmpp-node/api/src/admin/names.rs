@@ -51,6 +51,12 @@ impl Names<'_, '_> {
         self.each(NameKind::Peer, field, value)
     }
 
+    pub(super) fn search(&mut self, search: &mut super::Search) -> Visited {
+        #[cfg(feature = "internal")]
+        self.user("member", &mut search.member)?;
+        self.domain("domain", &mut search.domain)
+    }
+
     /// Without either field, an invitation would be for the cluster's first domain.
     pub(super) fn invitee(
         &mut self,

@@ -26,6 +26,11 @@ pub struct Search {
     /// Selects only users or rooms in this state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only: Option<Only>,
+    /// Selects only the rooms of which this user is an owner, an admin, a member or an occupant.
+    /// Only `find_rooms` takes it.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub member: Option<String>,
     /// The value of `next` from the previous page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,

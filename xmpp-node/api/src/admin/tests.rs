@@ -81,6 +81,12 @@ fn the_tag_of_every_request_is_its_name() {
             display_name: None,
             groups: Some(Vec::new()),
         },
+        #[cfg(feature = "internal")]
+        Request::SetProfile {
+            name: name(),
+            nickname: None,
+            avatar: None,
+        },
         Request::DisableUser { name: name() },
         Request::EnableUser { name: name() },
         Request::LinkUser { name: name() },
@@ -160,6 +166,12 @@ fn the_tag_of_every_request_is_its_name() {
         Request::RemoveDomain {
             name: "other.test".into(),
             users: true,
+        },
+        #[cfg(feature = "internal")]
+        Request::SetReach {
+            name: "other.test".into(),
+            reach: ReachMode::Contacts,
+            reach_also: vec!["help@example.test".into()],
         },
         Request::ListDomains {},
         Request::PutRoomService(Box::new(RoomService {
@@ -248,8 +260,18 @@ fn the_tag_of_every_request_is_its_name() {
         Request::SendMessage(Box::new(NewMessage::new("ann", "Hello"))),
         Request::FindMessages(Box::default()),
         Request::DeleteMessage {
+            #[cfg(feature = "internal")]
+            for_everyone: false,
             owner: name(),
             id: name(),
+        },
+        #[cfg(feature = "internal")]
+        Request::ListConversations(Box::default()),
+        #[cfg(feature = "internal")]
+        Request::MarkRead {
+            name: name(),
+            with: name(),
+            id: None,
         },
         Request::ShowFile {
             url: Secret::new(name()),

@@ -16,6 +16,22 @@ pub struct UserDetails {
     /// The name shown to members of the user's groups.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub display_name: String,
+    /// The name that contacts see, from `set_profile` or from one of the user's apps.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nickname: Option<String>,
+    /// The SHA-1 of the user's avatar, in hexadecimal.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub avatar_hash: Option<String>,
+    /// Whether a client of the user is connected and has sent its presence.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub available: bool,
+    /// When the user was last available. Absent if the user is available now, or never was.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_seen: Option<Timestamp>,
     /// The shared groups whose members appear in the user's roster, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,

@@ -58,6 +58,13 @@ pub(super) fn details(state: &ApplicationState) -> String {
         WebhookFormat::EventSync => format!("{} (event_sync)", it.url),
     });
     let failure = status.and_then(|it| it.failure.as_ref());
+    let refusal = state.last_refusal.as_ref().map(|it| {
+        let since = match it.recovered {
+            true => " (a later post was accepted)",
+            false => "",
+        };
+        format!("{} UTC{since}: {}", it.time.shown(), it.cause)
+    });
     let rotation = managed::either(
         format!(
             "the old credentials are valid until you run `xmpp app retire {}`",
@@ -72,7 +79,9 @@ pub(super) fn details(state: &ApplicationState) -> String {
         ("User", it.user.clone()),
         ("Domains", Some(domains)),
         ("Scopes", Some(scopes(it))),
+        ("Private rooms", it.private_rooms.map(|_| "yes".to_owned())),
         ("Posts to", it.post_to.clone()),
+        ("Last refusal", refusal),
         (
             "Rate limit",
             Some(format!("{rate} requests per second on each node")),

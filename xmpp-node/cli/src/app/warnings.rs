@@ -1,6 +1,6 @@
 //! Warns of settings that the cluster accepts, but with which an application cannot work yet.
 
-use xmpp_node_api::admin::{ApplicationState, ErrorCode, Scope, Search, call};
+use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Scope, Search, call};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::say;
 
@@ -48,17 +48,44 @@ pub(super) async fn print(client: &AdminClient, state: &ApplicationState) {
         );
     }
 
-    if let Some(room) = &it.post_to
-        && is_missing_room(client, room).await
-    {
-        warn(
-            &format!("the hook fails while room {room} does not exist"),
-            &format!("run `xmpp room add {room}`, or correct --post-to with `xmpp app set`"),
-        );
+    if let Some(to) = &it.post_to {
+        check_recipient(client, &it.name, to).await;
     }
 }
 
-async fn is_missing_room(client: &AdminClient, address: &str) -> bool {
+/// Warns of a recipient that a hook cannot reach, or only at times.
+async fn check_recipient(client: &AdminClient, application: &str, to: &str) {
+    let name = to.to_owned();
+    let found = match is_room(client, to).await {
+        true => (client.request(call::ShowRoom { name }).await).map(|it| it.room.persistent),
+        false => client.request(call::ShowUser { name }).await.map(|_| true),
+    };
+
+    let missing = |kind: &str| {
+        warn(
+            &format!("the hook fails while {kind} {to} does not exist"),
+            &format!("run `xmpp {kind} add {to}`, or correct --post-to with `xmpp app set`"),
+        );
+    };
+    match found {
+        Ok(false) => warn(
+            &format!("room {to} is temporary: once it is empty, anybody can create it again"),
+            "make it persistent with `xmpp room set`",
+        ),
+        Err(ClientError::Refused(error)) => match error.code {
+            ErrorCode::UnknownRoom => missing("room"),
+            ErrorCode::UnknownUser => missing("user"),
+            ErrorCode::UnknownDomain => warn(
+                &format!("{to} is outside the cluster, where a hook reaches users but no rooms"),
+                &format!("post a test message, then run `xmpp app show {application}`"),
+            ),
+            _ => {}
+        },
+        Ok(true) | Err(_) => {}
+    }
+}
+
+async fn is_room(client: &AdminClient, address: &str) -> bool {
     let one = Search {
         limit: Some(1),
         ..Search::default()
@@ -68,16 +95,18 @@ async fn is_missing_room(client: &AdminClient, address: &str) -> bool {
         .await
         .unwrap_or_default();
     let domain = address.rsplit('@').next().unwrap_or_default();
-    if page.rooms.services.iter().all(|it| it.domain != domain) {
-        return false;
-    }
+    page.rooms.services.iter().any(|it| it.domain == domain)
+}
 
-    let shown = client
-        .request(call::ShowRoom {
-            name: address.to_owned(),
-        })
-        .await;
-    matches!(shown, Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownRoom)
+/// Warns if a command has given an application the scope `rooms` without private rooms.
+pub(super) fn open_rooms(had_them: bool, state: &ApplicationState) {
+    let name = &state.application.name;
+    if state.application.has_open_rooms() && !had_them {
+        warn(
+            &format!("application {name}: {}", Application::OPEN_ROOMS),
+            &format!("run `xmpp app set {name} --private-rooms`"),
+        );
+    }
 }
 
 fn warn(what: &str, fix: &str) {

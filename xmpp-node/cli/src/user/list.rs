@@ -214,6 +214,7 @@ pub(super) fn render(user: &UserDetails) -> String {
         Some(_) => format!("disabled {}", user.described_reasons()),
         None => presence(user.devices.len()).to_owned(),
     };
+    let last_seen = user.last_seen.map(|it| format!("{} UTC", it.shown()));
     let log_in = match (user.directory, user.keys.as_slice()) {
         (true, _) => "directory".to_owned(),
         (false, []) => "no password".to_owned(),
@@ -223,7 +224,9 @@ pub(super) fn render(user: &UserDetails) -> String {
         ("User", user.name.clone()),
         ("Address", user.jid.clone()),
         ("Name", user.display_name.clone()),
+        ("Nickname", user.nickname.clone().unwrap_or_default()),
         ("State", state),
+        ("Seen", last_seen.unwrap_or_default()),
         ("Erasure", erased.unwrap_or_default()),
         ("Login", log_in),
         ("Groups", user.groups.join(", ")),

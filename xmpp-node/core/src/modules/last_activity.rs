@@ -10,7 +10,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Iq, Module, NoCommand, Outcome, Stored, Target};
 use crate::ns::LAST_ACTIVITY as NS;
-use crate::router::{Effects, Level, checksum};
+use crate::router::{Effects, Level, Router, checksum};
 use crate::stanza::Kind;
 use crate::xml::element;
 
@@ -28,6 +28,26 @@ pub(crate) struct Logout {
     /// In milliseconds since 1970; 0 if there was none.
     at: u64,
     status: String,
+}
+
+/// When a user last had a connected client that was available.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Seen {
+    /// In milliseconds since 1970.
+    At(u64),
+    /// The user has such a client.
+    Now,
+}
+
+/// When a user was last seen, if ever. The session of a sleeping phone stays available for days, so
+/// it counts only until it has lost its connection.
+#[must_use]
+pub fn seen(router: &Router, user: BareJid<'_>) -> Option<Seen> {
+    let sessions = presence::resources(router, user).filter_map(|(id, _)| router.session(id));
+    let present = sessions.map(|it| it.attached.map_or(Seen::At(it.since), |_| Seen::Now));
+
+    let logout = router.user_state(THIS, user).filter(|it| it.at > 0);
+    present.chain(logout.map(|it| Seen::At(it.at))).max()
 }
 
 impl Stored for Logout {

@@ -21,6 +21,7 @@
 //! | `bookmarks`, `private_storage` | one list behind XEP-0402, XEP-0411 and private storage |
 //! | `gateway` | what a gateway may do for a user |
 //! | `provisioning` | bookmarks and nicks that the server publishes for a user |
+//! | `profile` | the nickname and the avatar that a back end sets |
 //! | `transfer` | imports and exports |
 //! | `vcard`, `avatar`, `rooms` | vCards of users, their photos as avatars, and both in rooms |
 //!
@@ -39,6 +40,7 @@ pub(super) mod markers;
 mod nodes;
 mod notifications;
 pub(super) mod private_storage;
+pub mod profile;
 pub(super) mod provisioning;
 mod publishing;
 mod reading;
@@ -87,6 +89,8 @@ const THIS: Pep = Pep(());
 pub enum Command {
     /// Switches it on or off.
     Enable(bool),
+    /// Changes the nickname or the avatar of a user.
+    SetProfile(Box<profile::Change>),
 }
 
 /// What belongs to no single user.
@@ -202,15 +206,15 @@ impl Module for Pep {
         }
     }
 
-    fn command(
-        cx: &mut Effects<'_>,
-        Command::Enable(is_on): Command,
-    ) -> Result<(), ConfigureError> {
-        if is_on && !store::is_on(cx) {
-            return Err(ConfigureError::Unknown);
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::Enable(true) if !store::is_on(cx) => Err(ConfigureError::Unknown),
+            Command::Enable(is_on) => {
+                cx.change_state(THIS, |it| it.is_on = is_on);
+                Ok(())
+            }
+            Command::SetProfile(change) => profile::set(cx, &change),
         }
-        cx.change_state(THIS, |it| it.is_on = is_on);
-        Ok(())
     }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, directory: Directory) {

@@ -104,6 +104,12 @@ pub fn verdict(router: &Router, attempt: u64, key: Option<&Key>) -> Option<Verdi
     earlier.or_else(|| recent.get(attempt).cloned())
 }
 
+/// The time from which a caller that has got [`Verdict::TooManyKeys`] can use a new key.
+#[must_use]
+pub fn next_key_at(router: &Router, caller: &str) -> u64 {
+    router.state(THIS).keys.next_space(caller)
+}
+
 /// The `id` attribute and the `origin-id` (XEP-0359) of the message of an attempt.
 #[must_use]
 pub fn origin_id(attempt: u64) -> String {
@@ -121,16 +127,19 @@ impl Module for Sending {
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         let Command::Send {
             token,
-            author,
+            mut author,
             attempt,
             key,
             tag_len,
             message,
         } = command;
 
-        // The node has checked the token without a read index.
-        if token.is_some_and(|it| applications::with_token(cx, it).is_none()) {
-            return Err(ConfigureError::Unknown);
+        // The node has read the application without a read index.
+        if let Some(token) = token {
+            let caller = applications::with_token(cx, token).ok_or(ConfigureError::Unknown)?;
+            if applications::has_private_rooms(cx, &caller.name) {
+                author.in_any_room &= caller.user.as_ref() == Some(&author.jid);
+            }
         }
         if verdict(cx, attempt, key.as_ref()).is_some() {
             return Ok(());
@@ -149,6 +158,9 @@ impl Module for Sending {
             false => Verdict::TooManyKeys,
         };
 
+        if let (Some(token), Verdict::Sent(_)) = (token, &verdict) {
+            applications::refusals::note_accepted(cx, token);
+        }
         cx.change_state(THIS, |it| match (key, verdict) {
             (Some(key), Verdict::Sent(receipt)) => it.keys.insert(key, now, receipt),
             (_, verdict) => {

@@ -28,7 +28,7 @@ use super::quota::fits;
 use super::{ApplyEvent, Context, Item, Level, Router, Session, SessionId, SessionKind};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
-use crate::module::{Envelope, Iq, Module, Outcome, Target};
+use crate::module::{Envelope, Event, Iq, Module, Outcome, Target};
 use crate::modules::sleep;
 use crate::stanza::{Coalescing, Kind, RoutedStanza};
 
@@ -261,6 +261,10 @@ impl Router {
                 self.ledger.replies_dropped += 1;
             }
             return;
+        }
+
+        if reply.kind == Kind::Message && from.as_ref().is_some_and(Jid::is_bare) {
+            self.emit(Event::Returned(&reply), context);
         }
 
         let (sender, reply) = match from {

@@ -70,6 +70,7 @@ fn refuse_removed(router: &Router, request: &Request) -> Result<(), AdminError> 
             name: Some(name), ..
         }
         | Request::SetUser { name, .. }
+        | Request::SetProfile { name, .. }
         | Request::ResetPassword { name, .. } => name,
         Request::PutRosterItem(change) => &change.name,
         _ => return Ok(()),
@@ -154,6 +155,10 @@ fn resolve(
 pub(super) fn reworded(request: &str, error: AdminError) -> AdminError {
     let fix = match (error.code, request) {
         (ErrorCode::NotLeader, _) => return no_leader(),
+        _ if error.limit => {
+            let code = ErrorCode::LimitReached;
+            return AdminError { code, ..error };
+        }
         (_, "send_message") => return error,
         (ErrorCode::UnknownUser, _) => "find_users lists the users",
         (ErrorCode::UnknownRoom, _) => "find_rooms lists the rooms",
@@ -166,10 +171,6 @@ pub(super) fn reworded(request: &str, error: AdminError) -> AdminError {
         (ErrorCode::Conflict, "put_user" | "invite_user") => {
             "in a domain with a directory or a login hook, use provision_user; otherwise choose \
              another name, or ask an administrator"
-        }
-        (ErrorCode::Conflict, "create_room") => {
-            "change an existing room with set_room; otherwise choose another name, or ask an \
-             administrator"
         }
         (ErrorCode::NotFound, "find_messages" | "delete_message") => {
             "name a room by its whole address, and take IDs from find_messages for the same owner"

@@ -21,7 +21,7 @@ use xmpp_replication::consensus::ConsensusError;
 
 use super::rooms::normalised;
 use crate::auth::domains::address;
-use crate::node::{Node, webhooks};
+use crate::node::{Node, hooks, webhooks};
 
 impl Node {
     pub(super) fn list_applications(&self) -> Vec<ApplicationState> {
@@ -83,9 +83,15 @@ impl Node {
 
         let adopts_user = wanted.user.as_ref().is_some_and(|it| !it.is_empty());
         let events = self.wanted_events(wanted, keep_previous).await?;
+        let is_new = application.version == 0;
         let state = self
-            .change_application(application, events, adopts_user)
+            .change_application(application, events, adopts_user, wanted.private_rooms)
             .await?;
+
+        if is_new && wanted.has_open_rooms() {
+            let (application, risk) = (&wanted.name, admin::Application::OPEN_ROOMS);
+            tracing::warn!(%application, "an application lacks private_rooms: {risk}");
+        }
         Ok(ApplicationState { token, ..state })
     }
 
@@ -103,7 +109,9 @@ impl Node {
 
         let token = Some(add_token(&mut application)?);
         let events = self.rotated_events(name)?;
-        let state = self.change_application(application, events, false).await?;
+        let state = self
+            .change_application(application, events, false, None)
+            .await?;
         Ok(ApplicationState { token, ..state })
     }
 
@@ -111,7 +119,7 @@ impl Node {
         let mut application = self.known_application(name)?;
         application.tokens = Vec::from_iter(application.tokens.pop());
         let events = self.retired_events(name);
-        self.change_application(application, events, false)
+        self.change_application(application, events, false, None)
             .await
             .map(drop)
     }
@@ -144,18 +152,35 @@ impl Node {
         application: Application,
         events: Option<events::Settings>,
         adopts_user: bool,
+        private_rooms: Option<bool>,
     ) -> Result<ApplicationState, AdminError> {
         let signing_secret = self.added_secret(&application.name, events.as_ref());
-        let command = Command::Put {
-            application: Box::new(application.clone()),
-            events,
-            adopts_user,
-            most_users: self.max_users(),
+        let present =
+            applications::has_private_rooms(&self.streams.applied.router(), &application.name);
+        let (command, level) = match private_rooms.filter(|it| *it != present) {
+            None => (
+                Command::Put {
+                    application: Box::new(application.clone()),
+                    events,
+                    adopts_user,
+                    most_users: self.max_users(),
+                },
+                Level::APPLICATIONS,
+            ),
+            Some(private_rooms) => (
+                Command::PutWithPrivacy {
+                    application: Box::new(application.clone()),
+                    events,
+                    adopts_user,
+                    most_users: self.max_users(),
+                    private_rooms,
+                },
+                Level::PRIVATE_ROOMS,
+            ),
         };
-        let done = self
-            .configure_at_level(&command.into(), Level::APPLICATIONS)
-            .await;
-        done.map_err(|error| self.application_failure(&application, error))?;
+
+        let done = self.configure_at_level(&command.into(), level).await;
+        done.map_err(|error| self.application_failure(&application, error, level))?;
 
         Ok(ApplicationState {
             signing_secret,
@@ -163,7 +188,12 @@ impl Node {
         })
     }
 
-    fn application_failure(&self, application: &Application, error: ConsensusError) -> AdminError {
+    fn application_failure(
+        &self,
+        application: &Application,
+        error: ConsensusError,
+        level: Level,
+    ) -> AdminError {
         let user = application.user.as_ref().map_or("", Jid::as_str);
         let (text, fix) = match error {
             ConsensusError::Refused(ConfigureError::Exists | ConfigureError::Confusable) => (
@@ -180,7 +210,7 @@ impl Node {
                 ),
                 "remove an unused application or user",
             ),
-            other => return self.level_failure(other, Level::APPLICATIONS),
+            other => return self.level_failure(other, level),
         };
         AdminError::new(ErrorCode::Conflict, text).with_fix(fix)
     }
@@ -248,7 +278,15 @@ fn user(
 
 fn recipient(router: &Router, application: &Application, typed: &str) -> Result<Jid, AdminError> {
     if typed.contains('@') {
-        return normalised("post_to", typed);
+        let to = normalised("post_to", typed)?;
+        if application.post_to.as_ref() != Some(&to) && is_remote_rooms(router, to.domain()) {
+            let text =
+                format!("post_to: {to} is a room at another server, where a hook cannot post");
+            return Err(AdminError::new(ErrorCode::Invalid, text).with_fix(
+                "post to a room of this cluster, and invite the users of the other server to it",
+            ));
+        }
+        return Ok(to);
     }
 
     let Some(domain) = application.room_domain(router) else {
@@ -260,6 +298,17 @@ fn recipient(router: &Router, application: &Application, typed: &str) -> Result<
         )));
     };
     normalised("post_to", &address(typed, domain))
+}
+
+/// Only the other server knows for certain, so this goes by the customary names. A room under
+/// another name returns the first post, which then appears as the hook's last refusal.
+fn is_remote_rooms(router: &Router, domain: &str) -> bool {
+    let (label, parent) = domain.split_once('.').unwrap_or_default();
+    matches!(label, "conference" | "muc" | "rooms" | "groups")
+        && parent.contains('.')
+        && router.is_remote(domain)
+        && router.is_remote(parent)
+        && !router.is_service(domain)
 }
 
 /// Names a token across restores. It is keyed, so that it is no means to test guesses.
@@ -307,6 +356,8 @@ fn shown(router: &Router, application: &Application) -> ApplicationState {
             domains: application.domains.clone(),
             user: application.user.as_ref().map(Jid::to_string),
             post_to: application.post_to.as_ref().map(Jid::to_string),
+            private_rooms: applications::has_private_rooms(router, &application.name)
+                .then_some(true),
             requests_per_second: application.requests_per_second,
             events: settings.map(|it| it.types.clone()).unwrap_or_default(),
             webhook: feed.and_then(Feed::webhook).map(super::webhooks::shown),
@@ -315,6 +366,7 @@ fn shown(router: &Router, application: &Application) -> ApplicationState {
         token: None,
         signing_secret: None,
         webhook_status: feed.and_then(|it| webhooks::status(&application.name, it)),
+        last_refusal: hooks::last_refusal(router, &application.name),
         url: invitations::base_url(router).map(str::to_owned),
     }
 }

@@ -9,9 +9,9 @@ use xmpp_node_api::admin::{DEFAULT_PAGE, Search};
 use crate::node::Node;
 
 /// The entries of one step, which takes a fraction of a millisecond.
-const STEP: usize = 256;
+pub(super) const STEP: usize = 256;
 
-/// Users or rooms, in the order of domains and localparts.
+/// Users or rooms, in a fixed order.
 pub(super) type Entries<'a, V> = Box<dyn Iterator<Item = (BareJid<'a>, &'a V)> + 'a>;
 
 /// A search, prepared for comparisons.
@@ -63,7 +63,7 @@ impl Node {
     pub(super) async fn page<V: 'static, T>(
         &self,
         filter: &Filter,
-        entries_after: for<'a> fn(&'a Router, &str) -> Entries<'a, V>,
+        entries_after: impl for<'a> Fn(&'a Router, &str) -> Entries<'a, V>,
         take: impl Fn(&Router, BareJid<'_>, &V) -> Option<T>,
     ) -> (Vec<T>, Option<String>) {
         let mut page = Vec::new();

@@ -19,7 +19,7 @@ use xmpp_replication::consensus::ConsensusError;
 
 use super::bridges::not_initialized;
 use super::failure;
-use super::paging::{Entries, Filter, sees};
+use super::paging::{Entries, Filter, STEP, sees};
 use crate::node::Node;
 
 impl Node {
@@ -95,28 +95,39 @@ impl Node {
     }
 
     pub(super) async fn list_rooms(&self) -> Rooms {
-        self.room_page(&Filter::all(), None, None).await.rooms
+        self.room_page(&Filter::all(), None, None, None).await.rooms
     }
 
     pub(super) async fn find_rooms(
         &self,
         search: &Search,
         caller: Option<&Application>,
-    ) -> RoomPage {
-        self.room_page(&Filter::of(search), search.only, caller)
-            .await
+    ) -> Result<RoomPage, AdminError> {
+        let member = match &search.member {
+            Some(name) => Some(self.show_user(name).await?.jid),
+            None => None,
+        };
+
+        let filter = Filter::of(search);
+        let page = self.room_page(&filter, search.only, member.as_deref(), caller);
+        Ok(page.await)
     }
 
     async fn room_page(
         &self,
         filter: &Filter,
         only: Option<Only>,
+        member: Option<&str>,
         caller: Option<&Application>,
     ) -> RoomPage {
         let is_listed = |router: &Router, domain: &str| {
             !erasure::is_suspended(router, domain) && sees(caller, router, domain)
         };
         let take = |router: &Router, jid: BareJid<'_>, room: &muc::Room| {
+            if member.is_some_and(|it| !has_member(room, it)) {
+                return None;
+            }
+
             let has_state = only.is_none_or(|it| it == Only::Online && !room.occupants.is_empty());
             let name = match router.room_service() {
                 Some(default) if default.domain == jid.domain() => jid.local(),
@@ -127,7 +138,8 @@ impl Node {
                 && filter.fits(jid, [&room.settings.name]))
             .then(|| shown(router, name, room))
         };
-        let (rooms, next) = self.page(filter, rooms_after, take).await;
+        let page = self.page(filter, |router, jid| rooms_after(router, member, jid), take);
+        let (rooms, next) = page.await;
 
         // The settings of services name the users of any domain, so applications do not get them.
         let router = self.streams.applied.router();
@@ -136,8 +148,8 @@ impl Node {
             .room_services()
             .filter(|it| caller.is_none() && is_listed(&router, &it.domain));
         let all = router
-            .rooms_after("")
-            .filter(|(jid, _)| is_listed(&router, jid.domain()));
+            .room_domains()
+            .filter(|(domain, _)| is_listed(&router, domain));
         RoomPage {
             rooms: Rooms {
                 domain: service.map(|it| it.domain.clone()),
@@ -147,7 +159,7 @@ impl Node {
                 rooms,
             },
             next,
-            total: all.count() as u64,
+            total: all.map(|(_, count)| count as u64).sum(),
         }
     }
 
@@ -270,7 +282,11 @@ impl Node {
 
     fn unknown_room(&self, name: &str) -> AdminError {
         let router = self.streams.applied.router();
-        let known: Vec<String> = router.rooms().map(|(known, _)| known.to_owned()).collect();
+        // Applications often ask for missing rooms, and comparing all names would stall the node.
+        let known: Vec<String> = match router.room_count() {
+            ..=2000 => router.rooms().map(|(known, _)| known.to_owned()).collect(),
+            _ => Vec::new(),
+        };
         drop(router);
         let fix = instead(name, known.iter().map(String::as_str), "xmpp room list");
         AdminError::new(
@@ -281,8 +297,19 @@ impl Node {
     }
 }
 
-fn rooms_after<'a>(router: &'a Router, jid: &str) -> Entries<'a, muc::Room> {
-    Box::new(router.rooms_after(jid))
+/// Rights that a user has in all rooms of a service, or with a whole domain, do not count.
+fn has_member(room: &muc::Room, user: &str) -> bool {
+    let affiliation = room.affiliations.get(user);
+    let mut occupants = room.occupants.values();
+    affiliation.is_some_and(|it| *it >= muc::Affiliation::Member)
+        || occupants.any(|it| it.address.bare_str() == user)
+}
+
+fn rooms_after<'a>(router: &'a Router, user: Option<&str>, jid: &str) -> Entries<'a, muc::Room> {
+    match user.and_then(BareJid::of) {
+        Some(user) => Box::new(router.rooms_of_user(user, jid, STEP).into_iter()),
+        None => Box::new(router.rooms_after(jid)),
+    }
 }
 
 fn shown(router: &Router, name: &str, room: &muc::Room) -> Room {

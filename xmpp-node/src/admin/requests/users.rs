@@ -9,6 +9,7 @@ mod invitations;
 mod link;
 mod lists;
 mod lock_out;
+mod profile;
 mod rename;
 mod roles;
 mod roster;
@@ -198,6 +199,7 @@ impl Node {
                 ErrorCode::Unavailable,
                 "name: the cluster has the maximum number of users (clients.users)",
             )
+            .at_limit()
             .with_fix(managed::either(
                 "remove an unused user, or raise the limit with `xmpp cluster limits \
                  --expected-users COUNT` (if node.toml sets clients.users, raise clients.users \

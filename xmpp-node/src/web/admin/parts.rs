@@ -138,6 +138,7 @@ pub(super) fn search(form: &Form) -> Search {
         domain: given("domain"),
         only: serde_json::from_value::<Only>(form.get("only").into()).ok(),
         after: given("after"),
+        member: None,
         limit: Some(PAGE),
     }
 }

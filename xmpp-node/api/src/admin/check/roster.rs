@@ -18,6 +18,13 @@ pub(in crate::admin) fn change(change: &RosterChange) -> Option<Fault> {
         .or_else(|| field("groups", bad_group.map(|_| group_rule)))
 }
 
+#[cfg(feature = "internal")]
+pub(in crate::admin) fn nickname(name: Option<&str>) -> Option<Fault> {
+    let bad = name.filter(|it| it.len() > 255 || !is_text(it));
+    let rule = "must have at most 255 bytes, and no control characters";
+    field("nickname", bad.map(|_| rule))
+}
+
 fn is_text(text: &str) -> bool {
     let is_bad = |it: char| it.is_control() || matches!(it, '\u{fffe}' | '\u{ffff}');
     text.len() <= 1023 && !text.contains(is_bad)

@@ -25,7 +25,7 @@ const TOLD: usize = 2000;
 
 /// The media type and the data of the first picture that the metadata names and the user has
 /// published.
-fn current<'a>(router: &'a Router, user: BareJid<'_>) -> Option<(String, &'a Item)> {
+pub(super) fn current<'a>(router: &'a Router, user: BareJid<'_>) -> Option<(String, &'a Item)> {
     let all = directory(router, user);
     let metadata = parsed(all.node(METADATA)?.items.last()?.inline()?)?;
     let data = all.node(DATA)?;

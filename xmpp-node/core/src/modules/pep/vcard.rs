@@ -44,11 +44,19 @@ impl Photo {
             .unwrap_or_default()
             .split_ascii_whitespace()
             .collect();
+        let media_type = photo.text_of("TYPE").map(|it| it.trim().to_owned());
+        Self::new(media_type, base64)
+    }
+
+    /// A picture, unless it is empty.
+    pub(super) fn new(
+        media_type: Option<String>,
+        base64: String,
+    ) -> Result<Option<Self>, PepError> {
         let refusal = PepError::new(StanzaCondition::BadRequest)
             .with_text("the BINVAL of PHOTO must be Base64");
         let bytes = BASE64_STANDARD.decode(&base64).map_err(|_| refusal)?;
         let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, &bytes);
-        let media_type = photo.text_of("TYPE").map(|it| it.trim().to_owned());
         Ok((!bytes.is_empty()).then(|| Self {
             media_type: media_type
                 .filter(|it| !it.is_empty())
@@ -100,20 +108,33 @@ pub(super) fn store(
     check_space(cx, owner, ("", &config), "", &text)?;
     let items = avatar::items_for(cx, owner, photo.as_ref())?;
     put(cx, owner, ("", config), "", &text);
-    if items.is_empty() || photo.is_none() && !is_whole {
-        return Ok(());
+    if photo.is_some() || is_whole {
+        put_avatar(cx, owner, items, photo.is_some());
     }
+    Ok(())
+}
+
+/// Publishes the result of [`avatar::items_for`].
+pub(super) fn put_avatar(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    items: Vec<(&'static str, Config, String, Xml)>,
+    has_photo: bool,
+) {
+    if items.is_empty() {
+        return;
+    }
+
     avatar::watch(cx, owner, avatar::METADATA, |cx| {
         for (name, config, id, payload) in items {
             put(cx, owner, (name, config), &id, &payload);
         }
-        if photo.is_none() {
+        if !has_photo {
             remove_items(cx, owner, avatar::DATA, |node| {
                 std::mem::take(&mut node.items)
             });
         }
     });
-    Ok(())
 }
 
 pub(super) fn get(
@@ -143,7 +164,7 @@ pub(super) fn get(
 }
 
 /// An element with the children that are `kept`, and `more`.
-fn rebuilt(card: &Child<'_>, kept: impl Fn(&Child<'_>) -> bool, more: &str) -> String {
+pub(super) fn rebuilt(card: &Child<'_>, kept: impl Fn(&Child<'_>) -> bool, more: &str) -> String {
     let tag = first_tag(card.whole)
         .trim_end_matches('>')
         .trim_end_matches('/');

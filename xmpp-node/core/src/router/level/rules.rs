@@ -372,4 +372,31 @@ impl Level {
     pub const FUTURE_QUOTA_PERIODS: Self = V0_6;
     /// The cluster stores the records of the Kubernetes operator.
     pub const OPERATOR_RECORDS: Self = V0_6;
+    /// Applications publish read markers, and the router knows when a room had its last message.
+    pub const CONVERSATIONS: Self = V0_6;
+    /// Events report removed and read messages, members of rooms, blocks and abuse reports.
+    pub const CHAT_EVENTS: Self = V0_6;
+    /// The clients of a user can be told that an administrator has deleted a message.
+    pub const ANNOUNCED_DELETIONS: Self = V0_6;
+    /// The cluster remembers the former JIDs of renamed users.
+    pub const FORMER_JIDS: Self = V0_6;
+    /// The budget of rooms bounds those of administrators, and history that exceeds it is read from
+    /// the archive.
+    pub const MANY_ROOMS: Self = V0_6;
+    /// For a member of many rooms, a new bookmark replaces that of the least recently active one.
+    pub const RECENT_BOOKMARKS: Self = V0_6;
+    /// A full offline queue does not refuse a message that the recipient's archive keeps.
+    pub const ARCHIVED_OVERFLOW: Self = V0_6;
+    /// The user of an application has a higher daily quota by default.
+    pub const APPLICATION_QUOTA: Self = V0_6;
+    /// A domain can keep its users to itself, or to their contacts.
+    pub const CLOSED_DOMAINS: Self = V0_6;
+    /// An application can be set to create private rooms, and to respect the bans of its users.
+    pub const PRIVATE_ROOMS: Self = V0_6;
+    /// The refusal of a message without a session records which kind of limit it has exceeded.
+    pub const BOUNCE_LIMITS: Self = V0_6;
+    /// The cluster stores the last post that each incoming hook has refused.
+    pub const HOOK_REFUSALS: Self = V0_6;
+    /// Applications and administrators set the nickname and the avatar of a user.
+    pub const PROFILES: Self = V0_6;
 }

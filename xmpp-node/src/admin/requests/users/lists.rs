@@ -3,6 +3,8 @@
 use xmpp_base::system;
 use xmpp_core::jid::BareJid;
 use xmpp_core::modules::applications::Application;
+use xmpp_core::modules::last_activity::{self, Seen};
+use xmpp_core::modules::pep::profile;
 use xmpp_core::modules::{accounts, erasure, shared_roster};
 use xmpp_core::router::{self, Router};
 use xmpp_core::scram::Hash;
@@ -36,7 +38,13 @@ impl Node {
         &self,
         search: &Search,
         caller: Option<&Application>,
-    ) -> UserPage {
+    ) -> Result<UserPage, AdminError> {
+        if search.member.is_some() {
+            let text = "member: only find_rooms takes this field";
+            return Err(AdminError::new(ErrorCode::Invalid, text)
+                .with_fix("show_room lists the members of a room"));
+        }
+
         let filter = Filter::of(search);
         let members = self.consensus.members();
         let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
@@ -61,7 +69,7 @@ impl Node {
         let router = self.streams.applied.router();
         let total =
             caller.map_or_else(|| router.lasting_users(), |it| it.user_count(&router)) as u64;
-        UserPage { users, next, total }
+        Ok(UserPage { users, next, total })
     }
 
     pub(in crate::admin::requests) async fn show_user_to(
@@ -153,12 +161,20 @@ fn details(
         accounts::DisabledBy::Import => DisabledReason::Import,
         accounts::DisabledBy::Directory => DisabledReason::Directory,
     });
+    let seen = last_activity::seen(router, jid);
 
     UserDetails {
         name_reused: router.had_former_user(jid),
         name: router.name_of(jid).to_owned(),
         jid: jid.to_string(),
         display_name: membership.name,
+        nickname: profile::nickname(router, jid),
+        avatar_hash: profile::avatar_hash(router, jid),
+        available: seen == Some(Seen::Now),
+        last_seen: match seen {
+            Some(Seen::At(time)) => Some(Timestamp::from_unix_ms(time)),
+            Some(Seen::Now) | None => None,
+        },
         groups: membership.groups,
         disabled: account.disabled.map(|by| match by {
             accounts::DisabledBy::Directory => DisabledBy::Directory,
