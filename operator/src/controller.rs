@@ -26,6 +26,7 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::PartialObjectMeta;
 use kube::runtime::controller::{Action, Config as ControllerConfig, Controller, Error};
 use kube::runtime::reflector::{ObjectRef, Store};
+use kube::runtime::utils::Backoff;
 use kube::runtime::watcher::Event;
 use kube::runtime::{WatchStreamExt as _, reflector, watcher};
 use kube::{Api, Client, Resource, ResourceExt as _};
@@ -61,12 +62,42 @@ const MIN_INTERVAL: Duration = Duration::from_secs(10);
 /// Longest time between reconciliations that fail: a corrected quota or policy causes no
 /// reconciliation by itself.
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
+/// Longest pause after a failed watch. It stops all watches of the namespace, and each of them may
+/// have an error queued, so the recovery takes a dozen pauses.
+const MAX_WATCH_PAUSE: Duration = Duration::from_secs(3);
+
+/// The pauses after failed watches.
+#[derive(Default)]
+struct WatchPauses {
+    failures: u32,
+}
+
+impl Iterator for WatchPauses {
+    type Item = Duration;
+
+    fn next(&mut self) -> Option<Duration> {
+        self.failures = self.failures.saturating_add(1);
+        Some(with_jitter(backoff::delay(
+            DEBOUNCE,
+            MAX_WATCH_PAUSE,
+            self.failures,
+        )))
+    }
+}
+
+impl Backoff for WatchPauses {
+    fn reset(&mut self) {
+        self.failures = 0;
+    }
+}
 
 /// The state that all reconciliations share.
 struct Context {
     reconciler: Reconciler,
     settings: Settings,
     watched: Mutex<HashMap<ObjectRef<XmppCluster>, Watched>>,
+    /// When a failed watch was last logged.
+    warned: Mutex<Option<Instant>>,
 }
 
 /// A cluster between two reconciliations.
@@ -98,6 +129,7 @@ pub async fn run(
         reconciler,
         settings,
         watched: Mutex::default(),
+        warned: Mutex::default(),
     });
 
     let (trigger, triggered) = mpsc::channel(64);
@@ -181,19 +213,14 @@ pub async fn run(
             },
         )
         .reconcile_on(triggered)
+        .trigger_backoff(WatchPauses::default())
         .graceful_shutdown_on(stop);
 
     let running = controller
         .run(reconcile, error_policy, Arc::clone(&context))
         .for_each(async |done| match done {
             Ok(_) => {}
-            Err(Error::QueueError(error)) => {
-                warn!(%error, "a watch was interrupted");
-                context
-                    .reconciler
-                    .metrics
-                    .watch_failed("XmppCluster", &error);
-            }
+            Err(Error::QueueError(error)) => context.watch_failed(&error),
             Err(error) => debug!(%error, "a reconciliation failed"),
         });
     tokio::select! {
@@ -303,6 +330,17 @@ fn error_policy(
 }
 
 impl Context {
+    /// Counts each failure, and logs one a minute.
+    fn watch_failed(&self, error: &watcher::Error) {
+        self.reconciler.metrics.watch_failed("XmppCluster", error);
+
+        let mut warned = self.warned.lock();
+        if warned.is_none_or(|it| it.elapsed() >= SLOWLY) {
+            *warned = Some(Instant::now());
+            warn!(%error, "a watch was interrupted");
+        }
+    }
+
     /// The clusters whose last reconciliation has looked for this object of Jitsi's chart.
     fn following<K>(&self, object: &PartialObjectMeta<K>) -> Vec<ObjectRef<XmppCluster>>
     where

@@ -1,8 +1,7 @@
 //! The operator's own metrics and health, over plain HTTP for probes and for Prometheus.
 
-mod backups;
-mod certificates;
 mod conditions;
+mod status;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,9 +22,8 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use xmpp_web::server::{self, Plain};
 
-pub use self::backups::BackupMetrics;
-pub use self::certificates::CertificateMetrics;
 pub use self::conditions::ConditionMetrics;
+pub use self::status::StatusMetrics;
 
 /// Most connections at once: the kubelet's probes and a few scrapers need far fewer.
 const MOST_CONNECTIONS: usize = 64;
@@ -39,10 +37,8 @@ struct Kind {
 /// The operator's metrics. Clones share the same counters.
 #[derive(Clone)]
 pub struct Metrics {
-    /// The metrics of each cluster's backups.
-    pub backups: BackupMetrics,
-    /// The dates of each cluster's certificates.
-    pub certificates: CertificateMetrics,
+    /// The gauges of each cluster's backups and certificates.
+    pub status: StatusMetrics,
     /// The conditions of each resource.
     pub conditions: ConditionMetrics,
     registry: Arc<Registry>,
@@ -91,15 +87,12 @@ impl Default for Metrics {
             "Failed watches, by the kind of resource that depends on them",
             watch_errors.clone(),
         );
-        let backups = BackupMetrics::default();
-        registry.register_collector(Box::new(backups.clone()));
-        let certificates = CertificateMetrics::default();
-        registry.register_collector(Box::new(certificates.clone()));
+        let status = StatusMetrics::default();
+        registry.register_collector(Box::new(status.clone()));
         let conditions = ConditionMetrics::default();
         registry.register_collector(Box::new(conditions.clone()));
         Self {
-            backups,
-            certificates,
+            status,
             conditions,
             registry: Arc::new(registry),
             requests,
@@ -205,6 +198,18 @@ mod tests {
 
     /// Less than [`server::HEADER_TIMEOUT`], after which an idle connection is closed in any case.
     const TIMEOUT: Duration = Duration::from_secs(3);
+
+    #[test]
+    fn a_failed_watch_counts_unless_it_has_expired() {
+        let metrics = Metrics::default();
+        for code in [403, 410, 500] {
+            let status = kube::core::Status::failure("", "").with_code(code);
+            metrics.watch_failed("XmppBridge", &watcher::Error::WatchError(status.boxed()));
+        }
+
+        let line = r#"xmpp_operator_watch_errors_total{kind="XmppBridge"} 2"#;
+        assert!(metrics.text().contains(line), "{}", metrics.text());
+    }
 
     #[tokio::test]
     async fn who_keeps_connections_open_takes_no_place_from_a_probe() {

@@ -214,8 +214,7 @@ impl Reconciler {
     pub fn keep_only(&self, namespace: Option<&str>, uids: &BTreeSet<String>) {
         self.update_lock.keep_only(namespace, uids);
         self.memory.keep_only(uids);
-        self.metrics.backups.keep_only(namespace, uids);
-        self.metrics.certificates.keep_only(namespace, uids);
+        self.metrics.status.keep_only(namespace, uids);
         self.metrics
             .conditions
             .refresh(namespace, uids, &self.bridges.all());
@@ -312,6 +311,7 @@ impl Reconciler {
         let plan = restored::hold(&ctx, plan);
         let plan = self.write(&ctx, plan, &mut done).await?;
         done.note(self.publish_trust(&ctx).await)?;
+        done.note(self.go_back_without_step(&ctx).await)?;
 
         let changed = done.changed();
         let dns = if !changed && plan.step == Step::Rest {

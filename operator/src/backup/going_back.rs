@@ -7,8 +7,9 @@
 //! | 3 | The pods stop, their volumes are deleted, and a Job empties the store in PostgreSQL. | `Decided` |
 //! | 4 | The cluster gets a new id, and [begins with the backup](super::restoring). | `Decided` |
 //!
-//! Before step 3, a failure or a withdrawn confirmation lets the members serve again. From then on,
-//! the note has all that the restore needs, so a reverted manifest cannot start an empty cluster.
+//! Before step 3, a failure, a pause or a withdrawn confirmation lets the members serve again. From
+//! then on, the note has all that the restore needs, so a reverted manifest cannot start an empty
+//! cluster.
 //!
 //! The confirmation is bound to the resource's uid and to the cluster's id. So it has no effect in
 //! a copy, nor a second time.
@@ -33,6 +34,8 @@ pub(crate) use self::steps::{correction, progress};
 
 /// Key of the cluster's record: the [`Decision`] that was carried out last.
 pub const WENT_BACK: &str = "wentBack";
+/// Key of the cluster's record: no backup of its new id has been started yet.
+pub const BACKUP_DUE: &str = "backupDue";
 
 /// Separates what this module appends to the message of the condition `Restored`.
 const APPENDIX: &str = ". Going back: ";
@@ -43,6 +46,8 @@ const APPENDIX: &str = ". Going back: ";
 pub enum Note {
     /// Members may have been told to drain. With a time, all of them have been since then.
     Closed(Option<Timestamp>),
+    /// Why the Job of step 2 could not be created. Each further attempt would close all streams.
+    Refused(String),
     /// The point of no return has passed.
     Decided(Box<Decision>),
 }
@@ -67,12 +72,16 @@ pub struct Decision {
 pub enum Action {
     /// Create this Job.
     Start(Object),
+    /// Create the Job of step 2, or note why that is impossible.
+    Save(Object),
     /// Delete this Job, whose result no longer counts.
     Discard(Object),
     /// Let the members close their streams.
     Close,
     /// Let them serve again.
     Reopen,
+    /// The same, but keep the note.
+    Serve,
     /// Pass the point of no return.
     Decide(Box<Decision>),
     /// Note that the backup is restored.
@@ -102,6 +111,8 @@ pub struct Progress {
     pub stops_pods: bool,
     /// What becomes of scheduled backups.
     pub scheduled: Scheduled,
+    /// The Jobs that are no longer needed. No step waits for their deletion.
+    pub leftovers: Vec<Object>,
     /// What the owner has to correct.
     problem: Option<String>,
 }
@@ -117,7 +128,7 @@ fn note(cluster: &Cluster, observed: &Observed) -> Option<Note> {
 fn decision(cluster: &Cluster, observed: &Observed) -> Option<Box<Decision>> {
     match note(cluster, observed)? {
         Note::Decided(decision) => Some(decision),
-        Note::Closed(_) => None,
+        Note::Closed(_) | Note::Refused(_) => None,
     }
 }
 

@@ -9,6 +9,7 @@
 
 use anyhow::bail;
 use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::ObjectMeta;
 use serde_json::from_value;
 use xmpp_backup::age::Recipient;
@@ -52,6 +53,34 @@ pub fn schedule(cluster: &Cluster, backup: &BackupSpec) -> anyhow::Result<Object
     let names = &cluster.names;
     let pod = writing(cluster, backup, &names.service_host())?;
     cron_job(cluster, &names.backup(), BACKUP, &backup.schedule, pod)
+}
+
+/// *Pure.* A Job for the cluster with this `id`, as `kubectl create job --from` makes it. A
+/// suspended CronJob has none.
+pub(crate) fn first_run(cron_job: &Object, id: &str) -> Option<Object> {
+    let spec = cron_job
+        .cron_job_spec()
+        .filter(|it| it.suspend != Some(true))?;
+    let template = spec.job_template.clone();
+    let owner = OwnerReference {
+        api_version: "batch/v1".to_owned(),
+        kind: "CronJob".to_owned(),
+        name: cron_job.name().to_owned(),
+        uid: cron_job.uid().to_owned(),
+        controller: Some(true),
+        block_owner_deletion: None,
+    };
+
+    Some(Object::new(&Job {
+        metadata: ObjectMeta {
+            name: Some(format!("{}-{id:.8}", cron_job.name())),
+            namespace: Some(cron_job.namespace().to_owned()),
+            owner_references: Some(vec![owner]),
+            ..template.metadata?
+        },
+        spec: template.spec,
+        status: None,
+    }))
 }
 
 /// The pod that makes a backup of the members at `host`.

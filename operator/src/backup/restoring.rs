@@ -82,10 +82,13 @@ fn state(job: &Object, found: &BackupJobs, now: Timestamp) -> Restoring {
                 .unwrap_or_default();
             let last = match failed {
                 0 => String::new(),
-                _ => format!(
-                    "; the last attempt failed: {}",
-                    failure_message(job, &found.pods, now)
-                ),
+                _ => {
+                    // The next attempt may be running already.
+                    let mut ended = found.pods.clone();
+                    ended.retain(|it| exit(it).is_some_and(|it| it.exit_code != 0));
+                    let why = failure_message(job, &ended, now);
+                    format!("; the last attempt failed: {why}")
+                }
             };
             let work = if has_component(job, INSPECT) {
                 INSPECTING

@@ -123,12 +123,7 @@ pub(crate) fn corrections(
         API_PATH.trim_end_matches('/').to_owned()
     };
 
-    let url = cluster.spec.web_socket().map(|it| {
-        let scheme = if it.plain_http { "http" } else { "https" };
-        let host = cluster.names.service_host();
-        let port = it.port();
-        format!("{scheme}://{host}:{port}{path}")
-    });
+    let url = cluster.service_url().map(|it| it + &path);
     let exposed = cluster.spec.exposed_api();
     let exposed = exposed.filter(|(part, _)| is_hook || *part == ExposedApi::All);
 

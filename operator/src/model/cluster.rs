@@ -94,6 +94,15 @@ impl Cluster {
         ports
     }
 
+    /// The URL of the port for browsers inside Kubernetes, if they are served.
+    #[must_use]
+    pub fn service_url(&self) -> Option<String> {
+        let asked = self.spec.web_socket()?;
+        let scheme = if asked.plain_http { "http" } else { "https" };
+        let (host, port) = (self.names.service_host(), asked.port());
+        Some(format!("{scheme}://{host}:{port}"))
+    }
+
     /// The ports to which bridges, clients and browsers connect, each with its name: the component
     /// port first.
     #[must_use]

@@ -125,9 +125,16 @@ impl Cluster {
             let backup = &mut cluster.spec.backup;
             backup.take_if(|it| it.volume.as_ref().is_none_or(|it| it.claim_name.is_some()));
             cluster.spec.expose.iter_mut().for_each(free_addresses);
+
+            // The `public-url` of an application would lead to the original.
+            let clients = cluster.spec.clients.as_mut();
+            if let Some(port) = clients.and_then(|it| it.web_socket.as_mut()) {
+                port.expose_api = None;
+            }
         }
         if cluster.drill_of().is_some() {
             use_local_services(&mut cluster.spec);
+            use_own_links(&mut cluster);
         }
         cluster
     }
@@ -155,6 +162,28 @@ fn use_local_services(spec: &mut XmppClusterSpec) {
     {
         // The quota of a bucket may exceed the volumes.
         upload.total_size = None;
+    }
+}
+
+/// Lets links for files and invitations name a drill's Service. Any URL in the manifest may be the
+/// original's, except one for `kubectl port-forward`.
+fn use_own_links(cluster: &mut Cluster) {
+    let is_forwarded = |url: &str| {
+        let host = url.split(['/', ':']).nth(3);
+        matches!(host, Some("localhost" | "127.0.0.1"))
+    };
+    if cluster
+        .spec
+        .upload_url()
+        .as_deref()
+        .is_none_or(is_forwarded)
+    {
+        return;
+    }
+
+    let url = cluster.service_url();
+    if let Some(chat) = &mut cluster.spec.chat {
+        chat.upload.get_or_insert_default().url = url;
     }
 }
 

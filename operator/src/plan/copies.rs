@@ -60,6 +60,16 @@ pub fn made_for(pod: Option<&PodSpec>) -> Option<&str> {
     variable(pod, MANAGED_BY_VARIABLE)?.strip_prefix(MANAGED_BY_PREFIX)
 }
 
+/// *Pure.* Whether the cluster has taken over, but a pod still runs in isolation.
+pub(crate) fn is_taking_over(cluster: &Cluster, observed: &Observed) -> bool {
+    let nodes = observed
+        .pods
+        .iter()
+        .filter_map(|it| update::container(it.spec.as_ref()));
+    let mut arguments = nodes.flat_map(|it| it.args.iter().flatten());
+    !cluster.is_isolated() && arguments.any(|it| it == ISOLATED_OPTION)
+}
+
 /// *Pure.* A variable of the node in a pod or a template.
 pub(super) fn variable<'a>(pod: Option<&'a PodSpec>, name: &str) -> Option<&'a str> {
     let mut variables = update::container(pod)?.env.iter().flatten();

@@ -61,6 +61,14 @@ impl BackupCommand {
             Self::Show => show(remote).map(|it| finish(&it)),
             Self::Add { file: None, .. } => {
                 let schedule = scheduled(remote)?.0.backup();
+                let mut conditions = remote.resource.status.iter().flat_map(|it| &it.conditions);
+                if conditions.any(|it| it.type_ == "BackupsReady" && it.reason == "Isolated") {
+                    return Err(Failure::refused(
+                        "the cluster is isolated, and spec.backup may name the location of its original's backups",
+                        "use spec.backup.volume.size, or download a backup with `kubectl xmpp backup add FILE --passphrase-file FILE`",
+                    ));
+                }
+
                 let job = format!("{schedule}-{}", jiff::Timestamp::now().as_second());
                 run(kubectl.with(&["create", "job", &job, &format!("--from=cronjob/{schedule}")]))
                     .await

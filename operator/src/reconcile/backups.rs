@@ -6,7 +6,7 @@
 
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::{ApiError, Object};
-use crate::backup::going_back::without_appendix;
+use crate::backup::going_back::{BACKUP_DUE, Scheduled, without_appendix};
 use crate::backup::objects::{self, BACKUP, VERIFY};
 use crate::backup::stuck::{Remedy, remedy};
 use crate::backup::{Refusal, Refusals, conclude, may_change, restoring};
@@ -39,10 +39,35 @@ impl Reconciler {
                 Some(objects::verification(cluster, it, &verify.schedule, id))
             });
 
+        refused = refused.or(self.start_due_backup(ctx).await?);
         Ok(Refusals {
             backup: refused.or(self.write_cron_job(ctx, BACKUP, schedule).await?),
             verify: self.write_cron_job(ctx, VERIFY, verification).await?,
         })
+    }
+
+    /// A cluster that has gone back has a new id, so verifications fail until it has a backup.
+    async fn start_due_backup(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Refusal>> {
+        let is_due = ctx.noted(BACKUP_DUE) == Some(true)
+            && ctx.going_back.scheduled == Scheduled::AsUsual
+            && ctx.started_leader().is_some()
+            && ctx.view.pods.iter().any(|it| it.ready && it.serving);
+        let cron_job = ctx.backup_jobs.cron_job(BACKUP).filter(|_| is_due);
+        let Some(job) = cron_job.and_then(|it| objects::first_run(it, ctx.view.record.id()?))
+        else {
+            return Ok(None);
+        };
+
+        let exists = ctx
+            .backup_jobs
+            .jobs
+            .iter()
+            .any(|it| it.name() == job.name());
+        if !exists && let Some(refused) = refusal(self.access.create(&job).await)? {
+            return Ok(Some(refused));
+        }
+        self.write_note(ctx, BACKUP_DUE, None::<&bool>).await?;
+        Ok(None)
     }
 
     /// Ends the Jobs that are outdated or stuck.
@@ -50,7 +75,8 @@ impl Reconciler {
         let cluster = ctx.cluster;
         let found = &ctx.backup_jobs;
         let namespace = &cluster.names.namespace;
-        let outdated = restoring::outdated(cluster, found, &ctx.view.record);
+        let mut outdated = restoring::outdated(cluster, found, &ctx.view.record);
+        outdated.extend(&ctx.going_back.leftovers);
 
         let mut refused = None;
         for job in &found.jobs {

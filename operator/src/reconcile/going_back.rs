@@ -7,13 +7,14 @@ use super::{ReconcileContext, Reconciler, Result};
 use crate::api::Object;
 use crate::backup::drill::{self, LINEAGE, Original};
 use crate::backup::going_back::{
-    Action, Note, Progress, Scheduled, WENT_BACK, confirmed, correction, pinned, progress,
+    Action, BACKUP_DUE, Note, Progress, Scheduled, WENT_BACK, confirmed, correction, pinned,
+    progress,
 };
 use crate::backup::{BackupJobs, objects};
 use crate::crd::{BackupSpec, XmppCluster};
 use crate::members::view::View;
-use crate::model::Record;
 use crate::model::cluster::Cluster;
+use crate::model::{Record, Step};
 use crate::observe::{Observed, observe};
 
 impl Reconciler {
@@ -62,11 +63,18 @@ impl Reconciler {
         ))
     }
 
-    /// *Writes.* Takes the step [`GoBack`](crate::model::Step::GoBack).
+    /// *Writes.* Takes the step [`Step::GoBack`].
     pub(super) async fn go_back(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
         let namespace = &ctx.cluster.names.namespace;
         match &ctx.going_back.action {
             Some(Action::Start(job)) => self.access.create(job).await?,
+            Some(Action::Save(job)) => match self.access.create(job).await {
+                Err(error) if error.is_refusal() || ctx.view.failures.persist(&Step::GoBack) => {
+                    let why = format!("the present state cannot be backed up: {error}");
+                    self.note_phase(ctx, Some(Note::Refused(why))).await?;
+                }
+                other => other?,
+            },
             Some(Action::Discard(job)) => {
                 self.access
                     .delete("Job", namespace, job.name(), job.uid())
@@ -86,17 +94,30 @@ impl Reconciler {
                     self.note_phase(ctx, None).await?;
                 }
             }
+            Some(Action::Serve) => drain(ctx, false).await?,
             Some(Action::Decide(decision)) => {
                 let note = Note::Decided(decision.clone());
                 self.note_phase(ctx, Some(note)).await?;
             }
             Some(Action::Finish(decision)) => {
                 self.write_note(ctx, WENT_BACK, Some(decision)).await?;
+                self.write_note(ctx, BACKUP_DUE, Some(&true)).await?;
                 self.note_phase(ctx, None).await?;
             }
             None => {}
         }
         Ok(())
+    }
+
+    /// *Writes.* A paused cluster takes no steps, but it must keep serving. And a step for the last
+    /// notes would make `Ready` false once more.
+    pub(super) async fn go_back_without_step(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
+        match (&ctx.going_back.action, ctx.cluster.spec.paused) {
+            (Some(Action::Reopen), true) | (Some(Action::Finish(_)), false) => {
+                self.go_back(ctx).await
+            }
+            _ => Ok(()),
+        }
     }
 
     async fn note_phase(&self, ctx: &ReconcileContext<'_>, note: Option<Note>) -> Result<()> {

@@ -98,8 +98,7 @@ impl Reconciler {
         cluster: &Cluster,
         status: &XmppClusterStatus,
     ) -> Result<bool> {
-        self.metrics.backups.observe(cluster, status);
-        self.metrics.certificates.observe(cluster, status);
+        self.metrics.status.observe(cluster, status);
         self.metrics
             .conditions
             .observe(&resource.metadata, &status.conditions);

@@ -215,8 +215,21 @@ impl Reconciler {
     }
 }
 
-/// *Pure.* Keeps the cluster from becoming ready before its clients can verify it.
+/// *Pure.* Keeps the cluster from becoming ready before its clients can verify it, and from serving
+/// with the credentials of the backup.
 pub(super) fn hold(ctx: &ReconcileContext<'_>, plan: Plan) -> Plan {
+    // A step follows the settings of its reconciliation, unless those still wait.
+    let exposes = matches!(plan.step, Step::Serve { .. } | Step::Join { .. })
+        && is_restored(ctx)
+        && ctx.view.pod(0).is_some_and(|it| !it.serving);
+    if exposes && (ctx.awaits_records() || ctx.awaits_secrets()) {
+        return Plan {
+            step: Step::Wait(Waiting::Restore),
+            why: "the restored data is served once the present credentials are applied".to_owned(),
+            ..plan
+        };
+    }
+
     match waits_for(ctx) {
         Some(why) if plan.step == Step::Rest => Plan {
             step: Step::Wait(Waiting::Restore),

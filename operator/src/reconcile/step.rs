@@ -97,7 +97,7 @@ impl Reconciler {
                     done?;
                 }
             }
-            Step::Restore { .. } => {
+            Step::Restore { pod } => {
                 let restore = ctx.cluster.spec.restore_from.as_ref();
                 let Some((restore, id)) = restore.zip(ctx.view.record.id()) else {
                     return Ok(Taken::No);
@@ -105,6 +105,14 @@ impl Reconciler {
                 let Ok(job) = objects::restore(ctx.cluster, restore, id) else {
                     return Ok(Taken::No);
                 };
+
+                // The backup may have credentials that were withdrawn since: see `restored::hold`.
+                if let Some(it) = ctx.view.named(pod).filter(|it| it.serving) {
+                    let since = Some(ctx.now);
+                    self.access
+                        .drain_pod(namespace, pod, &it.uid, since)
+                        .await?;
+                }
                 self.access.create(&job).await?;
             }
             Step::Recover { pod } => {

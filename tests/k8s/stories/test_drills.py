@@ -55,6 +55,7 @@ def test_a_drill_is_isolated_until_it_takes_over(bed: Bed, served: str) -> None:
     drill.becomes_whole(1, within=3 * CHANGE)
     eventually(lambda: drill.condition("ChatReady")["status"] == "True", "chat works without the bucket", CHANGE)
     assert "juliet" in [it["name"] for it in drill.xmpp("user", "list")]
+    assert drill.xmpp("user", "invite")["url"].startswith(f"https://drill.{served}.svc")
 
     bed.kubectl("delete", "xmc", original.name, "--namespace", served, "--wait")
     drill.change(chat={"upload": None})
@@ -68,3 +69,4 @@ def test_a_drill_is_isolated_until_it_takes_over(bed: Bed, served: str) -> None:
     drill.becomes_whole(1)
     eventually(lambda: has_posted(drill) and has_ingress(drill), "the drill acts as production", CHANGE)
     assert drill.condition("Isolated")["reason"] == "TakenOver"
+    eventually(lambda: drill.xmpp("user", "invite")["url"].startswith("https://example.test/"), "links name the public host", CHANGE)

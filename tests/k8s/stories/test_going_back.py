@@ -40,6 +40,10 @@ def users(cluster: Cluster) -> set[str]:
     return {user["name"] for user in cluster.xmpp("user", "list")}
 
 
+def backed_up(cluster: Cluster) -> None:
+    eventually(lambda: cluster.status()["clusterId"] in cluster.condition("BackupsReady")["message"], "the new id has a backup", RESTORED)
+
+
 def test_a_cluster_goes_back_and_forward_again(bed: Bed, served: str) -> None:
     where, key = ["--namespace", served], {"passphraseRef": {"name": "key"}}
     bed.kubectl("create", "secret", "generic", "key", "--from-literal=secret=correct horse battery staple", *where)
@@ -65,12 +69,14 @@ def test_a_cluster_goes_back_and_forward_again(bed: Bed, served: str) -> None:
     confirm(cluster, offer, yesterday)
     offer = says(cluster, "Restored")
     assert users(cluster) == {"juliet"} and lasting() == before
+    backed_up(cluster)
 
     today = re.search(r"is in the backup (\S+\.backup)", offer)[1]
     confirm(cluster, offer, today)
     says(cluster, "Restored")
     assert users(cluster) == {"juliet", "romeo"} and lasting() == before
+    backed_up(cluster)
 
     cluster.change(hibernated=True)
     eventually(lambda: not cluster.pods(), "no member runs", within=RESTORED)
-    assert listed(cluster)[1:] == [today, yesterday]
+    assert listed(cluster)[3:] == [today, yesterday]

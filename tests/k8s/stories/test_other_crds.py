@@ -113,6 +113,17 @@ def test_unreadable_resources_are_reported_and_the_others_are_served(bed: Bed, o
         claim(cluster, "alerts", "Accepted")
 
 
+def test_failing_watches_are_counted(bed: Bed, operator: Operator, cluster: Cluster) -> None:
+    def counted() -> set[str]:
+        metrics = bed.http(operator.namespace, operator.acts(), 9090, "/metrics")
+        return set(re.findall(r'watch_errors_total\{kind="(\w+)"', metrics))
+
+    withdrawn = {"op": "add", "path": "/spec/versions/0/served", "value": False}
+    with changed(bed, CLUSTERS, withdrawn), changed(bed, BRIDGES, withdrawn):
+        eventually(lambda: counted() == {"XmppCluster", "XmppBridge"}, "both kinds are counted", within=CHANGE)
+    claim(cluster, "third", "Accepted")
+
+
 def test_the_chart_keeps_the_crd_of_a_later_release(bed: Bed) -> None:
     for release, is_kept in (("0.100.0", True), ("0.5.9", False)):
         with changed(bed, CLUSTERS, NEXT, {"op": "add", "path": "/metadata/annotations/xmppcluster.dev~1release", "value": release}):

@@ -150,6 +150,23 @@ def test_the_role_of_the_chart_is_enough(operator, plugin, cluster, person, tmp_
     assert revealed.returncode == 1 and "forbidden" in revealed.stderr and "Secret xmpp-bridge-cb1" in revealed.stderr
 
 
+def test_backups_that_cannot_be_read_are_not_an_empty_list(operator, plugin, cluster, person):
+    source = {"volume": {"claimName": "backups"}, "passphraseRef": {"name": "key"}}
+    cluster.change(restoreFrom=source)
+    where = ["--namespace", cluster.namespace]
+    cluster.bed.kubectl("create", "quota", "no-jobs", "--hard=count/jobs.batch=0", *where)
+    eventually(lambda: cluster.bed.read("quota", "no-jobs", namespace=cluster.namespace)["status"]["hard"], "the quota counts")
+
+    lister = person("lister", "clusterrole", f"{operator.name}-plugin")
+    for who, code, cause in (({"kubeconfig": lister}, 0, "may not create Jobs"), ({}, 1, "quota")):
+        done = plugin("backup", "list", "-o", "json", **who)
+        said = json.loads(done.stdout)
+        assert done.returncode == code and "backups" not in said and cause in said["unseen"][0]["message"], said
+
+    cluster.bed.kubectl("delete", "quota", "no-jobs", *where)
+    cluster.change(restoreFrom=None)
+
+
 def test_who_has_less_sees_less_and_is_told(bed, plugin, cluster, person):
     where = ["--namespace", cluster.namespace]
     bed.kubectl("create", "role", "reader", "--verb=get,list", "--resource=xmppclusters.xmppcluster.dev", *where)

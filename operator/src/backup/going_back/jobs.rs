@@ -104,11 +104,14 @@ pub(super) fn failure(job: &Object, found: &BackupJobs, now: Timestamp) -> Optio
     }
 
     end(job).filter(|it| !it.succeeded)?;
-    Some(format!(
-        "Job {name} failed: {}; to try again, run `kubectl delete job {name} -n {}`",
-        failure_message(job, &found.pods, now),
-        job.namespace()
-    ))
+    let why = failure_message(job, &found.pods, now);
+    Some(format!("Job {name} failed: {why}; {}", retry(job)))
+}
+
+/// How the owner repeats the steps from this Job on.
+pub(super) fn retry(job: &Object) -> String {
+    let (name, namespace) = (job.name(), job.namespace());
+    format!("to try again, run `kubectl delete job {name} -n {namespace}`")
 }
 
 /// The name of the backup that a Job has written. Its report begins with the path.

@@ -122,12 +122,16 @@ impl Facts<'_> {
             return self.tidy();
         };
 
+        if self.cluster.spec.paused {
+            return self.reopen().unwrap_or_default().with(Scheduled::Suspended);
+        }
+
         match confirmed.and_then(|restore| self.prepare(id, restore)) {
             Ok(next) => next.with(Scheduled::Suspended),
             Err(problem) => Progress {
                 problem: Some(problem),
                 scheduled: Scheduled::KeepAll,
-                ..self.reopen().unwrap_or_default()
+                ..self.after_failure().unwrap_or_default()
             },
         }
     }
@@ -157,13 +161,20 @@ impl Facts<'_> {
         }
         self.require_no_failure(&check)?;
         self.require_no_failure(&save)?;
+        if let Some(Note::Refused(why)) = &self.note {
+            return match self.job(&check) {
+                Some(job) => Err(format!("{why}; {}", jobs::retry(job))),
+                None => Ok(Progress::act(Action::Reopen, "going back is tried again")),
+            };
+        }
 
         let name = restore.name.as_deref().unwrap_or_default();
+        let checks = format!("checks that {name} can be restored");
         let next = self
             .await_schedule()
-            .or_else(|| self.run(&check, &format!("checks that {name} can be restored")))
+            .or_else(|| self.run(Action::Start, &check, &checks))
             .or_else(|| self.close(&check, &save))
-            .or_else(|| self.run(&save, "backs up the present state"));
+            .or_else(|| self.run(Action::Save, &save, "backs up the present state"));
         if let Some(next) = next {
             return Ok(next);
         }
@@ -314,7 +325,7 @@ impl Facts<'_> {
             let clear = Jobs::new(self.cluster, id, &decision.image).clear();
             let clear = clear.map_err(|error| format!("{error:#}"))?;
             self.require_no_failure(&clear)?;
-            if let Some(next) = self.run(&clear, "empties the store in PostgreSQL") {
+            if let Some(next) = self.run(Action::Start, &clear, "empties the store in PostgreSQL") {
                 return Ok(next);
             }
         }
@@ -328,14 +339,29 @@ impl Facts<'_> {
         if self.unfinished(RESTORE).is_some() {
             return Progress::default();
         }
-        let why = format!("the backup is restored; {}", decision.where_saved());
-        Progress::act(Action::Finish(Box::new(decision.clone())), why)
+        Progress {
+            action: Some(Action::Finish(Box::new(decision.clone()))),
+            ..Progress::default()
+        }
     }
 
     /// Removes what is left when nothing is confirmed.
     fn tidy(&self) -> Progress {
-        let discard = || self.own_jobs().next().map(Progress::discard);
-        self.reopen().or_else(discard).unwrap_or_default()
+        Progress {
+            leftovers: self.own_jobs().cloned().collect(),
+            ..self.reopen().unwrap_or_default()
+        }
+    }
+
+    /// A refusal stays noted, since no failed Job reminds of it.
+    fn after_failure(&self) -> Option<Progress> {
+        if !matches!(self.note, Some(Note::Refused(_))) {
+            return self.reopen();
+        }
+
+        let drains = self.view.statuses().iter().any(|it| it.draining);
+        let why = "the present state cannot be backed up, so the members serve again";
+        drains.then(|| Progress::act(Action::Serve, why))
     }
 
     /// The note stays while a member that may be draining does not answer.
@@ -353,10 +379,10 @@ impl Facts<'_> {
     }
 
     /// The steps until this Job has succeeded.
-    fn run(&self, wanted: &Object, task: &str) -> Option<Progress> {
+    fn run(&self, start: fn(Object) -> Action, wanted: &Object, task: &str) -> Option<Progress> {
         let why = format!("Job {} {task}", wanted.name());
         match self.job(wanted).map(end) {
-            None => Some(Progress::act(Action::Start(wanted.clone()), why)),
+            None => Some(Progress::act(start(wanted.clone()), why)),
             Some(Some(end)) if end.succeeded => None,
             Some(_) => Some(Progress::wait(why)),
         }

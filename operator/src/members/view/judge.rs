@@ -96,6 +96,9 @@ fn pod(
     let answer = answers.get(&name);
     let rescued = annotation(REPLACE).is_some_and(|value| value == "rescued");
     let answered = answer.is_some_and(Result::is_ok);
+    // A member that was told to drain is not ready, which is no sign of another crash.
+    let is_closed =
+        meta.deletion_timestamp.is_none() && matches!(answer, Some(Ok(node)) if node.draining);
 
     Some(Pod {
         ordinal,
@@ -115,7 +118,8 @@ fn pod(
             || rescued
             || annotation(REPLACE).is_some_and(|value| value == "volume"),
         claim_deleted,
-        diagnosis: pod_diagnosis::of_pod(found, claim, events, answered, now),
+        diagnosis: pod_diagnosis::of_pod(found, claim, events, answered, now)
+            .filter(|_| !is_closed),
         node: answer.and_then(|answer| answer.as_ref().ok().cloned()),
         silence: answer.and_then(|answer| answer.as_ref().err().cloned()),
         name,

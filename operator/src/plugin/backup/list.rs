@@ -45,7 +45,14 @@ pub(super) async fn execute(remote: &Remote<'_>) -> Result<u8, Failure> {
     let jobs = capture(get).await?;
 
     let (mut backups, mut unseen) = (Vec::new(), Vec::new());
-    for location in &locations {
+    let may_read = may_create_jobs(remote).await;
+    if !may_read {
+        unseen.push(Failure::refused(
+            "only a Job can list the backups, and you may not create Jobs",
+            "ask an administrator for this permission; the condition BackupsReady names the last backup",
+        ));
+    }
+    for location in locations.iter().filter(|_| may_read) {
         let reading = Box::pin(read(remote, &cluster, location));
         match told("waiting for the Job that lists the backups", reading).await {
             Ok(found) => backups.extend(found),
@@ -57,10 +64,22 @@ pub(super) async fn execute(remote: &Remote<'_>) -> Result<u8, Failure> {
     }
 
     let mut fields: Map<String, Value> = serde_json::from_str(&jobs).unwrap_or_default();
-    fields.insert("backups".to_owned(), to_json(&backups));
+    // An empty list says that there are no backups.
+    let is_known = unseen.is_empty() || !backups.is_empty();
+    fields.extend(is_known.then(|| ("backups".to_owned(), to_json(&backups))));
     fields.insert("unseen".to_owned(), to_json(&unseen));
-    let answer = Answer::of(output, &fields, || text(&backups, &unseen, &jobs));
+
+    // With the plugin's role, the command succeeds with only the Jobs, as in release 0.5.0.
+    let mut answer = Answer::of(output, &fields, || text(&backups, &unseen, &jobs));
+    answer.found = may_read && !unseen.is_empty();
     Ok(finish(&answer))
+}
+
+/// Without a clear answer, the attempt will tell.
+async fn may_create_jobs(remote: &Remote<'_>) -> bool {
+    let ask = kubectl(remote, &["auth", "can-i", "create", "jobs.batch"]);
+    let answer = tokio::process::Command::from(ask).output().await;
+    !answer.is_ok_and(|it| it.stdout.starts_with(b"no"))
 }
 
 async fn read(

@@ -111,10 +111,13 @@ fn severity(picture: &Picture, condition: &Condition) -> Severity {
     let effect = Subject::Cluster.effect(condition);
     let stalls = effect.grace().is_some() && picture.condition("Stalled").is_some();
     let row = table::row(Subject::Cluster, &condition.type_);
+    // Isolation is the purpose of a drill. A copy of the volumes may be meant to take over.
+    let is_intended = matches!(condition.reason.as_str(), "Drill" | "Isolated")
+        && problems(picture).any(|it| it.reason == "Drill");
 
     if effect == Effect::Notice {
         Severity::Notice
-    } else if (row.is_minor && !stalls) || condition.status != row.bad {
+    } else if (row.is_minor && !stalls) || is_intended || condition.status != row.bad {
         Severity::Warning
     } else {
         Severity::Fault
@@ -125,6 +128,9 @@ fn severity(picture: &Picture, condition: &Condition) -> Severity {
 fn fix(kind: &str, reason: &str) -> &'static str {
     match kind {
         _ if table::ends_by_itself(reason) => "wait; this ends by itself",
+        _ if kind == "Isolated" || reason == "Isolated" => {
+            "none if this cluster is a test; take over only if the original is permanently gone"
+        }
         "Available" => {
             "follow the advice in the message, or restore a majority of the members: `kubectl xmpp status NAME` shows which ones are missing"
         }

@@ -128,6 +128,65 @@ async fn nothing_is_built_until_a_job_has_read_whose_backup_it_is() {
     }
 }
 
+#[test]
+fn no_link_of_a_drill_leads_to_the_original() {
+    let mut cluster = cluster("small");
+    let own = format!("https://{}:5443", cluster.names.service_host());
+    let forwarded = "https://localhost:5443";
+
+    for (upload, expected) in [
+        (json!({}), Some(own.as_str())),
+        (
+            json!({ "url": "https://localhost.test" }),
+            Some(own.as_str()),
+        ),
+        (json!({ "url": forwarded }), Some(forwarded)),
+        (json!({ "enabled": false }), None),
+    ] {
+        let port =
+            json!({ "enabled": true, "ingress": {}, "exposeApi": crate::crd::ExposedApi::All });
+        let fields = json!({
+            "chat": { "upload": upload },
+            "clients": { "enabled": true, "webSocket": port },
+        });
+        let spec = extended(json!(cluster.spec), &fields);
+        cluster.spec = serde_json::from_value(spec).expect("a spec");
+
+        let [drill, successor] = [false, true].map(|has_taken_over| {
+            let origin = crate::model::origin::Origin {
+                original: "prod/chat".to_owned(),
+                is_drill: true,
+                has_taken_over,
+            };
+            cluster.with_origin(Some(origin)).spec
+        });
+        assert_eq!(drill.upload_url().as_deref(), expected);
+        assert!(drill.exposed_api().is_none());
+        assert_eq!(json!(successor), json!(cluster.spec));
+    }
+}
+
+#[tokio::test]
+async fn chat_waits_for_the_last_isolated_member() {
+    let ip = "127.88.42.9";
+    let (mut world, _member) = domains::started(ip).await;
+    domains::set_fields(&mut world, &json!({ "chat": {} }));
+    settle(&mut world).await;
+
+    for (arguments, reason) in [(json!(["--isolated"]), "Changing"), (json!([]), "Served")] {
+        world.server.run_pod("xmpp", "xmpp-0", ip);
+        edit(&world, "pods", "xmpp-0", |it| {
+            it["spec"]["containers"][0]["args"] = arguments.clone()
+        });
+        // A take-over changes the record.
+        edit(&world, "configmaps", "xmpp-cluster", |it| {
+            it["data"]["takenOver"] = "true".into()
+        });
+        settle(&mut world).await;
+        assert_eq!(world.condition("ChatReady").1, reason);
+    }
+}
+
 #[tokio::test]
 async fn only_a_take_over_ends_a_drill() {
     let mut world = drill().await;

@@ -15,7 +15,7 @@ use super::*;
 use crate::model::grace::UNUSED_SINCE;
 
 /// The maximum number of reconciliations that an edit needs.
-const PASSES: usize = 8;
+const PASSES: usize = 4;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -45,6 +45,8 @@ struct Group {
     says: Option<(String, String)>,
     /// The level of the cluster, if the rows need more than 6.
     level: Option<u16>,
+    /// Replaces [`PASSES`] if the CA changes, which is published before the members switch.
+    passes: Option<usize>,
     /// The API server refuses the rows.
     #[serde(default)]
     refused: bool,
@@ -205,12 +207,13 @@ pub(super) fn faults(world: &World) -> BTreeSet<String> {
 /// Applies a spec, and reconciles until `check` is content.
 async fn apply(
     world: &mut World,
+    group: &Group,
     spec: &Value,
     check: impl Fn(&World) -> Result<(), String>,
 ) -> Result<(), String> {
     world.resource.spec = serde_json::from_value(spec.clone()).map_err(|it| it.to_string())?;
     let mut outcome = Ok(());
-    for _ in 0..PASSES {
+    for _ in 0..group.passes.unwrap_or(PASSES) {
         world.let_kubelets_deliver_the_ca();
         let done = world.try_reconcile().await.map_err(|it| it.to_string())?;
         // The first reconciliation may only have created what was missing.
@@ -242,7 +245,7 @@ async fn change_and_revert(
     }
     let before = effects(world, member);
     let has_no_fault = |world: &World| faults(world).pop_first().map_or(Ok(()), Err);
-    let changed = apply(world, edited, |world| match &group.says {
+    let changed = apply(world, group, edited, |world| match &group.says {
         Some((kind, reason)) => match world.condition(kind) {
             (_, found, message) if found == *reason || message.contains(reason) => Ok(()),
             found => Err(format!("{kind} says {found:?}")),
@@ -254,7 +257,7 @@ async fn change_and_revert(
     });
     let changed = changed.await;
     let between = effects(world, member);
-    let reverted = apply(world, base, |world| {
+    let reverted = apply(world, group, base, |world| {
         let after = effects(world, member);
         let differs = |name: &&String| {
             // A certificate is issued anew.
@@ -308,7 +311,7 @@ async fn check_part(first: usize) {
                 let is_quiet = written.iter().all(|it| it.contains("/status"));
                 is_quiet.then_some(()).ok_or_else(|| format!("{written:?}"))
             };
-            let rests = apply(&mut world, &base, is_at_rest).await;
+            let rests = apply(&mut world, group, &base, is_at_rest).await;
             failures.extend(
                 rests
                     .err()

@@ -175,6 +175,7 @@ groups:
   # Certificates
   - at: {tls.secretRef: {}, domains.0.tls.secretRef: &domain {domains.0.name: staff.example.test}}
     given: {name: tls1}
+    passes: 8
     rows: {name: tls2}
   - at: {tls.issuerRef: {}}
     given: {name: own}
@@ -263,6 +264,18 @@ groups:
   - at: {domains.0: {}}
     given: {name: staff.example.test, anonymous: true}
     rows: {name: other.example.test, passwords: false, resources: 3, anonymous: false}
+  - at: {domains.0: {}}
+    given: {name: staff.example.test}
+    rows: {reach: Domain}
+    level: 8
+  - at: {domains.0: {}}
+    given: {name: staff.example.test, reach: Contacts, reachAlso: [help@example.test]}
+    rows: {reach: All, reachAlso: [partner.test]}
+    level: 8
+  - at: {domains.0: {}}
+    given: {name: staff.example.test}
+    rows: {reach: Domain}
+    says: [DomainsReady, WaitsForLevel]
   - at: {domains.0.usersFrom: *domain, jitsi.usersFrom: {jitsi: {release: jitsi, login: Passwords, domain: found.test}}}
     given: {secretRef: {name: ann}}
     rows: {secretRef.name: bob}
@@ -531,6 +544,10 @@ groups:
     rows: {adminsFrom.secretRef.name: bob, readOnlyFrom.secretRef.name: bob}
 
   # Applications
+  - at: {applications.0: {clients.webSocket: {enabled: true}}}
+    level: 8
+    given: {name: shop, scopes: [rooms]}
+    rows: {privateRooms: true}
   - at: {applications.0: {clients.webSocket: {enabled: true}}}
     level: 7
     given:

@@ -3,7 +3,7 @@
 use super::domains::{secret, set_fields, started};
 use super::member::Member;
 use super::*;
-use crate::model::names::GO_BACK;
+use crate::model::names::{GO_BACK, SERVING};
 
 const CHOSEN: &str = "xmpp-20261220T030000Z-0123456789abcdef.backup";
 const SAVED: &str = "xmpp-20261221T120000Z-0123456789abcdef.backup";
@@ -97,6 +97,13 @@ impl Story {
         self.settle().await;
     }
 
+    async fn delete(&mut self, task: &str) {
+        let job = self.job(task).expect(task);
+        let name = job["metadata"]["name"].as_str().expect("a name");
+        self.world.server.remove("jobs", name);
+        self.settle().await;
+    }
+
     /// Lets the time for the backlog of streams pass.
     async fn await_streams(&mut self) {
         assert!(self.member.state().draining && self.job("save").is_none());
@@ -118,6 +125,10 @@ impl Story {
     fn schedule(&self) -> (bool, bool) {
         let spec = &self.world.server.get("cronjobs", "xmpp-backup")["spec"];
         (spec["suspend"] != true, spec.to_string().contains("--keep"))
+    }
+
+    fn is_in_services(&self) -> bool {
+        self.world.server.get("pods", "xmpp-0")["metadata"]["labels"][SERVING] == "true"
     }
 
     fn set(&self) -> Value {
@@ -184,6 +195,8 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
     );
     assert_eq!(story.schedule(), (false, false));
 
+    assert!(!story.is_in_services(), "the backup has old credentials");
+
     // An edited source counts only after a failure, and never isolates the cluster.
     let mut edited = json!(restore);
     edited["volume"]["claimName"] = "mirror".into();
@@ -212,6 +225,11 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
             .count(),
         1
     );
+
+    assert!(story.is_in_services());
+
+    // The new id gets one backup at once.
+    story.delete("backup").await;
     assert_eq!((story.job(""), story.schedule()), (None, (true, true)));
     assert_eq!(story.world.reconcile().await.0, [""; 0]);
 }
@@ -234,10 +252,53 @@ async fn a_failure_or_a_withdrawal_lets_the_members_serve() {
     story.begin_last_backup().await;
     story.world.resource.spec.paused = true;
     story.end("save", "Complete").await;
+    story.assert_serves("GoingBack");
+
+    // That backup lacks what the members have accepted during the pause.
     story.world.resource.spec.paused = false;
+    story.settle().await;
+    story.await_streams().await;
     story.annotate(None).await;
     story.assert_serves("HasData");
     assert_eq!((story.job(""), story.schedule()), (None, (true, true)));
+}
+
+#[tokio::test]
+async fn a_refused_last_backup_closes_the_streams_only_once() {
+    let mut story = Story::new("127.88.41.6").await;
+    story.confirm().await;
+    story.end("check", "Complete").await;
+    story.world.server.refuse("jobs");
+    story.await_streams().await;
+    story.assert_serves("CannotGoBack");
+    let message = story.world.condition("Restored").2;
+    assert!(message.contains("denied by a policy") && message.contains("delete job xmpp-check"));
+    assert_eq!(story.world.reconcile().await.0, [""; 0]);
+
+    story.world.server.refuse("nothing");
+    story.delete("check").await;
+    story.begin_last_backup().await;
+    assert!(story.job("save").is_some());
+}
+
+#[tokio::test]
+async fn a_drained_member_is_not_taken_for_a_crashing_one() {
+    let mut story = Story::new("127.88.41.7").await;
+    let mut pod = story.world.server.get("pods", "xmpp-0");
+    let container = &mut pod["status"]["containerStatuses"][0];
+    container["ready"] = false.into();
+    container["lastState"] =
+        json!({ "terminated": { "exitCode": 1, "finishedAt": Timestamp::now() } });
+    story.world.server.put("pods", "xmpp-0", pod);
+    let crashes = |it: &Story| {
+        let resource = it.world.server.get("xmppclusters", "xmpp");
+        resource.to_string().contains("CrashLoopBackOff")
+    };
+
+    story.settle().await;
+    assert!(crashes(&story));
+    story.begin_last_backup().await;
+    assert!(!crashes(&story));
 }
 
 #[tokio::test]
