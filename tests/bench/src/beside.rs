@@ -8,6 +8,7 @@ mod api;
 mod chat;
 mod comparison;
 mod conference;
+mod conversations;
 mod crowds;
 mod day;
 mod federation;
@@ -150,6 +151,8 @@ pub enum Part {
     Uploads,
     /// Pages of small and large archives, and the memory and start of their nodes.
     History,
+    /// The list of conversations of users with large archives or many rooms.
+    Conversations,
     /// The speed and the cost of the background check of large stores.
     StoreCheck,
     /// The latency of other users while one user, or 100 guests, send expensive requests.
@@ -297,6 +300,9 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
                 comparison.chat(&[0, 6].map(named)).await;
             }
             Part::History => history::run(&binary, plan, &mut comparison.record, say).await?,
+            Part::Conversations => {
+                conversations::run(&binary, plan, &mut comparison.record, say).await?;
+            }
             Part::StoreCheck => {
                 store_check::run(&binary, plan, &mut comparison.record, say).await?
             }

@@ -2,6 +2,7 @@
 
 mod bounds;
 mod clocks;
+mod conversations;
 mod erasure;
 mod gateways;
 mod history;

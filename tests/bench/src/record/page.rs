@@ -251,6 +251,11 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
              ready and has opened its store, with a resolution of 20 ms.",
             &[],
         ),
+        Part::Conversations => (
+            "Conversations",
+            "The median time in which a follower lists a user's newest 20 conversations with their unread counts.",
+            &[],
+        ),
         Part::StoreCheck => (
             "Checking large stores",
             "Three members are measured alternately without a background pass, and in each of its two phases. A whole pass takes the sum\n\

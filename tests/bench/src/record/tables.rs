@@ -31,7 +31,12 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
         Part::Day => &[Figure::CpuS, Figure::PeakMib],
         Part::Sizing => &[Figure::NodePeakMib],
         Part::Idle => &[Figure::RestPercent],
-        Part::Clusters | Part::Uploads | Part::History | Part::StoreCheck | Part::Isolation => &[],
+        Part::Clusters
+        | Part::Uploads
+        | Part::History
+        | Part::Conversations
+        | Part::StoreCheck
+        | Part::Isolation => &[],
         Part::Bridges | Part::Clients | Part::Rooms | Part::Scale => &[Figure::CpuUs],
     };
     let mut others = record.servers();

@@ -202,6 +202,8 @@ impl Module for Push {
         match event {
             Event::Tick => catch_up::on_tick(cx),
             Event::SubscriptionRequested(user) => catch_up::on_request(cx, user),
+            // For the marker of a client, `Displayed` has come first and left nothing to do.
+            Event::Read(user, with, _) => catch_up::on_read(cx, &user.to_jid(), with),
             Event::Displayed(session, conversation) => {
                 if let Some(reader) = cx.jid_of(session) {
                     catch_up::on_read(cx, &reader, conversation);

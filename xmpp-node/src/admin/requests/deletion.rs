@@ -133,7 +133,7 @@ impl Node {
 
     /// The answer of a store that has all records which this node has applied. It is empty if the
     /// query names a missing row.
-    async fn stored_rows(&self, query: Query) -> Result<Page, AdminError> {
+    pub(super) async fn stored_rows(&self, query: Query) -> Result<Page, AdminError> {
         let cursor = store::journal(&self.streams.applied.router()).last();
         match self.streams.store.query(cursor, query).await {
             Ok(page) => Ok(page),

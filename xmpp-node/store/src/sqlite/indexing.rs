@@ -8,7 +8,7 @@
 //! `secure-delete`). `unindexed` lists the collections that may need a block. The migration adds
 //! all collections to it, from `indexing.next_collection` on.
 
-use std::collections::hash_map::Entry;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::LazyLock;
 
@@ -27,6 +27,11 @@ use crate::index::{
 pub(super) const IN_RANGE: &str =
     "rows INDEXED BY places WHERE collection = ?1 AND time BETWEEN ?2 AND ?4
     AND (time > ?2 OR number > ?3) AND (time < ?4 OR number <= ?5)";
+
+/// What [`block_of`] reads.
+const BLOCK_COLUMNS: &str = "after_time, after_number, time, number, shard, document";
+/// The blocks that a query loads at first.
+const FIRST_BLOCKS: usize = 4;
 
 static TERM_COLUMNS: LazyLock<String> = LazyLock::new(|| {
     (0..BLOCK_ROWS)
@@ -51,56 +56,126 @@ pub(super) fn walk<E: From<rusqlite::Error>>(
     terms: &[Term],
     mut visit: impl FnMut(RowPosition, i64) -> Result<bool, E>,
 ) -> Result<(), E> {
-    let layout = match !terms.is_empty() && is_upgraded(connection)? {
-        true => layout(connection, key)?,
-        false => Layout::default(),
-    };
     let order = if backwards { "DESC" } else { "ASC" };
     let mut statement = connection.prepare_cached(&format!(
         "SELECT time, number, tag FROM {IN_RANGE} ORDER BY time {order}, number {order}"
     ))?;
     let entry = |it: &rusqlite::Row<'_>| Ok(((it.get(0)?, it.get(1)?), it.get(2)?));
-    let mut known = HashMap::new();
-    for span in layout.spans(range, backwards) {
-        let (block, document) = match span {
-            Span::Indexed(block, document) => (block, document),
-            Span::Scanned(range) => {
-                for found in statement.query_map(bounds(key, range), entry)? {
-                    let (position, tag) = found?;
-                    if !visit(position, tag)? {
-                        return Ok(());
+    let is_indexed = !terms.is_empty() && is_upgraded(connection)?;
+
+    let mut shards = BTreeMap::new();
+    let mut rest = Some(range);
+    let mut count = FIRST_BLOCKS;
+    while let Some(range) = rest.take() {
+        let mut spans = vec![Span::Scanned(range)];
+        if is_indexed {
+            (spans, rest) = next_spans(connection, (key, range, backwards), count)?;
+            count = count.saturating_mul(4);
+        } else if range.after >= range.through {
+            break;
+        }
+
+        for span in spans {
+            let (block, document) = match span {
+                Span::Indexed(block, document) => (block, document),
+                Span::Scanned(range) => {
+                    for found in statement.query_map(bounds(key, range), entry)? {
+                        let (position, tag) = found?;
+                        if !visit(position, tag)? {
+                            return Ok(());
+                        }
                     }
+                    continue;
                 }
-                continue;
-            }
-        };
-        let mut mask = u128::MAX;
-        for term in terms {
-            let masks = match known.entry((block.shard, *term)) {
-                Entry::Occupied(it) => it.into_mut(),
-                Entry::Vacant(it) => it.insert(postings(
-                    connection,
-                    &Prefix::new(key, block.shard).token(*term),
-                )?),
             };
-            mask &= masks.get(&document).unwrap_or(&0);
-            if mask == 0 {
-                break;
-            }
-        }
-        if mask == 0 {
-            continue;
-        }
-        let found = statement.query_map(bounds(key, block.range), entry)?;
-        let found: Vec<(RowPosition, i64)> = found.take(BLOCK_ROWS).collect::<Result<_, _>>()?;
-        for (at, (position, tag)) in found.iter().copied().enumerate() {
-            let offset = if backwards { found.len() - 1 - at } else { at };
-            if mask >> offset & 1 == 1 && range.contains(position) && !visit(position, tag)? {
-                return Ok(());
+
+            let masks = match shards.entry(block.shard) {
+                Entry::Occupied(it) => it.into_mut(),
+                Entry::Vacant(it) => it.insert(candidates(connection, key, block.shard, terms)?),
+            };
+            let Some(&mask) = masks.get(&document) else {
+                continue;
+            };
+
+            let found = statement.query_map(bounds(key, block.range), entry)?;
+            let found: Vec<(RowPosition, i64)> =
+                found.take(BLOCK_ROWS).collect::<Result<_, _>>()?;
+            for (at, (position, tag)) in found.iter().copied().enumerate() {
+                let offset = if backwards { found.len() - 1 - at } else { at };
+                if mask >> offset & 1 == 1 && range.contains(position) && !visit(position, tag)? {
+                    return Ok(());
+                }
             }
         }
     }
     Ok(())
+}
+
+/// The spans up to the end of the next `count` blocks in a range, and the rest of that range. Most
+/// queries end within a few blocks, and a large archive has thousands.
+fn next_spans(
+    connection: &Connection,
+    (key, range, backwards): (i64, Range, bool),
+    count: usize,
+) -> rusqlite::Result<(Vec<Span>, Option<Range>)> {
+    let order = if backwards { "DESC" } else { "ASC" };
+    let mut statement = connection.prepare_cached(&format!(
+        "SELECT {BLOCK_COLUMNS} FROM blocks
+         WHERE collection = ?1 AND (time, number) > (?2, ?3) AND (after_time, after_number) < (?4, ?5)
+         ORDER BY time {order}, number {order}"
+    ))?;
+    let found = statement.query_map(bounds(key, range), block_of)?;
+    let mut blocks: Vec<Block> = found.take(count).collect::<Result<_, _>>()?;
+
+    let split = |at| {
+        (
+            Range {
+                through: at,
+                ..range
+            },
+            Range { after: at, ..range },
+        )
+    };
+    let (part, rest) = match blocks.get(count - 1).map(|it| it.range) {
+        Some(last) if backwards && last.after > range.after => {
+            let (older, newer) = split(last.after);
+            (newer, Some(older))
+        }
+        Some(last) if !backwards && last.through < range.through => {
+            let (older, newer) = split(last.through);
+            (older, Some(newer))
+        }
+        _ => (range, None),
+    };
+
+    if backwards {
+        blocks.reverse();
+    }
+    Ok((Layout(blocks).spans(part, backwards), rest))
+}
+
+/// For each document of a shard, a bit for each row that has all terms, if there is such a row.
+fn candidates(
+    connection: &Connection,
+    key: i64,
+    shard: i64,
+    terms: &[Term],
+) -> rusqlite::Result<HashMap<i64, u128>> {
+    let mut common: Option<HashMap<i64, u128>> = None;
+    for term in terms {
+        let mut masks = postings(connection, &Prefix::new(key, shard).token(*term))?;
+        if let Some(common) = &common {
+            masks.retain(|document, mask| {
+                *mask &= common.get(document).unwrap_or(&0);
+                *mask != 0
+            });
+        }
+
+        if common.insert(masks).is_empty() {
+            break;
+        }
+    }
+    Ok(common.unwrap_or_default())
 }
 
 /// For each document with a token, a bit for each row that has it.
@@ -123,19 +198,21 @@ pub(super) fn offset(posting: &rusqlite::Row<'_>) -> rusqlite::Result<usize> {
 }
 
 pub(super) fn layout(connection: &Connection, key: i64) -> rusqlite::Result<Layout> {
-    let mut statement = connection.prepare_cached(
-        "SELECT after_time, after_number, time, number, shard, document FROM blocks WHERE collection = ? ORDER BY time, number",
-    )?;
-    let blocks = statement.query_map([key], |it| {
-        let after = (it.get(0)?, it.get(1)?);
-        let through = (it.get(2)?, it.get(3)?);
-        Ok(Block {
-            range: Range { after, through },
-            shard: it.get(4)?,
-            document: it.get(5)?,
-        })
-    })?;
+    let mut statement = connection.prepare_cached(&format!(
+        "SELECT {BLOCK_COLUMNS} FROM blocks WHERE collection = ? ORDER BY time, number"
+    ))?;
+    let blocks = statement.query_map([key], block_of)?;
     blocks.collect::<Result<_, _>>().map(Layout)
+}
+
+fn block_of(columns: &rusqlite::Row<'_>) -> rusqlite::Result<Block> {
+    let after = (columns.get(0)?, columns.get(1)?);
+    let through = (columns.get(2)?, columns.get(3)?);
+    Ok(Block {
+        range: Range { after, through },
+        shard: columns.get(4)?,
+        document: columns.get(5)?,
+    })
 }
 
 /// Must be called in the transaction that adds the rows of these records.

@@ -65,9 +65,13 @@ impl MessageId {
         let mut entry = Self::new(cx, collection, message)?;
         let now = entry.id.time;
         let rooms = &cx.state(THIS).rooms;
-        let last = rooms.get(room.as_str()).map_or(0, |it| it.time);
+        let mut archive = rooms.get(room.as_str()).copied().unwrap_or_default();
+        let last = archive.time;
         entry.id.time = (last + 1).clamp(now, now + MAX_LEAD).max(last);
-        note_room(cx, room, collection, entry.id.time);
+
+        archive.note(cx.level(), entry.id.time, message);
+        archive.time = entry.id.time;
+        note_room(cx, room, archive);
         Ok(Some(entry))
     }
 
@@ -115,17 +119,17 @@ pub(super) fn open_for_user(cx: &mut Effects<'_>, user: BareJid<'_>) -> Collecti
 pub(super) fn open_for_room(cx: &mut Effects<'_>, room: BareJid<'_>) -> Collection {
     of_room(cx, room).unwrap_or_else(|| {
         let new = store::new_collection(cx, Content::Messages);
-        note_room(cx, room, new, 0);
+        let archive = RoomArchive {
+            collection: new.number,
+            ..RoomArchive::default()
+        };
+        note_room(cx, room, archive);
         new
     })
 }
 
-fn note_room(cx: &mut Effects<'_>, room: BareJid<'_>, collection: Collection, time: u64) {
-    let collection = collection.number;
-    cx.change_state(THIS, |it| {
-        let archive = RoomArchive { collection, time };
-        it.rooms.insert(room.to_string(), archive)
-    });
+fn note_room(cx: &mut Effects<'_>, room: BareJid<'_>, archive: RoomArchive) {
+    cx.change_state(THIS, |it| it.rooms.insert(room.to_string(), archive));
 }
 
 /// The id of an arriving message, if it is to be archived.
@@ -286,6 +290,6 @@ fn rejection(cx: &Effects<'_>, condition: StanzaCondition) -> Outcome {
     let text = "The server cannot archive this message, because its storage is full or unavailable. Tell its administrator";
     match cx.shortage() {
         Some(Shortage::Full(_) | Shortage::Share(..)) => Outcome::Explained(condition, text),
-        Some(Shortage::Limit(_)) | None => Outcome::Error(condition),
+        Some(Shortage::DailyQuota | Shortage::Limit(_)) | None => Outcome::Error(condition),
     }
 }

@@ -107,6 +107,7 @@ pub(in crate::modules) fn import(
         let mut stanza = message.stanza();
         let id = message.row_id(cx.level());
         store::admit(cx, id.time);
+        super::activity::note_imported(cx, owner, id.time, &stanza);
         // Other servers store the real JID of each sender, and hide it when they answer.
         if shows_addresses == Some(false) {
             stanza = stanza.without_child("x", ns::MUC_USER);

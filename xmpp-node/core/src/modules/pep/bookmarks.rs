@@ -225,6 +225,21 @@ pub(super) fn stored<'a>(router: &'a Router, user: BareJid<'_>) -> Option<Child<
     parsed(private_xml::get(router, user, KEY)?).filter(|it| !it.declares_prefix())
 }
 
+/// The JIDs in a user's list, in whichever form it is stored.
+pub(in crate::modules) fn rooms<'a>(
+    router: &'a Router,
+    user: BareJid<'_>,
+) -> Vec<std::borrow::Cow<'a, str>> {
+    if let Some(node) = directory(router, user).node(NODE) {
+        return node.items.iter().map(|it| it.id.as_str().into()).collect();
+    }
+
+    let entries = stored(router, user)
+        .into_iter()
+        .flat_map(|it| it.children());
+    entries.filter_map(|it| it.value("jid")).collect()
+}
+
 pub(super) fn is_node(name: &str) -> bool {
     matches!(name, NODE | LEGACY)
 }

@@ -13,6 +13,7 @@
 //! A node stays in memory if it has a large item, or other settings than XEP-0490 prescribes.
 
 mod load;
+pub(in crate::modules) mod sessionless;
 mod single_rows;
 
 use std::collections::BTreeSet;

@@ -82,7 +82,7 @@ pub(in crate::modules) fn put_nick(cx: &mut Effects<'_>, user: BareJid<'_>, nick
     }
 }
 
-fn publish(
+pub(super) fn publish(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
     name: &str,
