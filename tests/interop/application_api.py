@@ -1,16 +1,28 @@
 """A back end that makes requests with the token of an application."""
 
 import json
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Self
 
+from foreign import made, run
 from harness import Node
 from node import Json
 from uploads import Answer, Web
 
 OPENAPI = Path(__file__).parents[2] / "docs/application-openapi.json"
 SCOPES = ["users", "rooms", "send", "send_as", "history", "events"]
+
+
+def python_with_judges() -> Path:
+    """A Python that has the third-party tools for the OpenAPI file."""
+
+    def make(place: Path) -> None:
+        run(sys.executable, "-m", "venv", "venv", cwd=place)
+        run(place / "venv/bin/python", "-m", "pip", "install", "--quiet", "-r", "requirements.txt", cwd=place, tries=3)
+
+    return made("openapi", [Path(__file__).parent / "bots/openapi/requirements.txt"], make) / "venv/bin/python"
 
 
 @dataclass(frozen=True)

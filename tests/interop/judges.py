@@ -101,7 +101,7 @@ JUDGES = {
 }
 
 #: Software that only the tests marked `slow` use.
-SLOW = {"schemathesis", "openapi-python-client", "testssl.sh"}
+SLOW = {"schemathesis", "testssl.sh"}
 
 HEAD = """# Third-party software
 

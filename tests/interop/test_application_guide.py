@@ -143,7 +143,7 @@ def test_curl_and_alertmanager_post_alerts_to_a_private_room(reader: Reader, fre
 
 def test_the_bot_answers_each_message_once_even_if_it_loses_its_cursor(reader: Reader) -> None:
     add, start = steps(PAGE, "Write a bot")
-    [program] = blocks(TEXT, "python")
+    program = blocks(TEXT, "python")[0]
     (reader.directory / "bot.py").write_text(program)
     reader.types(add)
     assert heard(reader.juliet) == (f"echo@{DOMAIN}", "Write to me!")

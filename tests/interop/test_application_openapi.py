@@ -1,13 +1,12 @@
 """Third-party tools on the OpenAPI file for applications: a generated client, and generated requests."""
 
-import sys
 from pathlib import Path
 
 import pytest
 
 from admin_api import call
-from application_api import OPENAPI, SCOPES, BackEnd
-from foreign import made, run
+from application_api import OPENAPI, SCOPES, BackEnd, python_with_judges
+from foreign import run
 from harness import DOMAIN, Cluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.ceiling(900)]
@@ -18,11 +17,7 @@ FOLDER = Path(__file__).parent / "bots/openapi"
 
 @pytest.fixture(scope="module")
 def python() -> Path:
-    def make(place: Path) -> None:
-        run(sys.executable, "-m", "venv", "venv", cwd=place)
-        run(place / "venv/bin/python", "-m", "pip", "install", "--quiet", "-r", "requirements.txt", cwd=place, tries=3)
-
-    return made(FOLDER.name, [FOLDER / "requirements.txt"], make) / "venv/bin/python"
+    return python_with_judges()
 
 
 @pytest.fixture(scope="module")

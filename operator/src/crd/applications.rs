@@ -29,6 +29,12 @@ pub struct ApplicationSpec {
     #[schemars(length(max = 6))]
     pub scopes: Vec<Scope>,
 
+    /// Makes the rooms that it creates members-only and unlisted by default, and lets it post for
+    /// a user only where that user may speak. Recommended with the scope `rooms`. Default
+    /// false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private_rooms: Option<bool>,
+
     /// The domains of the users and rooms on which it may act, at most 64. Default: `spec.domain`
     /// and its room services.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -54,7 +60,9 @@ pub struct ApplicationSpec {
 
     /// The types of events to record: `message.created`, `message.missed`, `user.created`,
     /// `user.removed`, `user.online`, `user.offline`, `room.created`, `room.ended`, `room.joined`,
-    /// `room.left`, or a pattern such as `room.*` or `*`. At most 8
+    /// `room.left`, `message.deleted`, `message.read`, `member.added`, `member.updated`,
+    /// `member.removed`, `member.banned`, `member.unbanned`, `user.blocked`, `user.unblocked`,
+    /// `user.reported`, or a pattern such as `room.*` or `*`. At most 8
     /// applications can have events.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 20), inner(length(min = 1, max = 40)))]

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, Request, Secret, Webhook};
 
 use super::bridges::OVERLAP;
@@ -101,13 +102,27 @@ pub(crate) fn field(name: &str) -> String {
 
 /// The settings of an application. None is left to keep its value, so that deleting a field resets
 /// it.
-pub(crate) fn settings(asked: &ApplicationSpec, secrets: &Secrets) -> Result<Application, Problem> {
+pub(crate) fn settings(
+    asked: &ApplicationSpec,
+    secrets: &Secrets,
+    level: Level,
+) -> Result<Application, Problem> {
+    // The whole entry waits, because the back end would create open rooms meanwhile.
+    let private_rooms = asked.private_rooms.unwrap_or_default();
+    if private_rooms && level < Level::PRIVATE_ROOMS {
+        let what = "requires cluster level 8: upgrade all members to release 0.6.0 or later, and \
+                    let the level rise";
+        let message = format!("{}.privateRooms {what}", field(&asked.name));
+        return Err(("WaitsForLevel", message));
+    }
+
     let at = format!("{}.webhook", field(&asked.name));
     let receiver = asked.webhook.as_ref().map(|it| webhook(&at, it, secrets));
 
     Ok(Application {
         name: asked.name.clone(),
         scopes: asked.scopes.clone(),
+        private_rooms: (level >= Level::PRIVATE_ROOMS).then_some(private_rooms),
         domains: asked.domains.clone(),
         user: Some(asked.user.clone().unwrap_or_default()),
         post_to: asked.post_to.clone(),

@@ -152,6 +152,89 @@ fn both_users_must_exist_and_the_author_must_be_enabled() {
 }
 
 #[test]
+fn private_rooms_exempt_only_the_own_user_until_the_setting_or_the_application_ends() {
+    use xmpp_core::modules::applications::{self, Application};
+
+    let token = TokenHash::of("shop");
+    let put = |fixture: &mut Fixture, private_rooms| {
+        let old = applications::get(&fixture.harness.router, "shop");
+        let application = Box::new(Application {
+            name: "shop".to_owned(),
+            user: Some(author("cat").jid),
+            tokens: vec![token],
+            ..old.cloned().unwrap_or_default()
+        });
+        let put = applications::Command::PutWithPrivacy {
+            application,
+            events: None,
+            adopts_user: true,
+            most_users: 99,
+            private_rooms,
+        };
+        fixture.harness.propose(1, &put.into());
+    };
+
+    let mut fixture = Fixture::with_room(&["ann"]);
+    assert_eq!(fixture.configure("ann", &[("membersonly", "1")]), "");
+    fixture.administrate("ann", &format!("<item jid='{BOB}' affiliation='outcast'/>"));
+
+    for is_on in [true, false, true] {
+        put(&mut fixture, is_on);
+        fixture.harness.router = restored(&snapshot(&fixture.harness.router)).expect("whole");
+
+        for (user, is_sent) in [
+            ("ann", true),
+            ("cat", true),
+            ("bob", !is_on),
+            ("dan", !is_on),
+        ] {
+            let author = Author {
+                in_any_room: true,
+                ..author(user)
+            };
+            let attempt = (fixture.harness.index, None);
+            let send = command(Some(token), &author, attempt, ROOM, ("tea", ""));
+            fixture.harness.propose(1, &send);
+            assert_eq!(fixture.heard("ann").len(), usize::from(is_sent), "{user}");
+        }
+    }
+
+    let remove = applications::Command::Remove("shop".to_owned());
+    fixture.harness.propose(1, &remove.into());
+    assert!(!applications::has_private_rooms(
+        &fixture.harness.router,
+        "shop"
+    ));
+
+    let mut old = Fixture::with_room_at(Level::APPLICATIONS, &["ann"]);
+    put(&mut old, true);
+    assert_eq!(applications::get(&old.harness.router, "shop"), None);
+}
+
+#[test]
+fn a_full_queue_is_a_lasting_limit_only_if_its_user_is_away() {
+    use xmpp_core::router::ExceededLimit;
+
+    let mut fixture = Fixture::with_limits(Limits {
+        queue_stanzas: 8,
+        ..Limits::default()
+    });
+    fixture.say("cat", "presence", ">");
+
+    for (user, expected) in [
+        ("bob", ExceededLimit::OfflineQueue),
+        ("cat", ExceededLimit::Backlog),
+    ] {
+        let to = author(user).jid;
+        let send = |_| match fixture.post_with(&author("ann"), to.as_str(), ("tea", ""), None) {
+            Verdict::Bounced(bounce) => bounce.limit(),
+            _ => None,
+        };
+        assert_eq!((0..20).find_map(send), Some(expected));
+    }
+}
+
+#[test]
 fn a_revoked_token_sends_nothing() {
     let mut fixture = Fixture::with_room(&["ann"]);
     let late = command(

@@ -56,6 +56,7 @@ pub(super) fn for_code(code: ErrorCode) -> String {
         ErrorCode::Invalid | ErrorCode::UnknownRequest => {
             "correct the input and try again; add --help to see the command's usage"
         }
+        ErrorCode::LimitReached => "remove what is unused, or raise the limit",
         ErrorCode::TooManyRequests => "wait a moment and try again",
         ErrorCode::Internal | ErrorCode::Unauthorized | ErrorCode::TooLarge => {
             "correct the problem and try again"

@@ -144,7 +144,7 @@ xmpp federation block --file blocklist.txt
 xmpp announce - --online   # Read the text from standard input
 xmpp announce Welcome! --group staff
 xmpp app add alerts --post-to ops
-xmpp app add shop --scopes users,rooms,send
+xmpp app add shop --scopes users,rooms,send --private-rooms
 xmpp app set shop --events message.missed --webhook https://shop.example.test/chat
 xmpp app list
 xmpp app events shop --follow

@@ -85,7 +85,7 @@ use crate::shared_map::SharedMap;
 
 use apply::Context;
 pub use apply::{ApplyEvent, Refusal};
-pub use authors::{Author, Bounce};
+pub use authors::{Author, Bounce, ExceededLimit};
 pub use bridges::shared::MAX_CONNECTIONS;
 pub use bridges::{Bridge, BridgeLimits, SealedSecret};
 pub use checksum::{ChecksumHasher, ChecksumInput, Checksummed, ChecksummedMap};

@@ -31,7 +31,7 @@ use xmpp_node_api::admin::{API_PATH, AdminError, ErrorCode, HOOK_PATH, Request, 
 use self::admission::{Admitted, Limits};
 use self::wire::{read_body, respond};
 use super::http::Caller;
-use super::routes::{audited, parse};
+use super::routes::{audited, parse, with_key};
 use crate::connection::Welcome;
 use crate::node::Node;
 use crate::ports::api::{Client, Handler};
@@ -119,7 +119,8 @@ impl Api {
         let check = |_: &Router, it: &Application| confinement::check_scope(it, name);
         self.authorize(&admitted, name, check).await?;
 
-        self.call(admitted, parse(name, &body)?).await
+        let request = with_key(parse(name, &body)?, &head.headers);
+        self.call(admitted, request).await
     }
 
     /// Fulfils a request if it stays within the application's scopes and domains.

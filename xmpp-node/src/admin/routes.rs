@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::body::{Body, to_bytes};
 use axum::extract::{Path, State};
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response as HttpResponse};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router, middleware};
@@ -45,17 +45,25 @@ async fn request_status(
     caller: Extension<Caller>,
     body: Body,
 ) -> HttpResponse {
-    request(state, caller, Path("status".to_owned()), body).await
+    request(
+        state,
+        caller,
+        Path("status".to_owned()),
+        HeaderMap::new(),
+        body,
+    )
+    .await
 }
 
 async fn request(
     State(control): State<Arc<dyn Control>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
+    headers: HeaderMap,
     body: Body,
 ) -> HttpResponse {
     let outcome = match read(&name, body).await {
-        Ok(request) => fulfil(control, &caller, request).await,
+        Ok(request) => fulfil(control, &caller, with_key(request, &headers)).await,
         Err(error) => Err(error),
     };
     if !matches!(outcome, Ok(Response::Users(_) | Response::Rooms(_))) {
@@ -263,6 +271,20 @@ fn field_fault(path: &str, error: &str) -> String {
     }
 }
 
+/// Gives a message without a `key` that of the header `Idempotency-Key`.
+pub(super) fn with_key(mut request: Request, headers: &HeaderMap) -> Request {
+    if let Request::SendMessage(message) = &mut request
+        && let Some(value) = headers.get("idempotency-key").filter(|it| !it.is_empty())
+    {
+        // A lossy conversion would make different keys equal.
+        let bytes = value.as_bytes();
+        let escaped = |_| bytes.escape_ascii().to_string();
+        let key = str::from_utf8(bytes).map_or_else(escaped, str::to_owned);
+        message.key.get_or_insert(key);
+    }
+    request
+}
+
 pub(super) fn answer(outcome: Result<Response, AdminError>) -> HttpResponse {
     // Answers may hold secrets.
     let no_store = [(header::CACHE_CONTROL, "no-store")];
@@ -271,7 +293,9 @@ pub(super) fn answer(outcome: Result<Response, AdminError>) -> HttpResponse {
         Err(error) => {
             let status = StatusCode::from_u16(error.code.http_status());
             let status = status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-            (status, no_store, Json(error)).into_response()
+            let wait = error.retry_after_seconds;
+            let wait = wait.map(|it| [(header::RETRY_AFTER, it.to_string())]);
+            (status, no_store, wait, Json(error)).into_response()
         }
     }
 }

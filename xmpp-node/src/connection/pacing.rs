@@ -2,6 +2,7 @@
 //! and backlog of its room.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::time::Instant;
 use xmpp_base::observability::metrics::Paced;
@@ -61,10 +62,14 @@ pub(crate) fn pace(
 }
 
 /// Requests permits for a message without a session. Its caller has no stream that could be read
-/// more slowly, so `None` refuses the message while its room is flooded.
-pub(crate) fn pace_author(context: &StreamContext, stanza: &Stanza) -> Option<Reservation> {
+/// more slowly, so the message is refused while its room is flooded, with the time to wait.
+pub(crate) fn pace_author(
+    context: &StreamContext,
+    stanza: &Stanza,
+) -> Result<Reservation, Duration> {
     let router = context.applied.router();
-    let account = context.applied.meter().account(&router, SessionId::NONE)?;
+    let account = context.applied.meter().account(&router, SessionId::NONE);
+    let account = account.ok_or(Duration::ZERO)?;
     let mut floods = context.turns.floods.lock();
     if floods.len() > FLOODS {
         floods.retain(|_, it| it.waits_until().is_some());
@@ -74,8 +79,8 @@ pub(crate) fn pace_author(context: &StreamContext, stanza: &Stanza) -> Option<Re
     let flood = floods
         .entry(room)
         .or_insert_with(|| Flood::new(Instant::now()));
-    if flood.waits_until().is_some() {
-        return None;
+    if let Some(until) = flood.waits_until() {
+        return Err(until.saturating_duration_since(Instant::now()));
     }
 
     let reservation = pace(
@@ -85,11 +90,9 @@ pub(crate) fn pace_author(context: &StreamContext, stanza: &Stanza) -> Option<Re
         stanza,
         true,
     );
-    Some(
-        reservation
-            .map(|(reservation, _)| reservation)
-            .unwrap_or_default(),
-    )
+    Ok(reservation
+        .map(|(reservation, _)| reservation)
+        .unwrap_or_default())
 }
 
 /// Beyond so many rooms, those that are not flooded are forgotten.

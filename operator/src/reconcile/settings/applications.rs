@@ -5,11 +5,11 @@
 
 use serde_json::json;
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, call};
+use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, Scope, call};
 use xmpp_node_api::status::NodeStatus;
 
 use super::{Results, Run, Setting, State, hash, no_leader};
-use crate::api::Object;
+use crate::api::{NewEvent, Object};
 use crate::crd::{ApplicationSpec, XmppClusterSpec};
 use crate::keyring::applications::{Credentials, RESTORED_TOKENS, kept_tokens};
 use crate::model::Verdict;
@@ -200,7 +200,8 @@ impl Applications {
         let supported = run.leader.level.as_ref().map(|it| Level(it.supported));
         let has_ids = supported > Some(Level::APPLICATIONS);
 
-        let wanted = settings(asked, &run.ctx.observed.secrets);
+        let level = Level(super::level(run.leader));
+        let wanted = settings(asked, &run.ctx.observed.secrets, level);
         let wanted = wanted.map_err(|problem| run.problems.push(problem)).ok();
         // The back end already reads new credentials, so they must work despite a faulty entry.
         let fallback = held.filter(|_| self.record.get(name) != Some(&entry));
@@ -216,6 +217,7 @@ impl Applications {
                 }
                 run.remember(name, &request);
                 self.sent.push(name.clone());
+                warn_of_open_rooms(run, asked, held);
             }
 
             self.record.insert(name.clone(), entry);
@@ -234,6 +236,20 @@ impl Applications {
             }
         }
         Ok(all)
+    }
+}
+
+/// Warns once of an application that gets the scope `rooms`, unless its entry has made a choice.
+fn warn_of_open_rooms(run: &mut Run<'_>, asked: &ApplicationSpec, held: Option<&ApplicationState>) {
+    let had_them = held.is_some_and(|it| it.application.has_open_rooms());
+    if asked.scopes.contains(&Scope::Rooms) && asked.private_rooms.is_none() && !had_them {
+        let (at, risk) = (field(&asked.name), Application::OPEN_ROOMS);
+        run.events.push(NewEvent {
+            warning: true,
+            reason: "OpenRooms".to_owned(),
+            subject: asked.name.clone(),
+            note: format!("{at}: {risk}: set privateRooms"),
+        });
     }
 }
 

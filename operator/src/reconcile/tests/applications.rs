@@ -52,6 +52,32 @@ pub(super) fn let_overlap_pass(world: &World) {
 }
 
 #[tokio::test]
+async fn open_rooms_cause_a_warning_and_private_ones_wait_for_their_level() {
+    let (mut world, member) = with_shop("127.88.27.9").await;
+    let held = || member.state().settings.applications["shop"].0.clone();
+    let open = json!({ "name": "shop", "scopes": ["rooms"] });
+    let private = json!({ "name": "shop", "scopes": ["rooms"], "privateRooms": true });
+    let warns = |world: &World| {
+        world
+            .server
+            .all()
+            .values()
+            .any(|it| it["reason"] == "OpenRooms")
+    };
+
+    requests(&mut world, &spec(&private)).await;
+    assert_eq!(world.condition(READY).1, "WaitsForLevel");
+    assert!(held().private_rooms.is_none() && !held().has_open_rooms());
+
+    member.state().level = 8;
+    requests(&mut world, &spec(&private)).await;
+    assert_eq!((held().private_rooms, warns(&world)), (Some(true), false));
+
+    requests(&mut world, &spec(&open)).await;
+    assert_eq!((held().private_rooms, warns(&world)), (Some(false), true));
+}
+
+#[tokio::test]
 async fn an_application_gets_a_secret_a_policy_and_only_the_requested_route() {
     let (mut world, member) = with_shop("127.88.27.1").await;
     let (token, inside) = (

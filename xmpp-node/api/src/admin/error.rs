@@ -20,6 +20,16 @@ pub struct AdminError {
     /// The leader, if it is known; only with [`ErrorCode::NotLeader`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<Leader>,
+    /// Whether the cause is a limit that waiting does not lift. Applications also get the code
+    /// `limit_reached` then.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub limit: bool,
+    /// The seconds until a retry can succeed, if they are known. The header `Retry-After` has the
+    /// same value.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry_after_seconds: Option<std::num::NonZeroU32>,
 }
 
 impl AdminError {
@@ -31,6 +41,10 @@ impl AdminError {
             message: message.into(),
             fix: None,
             leader: None,
+            #[cfg(feature = "internal")]
+            limit: false,
+            #[cfg(feature = "internal")]
+            retry_after_seconds: None,
         }
     }
 
@@ -39,6 +53,28 @@ impl AdminError {
     pub fn with_fix(self, fix: impl Into<String>) -> Self {
         Self {
             fix: Some(fix.into()),
+            ..self
+        }
+    }
+
+    /// Marks the cause as a limit that waiting does not lift. The code stays, because released
+    /// operators and scripts decide by it.
+    #[cfg(feature = "internal")]
+    #[must_use]
+    pub fn at_limit(self) -> Self {
+        Self {
+            limit: true,
+            ..self
+        }
+    }
+
+    /// Adds the time until a retry can succeed, rounded up to at least one second.
+    #[cfg(feature = "internal")]
+    #[must_use]
+    pub fn with_retry_after(self, wait: std::time::Duration) -> Self {
+        let seconds = u32::try_from(wait.as_millis().div_ceil(1000)).unwrap_or(u32::MAX);
+        Self {
+            retry_after_seconds: std::num::NonZeroU32::new(seconds.max(1)),
             ..self
         }
     }
@@ -117,6 +153,9 @@ pub enum ErrorCode {
     /// An application has exceeded a limit. Retry later.
     #[cfg(feature = "v0_5")]
     TooManyRequests,
+    /// An application has reached a limit that waiting does not lift. Follow the advice in `fix`.
+    #[cfg(feature = "internal")]
+    LimitReached,
 }
 
 impl ErrorCode {
@@ -148,6 +187,8 @@ impl ErrorCode {
             Self::TooLarge => 413,
             #[cfg(feature = "v0_5")]
             Self::TooManyRequests => 429,
+            #[cfg(feature = "internal")]
+            Self::LimitReached => 409,
         }
     }
 }

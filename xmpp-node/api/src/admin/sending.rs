@@ -27,7 +27,8 @@ pub struct NewMessage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub xml: Option<Secret>,
     /// An idempotency key of 1 to 255 bytes. For 24 hours, the same request with this key sends
-    /// nothing and returns the same IDs, on any node. A different request gets `conflict`.
+    /// nothing and returns the same IDs, on any node. A different request gets `conflict`. By
+    /// default, it is the value of the header `Idempotency-Key`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
 }

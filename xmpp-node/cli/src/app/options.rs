@@ -14,6 +14,10 @@ pub(crate) struct Options {
     /// can set passwords, and so take accounts over.
     #[arg(long, alias = "scope", value_delimiter = ',')]
     scopes: Vec<Scope>,
+    /// Make the rooms that it creates members-only and unlisted by default, and let it post for a
+    /// user only where that user may speak. Recommended with the scope `rooms`.
+    #[arg(long)]
+    private_rooms: bool,
     /// Give it an incoming hook in Slack's format that posts to this room, or to a user's full
     /// address.
     #[arg(long, value_name = "ROOM")]
@@ -57,6 +61,7 @@ enum Format {
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum Clearable {
     Scopes,
+    PrivateRooms,
     PostTo,
     Domains,
     User,
@@ -90,6 +95,7 @@ impl Options {
         replace(&mut new.scopes, &self.scopes);
         replace(&mut new.domains, &self.domains);
         replace(&mut new.events, &self.events);
+        new.private_rooms = self.private_rooms.then_some(true).or(new.private_rooms);
         new.post_to = self.post_to.clone().or(new.post_to);
         new.user = self.user.clone().or(new.user);
         new.requests_per_second = self.requests_per_second.or(new.requests_per_second);
@@ -152,6 +158,10 @@ impl Clearable {
     fn reset(self, application: &mut Application) {
         match (self, &mut application.webhook) {
             (Self::Scopes, _) => application.scopes.clear(),
+            // An older node rejects the field, and never reports it.
+            (Self::PrivateRooms, _) => {
+                application.private_rooms = application.private_rooms.map(|_| false);
+            }
             (Self::PostTo, _) => application.post_to = None,
             (Self::Domains, _) => application.domains.clear(),
             (Self::User, _) => application.user = Some(String::new()),

@@ -5,6 +5,8 @@
 //!
 //! Bounds: [`APPLICATIONS`] applications. The node bounds the size of each.
 
+pub mod refusals;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use ring::digest::{SHA256, digest};
@@ -14,8 +16,10 @@ use super::accounts::local_accounts::{self, Mark};
 use super::accounts::{self, registered};
 use super::events;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Event, Fact, Module, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum, checksum_numbers};
+use crate::module::{Event, Fact, Message, MessageId, Module, Outcome, Stored};
+use crate::router::{
+    Added, ConfigureError, Digest, Effects, Level, Router, checksum, checksum_numbers,
+};
 
 /// The maximum number of applications.
 pub const APPLICATIONS: usize = 256;
@@ -83,6 +87,26 @@ pub enum Command {
     },
     /// Removes the application with this name. Its user stays.
     Remove(String),
+    /// Records that the hook of an application has refused a post.
+    Refused {
+        /// The name of the application.
+        name: String,
+        /// The error that the sender has got.
+        cause: String,
+    },
+    /// [`Self::Put`], which also sets [`has_private_rooms`]. From [`Level::PRIVATE_ROOMS`] on.
+    PutWithPrivacy {
+        /// The application, with the version that it has at present.
+        application: Box<Application>,
+        /// Its events and its webhook.
+        events: Option<events::Settings>,
+        /// Whether its user may be an existing account with which somebody can log in.
+        adopts_user: bool,
+        /// The maximum number of users.
+        most_users: u32,
+        /// The new value.
+        private_rooms: bool,
+    },
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,6 +114,9 @@ pub(crate) struct Table {
     /// The number of changes so far.
     version: u64,
     by_name: BTreeMap<String, Application>,
+    refusals: Added<{ Level::HOOK_REFUSALS.0 }, BTreeMap<String, refusals::Refusal>>,
+    /// The names of those that have private rooms. It changes only with their versions.
+    private_rooms: Added<{ Level::PRIVATE_ROOMS.0 }, BTreeSet<String>>,
 }
 
 /// All applications, sorted by name.
@@ -108,6 +135,13 @@ pub fn get<'a>(router: &'a Router, name: &str) -> Option<&'a Application> {
 #[must_use]
 pub fn with_token(router: &Router, token: TokenHash) -> Option<&Application> {
     all(router).find(|it| it.tokens.contains(&token))
+}
+
+/// Whether the rooms that an application creates are private by default, and the users for whom it
+/// posts need their own right to speak.
+#[must_use]
+pub fn has_private_rooms(router: &Router, name: &str) -> bool {
+    router.state(THIS).private_rooms.contains(name)
 }
 
 impl TokenHash {
@@ -196,6 +230,22 @@ impl Module for Applications {
                 adopts_user,
                 most_users,
             } => put(cx, *application, events, adopts_user, most_users),
+            Command::PutWithPrivacy { .. } if cx.level() < Level::PRIVATE_ROOMS => {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::PutWithPrivacy {
+                application,
+                events,
+                adopts_user,
+                most_users,
+                private_rooms,
+            } => {
+                let name = application.name.clone();
+                put(cx, *application, events, adopts_user, most_users)?;
+                set_private_rooms(cx, &name, private_rooms);
+                Ok(())
+            }
+            Command::Refused { name, cause } => refusals::record(cx, &name, &cause),
             Command::Remove(name) => {
                 get(cx, &name).ok_or(ConfigureError::Unknown)?;
                 remove(cx, &name);
@@ -204,7 +254,21 @@ impl Module for Applications {
         }
     }
 
+    #[inline]
+    fn message_arriving(
+        cx: &mut Effects<'_>,
+        message: Message<'_>,
+    ) -> Option<Result<MessageId, Outcome>> {
+        if !message.stanza.answerable {
+            refusals::note_error(cx, message.stanza);
+        }
+        None
+    }
+
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
+        if let Event::Returned(error) = event {
+            refusals::note_error(cx, error);
+        }
         if let Event::DomainChanged(domain) = event
             && !cx.is_local(domain)
         {
@@ -219,6 +283,10 @@ impl Module for Applications {
                 it.covers(router, domain)
                     || it.domains.is_empty() && router.holds(Fact::Conferences(domain))
             }),
+            Fact::Acquainted(one, other) => {
+                let mut users = all(router).filter_map(|it| it.user.as_ref()?.entity());
+                users.any(|it| it == one || it == other)
+            }
             Fact::Unattended(user) => {
                 let mut users = all(router).filter_map(|it| it.user.as_ref());
                 users.any(|it| it.as_str() == user.as_str()) && has_no_login(router, user)
@@ -237,7 +305,7 @@ impl Module for Applications {
 
     fn digest_configuration(table: &Table, digest: &mut Digest) {
         if table.version > 0 {
-            digest.add(&table.checksum());
+            digest.add(&table.settings_checksum());
         }
     }
 }
@@ -308,6 +376,11 @@ fn save(cx: &mut Effects<'_>, mut application: Application) {
     if get(cx, &name).is_some_and(|it| it.domains != application.domains) {
         events::change_domains(cx, &name);
     }
+    // A cause names both parties, and must not outlast an erased user.
+    let parties = (&application.user, &application.post_to);
+    if get(cx, &name).is_some_and(|it| (&it.user, &it.post_to) != parties) {
+        refusals::forget(cx, &name);
+    }
 
     cx.change_state(THIS, |table| {
         table.version += 1;
@@ -316,8 +389,19 @@ fn save(cx: &mut Effects<'_>, mut application: Application) {
     });
 }
 
+fn set_private_rooms(cx: &mut Effects<'_>, name: &str, is_on: bool) {
+    let level = cx.level();
+    cx.change_state(THIS, |table| match table.private_rooms.get_mut(level) {
+        Some(names) if is_on => names.insert(name.to_owned()),
+        Some(names) => names.remove(name),
+        None => false,
+    });
+}
+
 fn remove(cx: &mut Effects<'_>, name: &str) {
+    set_private_rooms(cx, name, false);
     cx.change_state(THIS, |table| table.by_name.remove(name));
+    refusals::forget(cx, name);
     // Only switching events on can fail.
     let _ = events::put(cx, name, None);
 }
@@ -358,8 +442,15 @@ impl Stored for Table {
         0
     }
 
-    /// The version of an application stands for its fields, which never change without it.
     fn checksum(&self) -> u64 {
+        let each = self.refusals.iter().map(|(name, it)| it.checksum(name));
+        each.fold(self.settings_checksum(), u64::wrapping_add)
+    }
+}
+
+impl Table {
+    /// The version of an application stands for its fields, which never change without it.
+    fn settings_checksum(&self) -> u64 {
         let each = self.by_name.values();
         each.map(|it| checksum_numbers([checksum(&it.name), it.version]))
             .fold(self.version, u64::wrapping_add)

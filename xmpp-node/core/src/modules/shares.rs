@@ -16,9 +16,9 @@ pub use self::disk::{Disk, disk_report, needs_disk_reports};
 pub use self::remote::{SpentQuota, spent_quotas};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::module::{Event, Module, Stored};
+use crate::module::{Event, Fact, Module, Stored};
 use crate::router::{
-    Added, ConfigureError, Effects, Leases, Level, Party, Position, Router, Tally, first,
+    Added, ConfigureError, Effects, Leases, Level, Party, Position, Router, Shortage, Tally, first,
 };
 use crate::shared_map::SharedMap;
 
@@ -27,6 +27,11 @@ const DAY: u64 = 86_400_000;
 /// The daily quotas of all guests together. Those from one address have one, so they cannot silence
 /// the others.
 const GUEST_QUOTAS: u64 = 4;
+/// The default quota: about 100 000 short messages. Without a quota, one user could fill the disks
+/// of all members within an hour.
+pub const DAILY_BYTES: u64 = 100 << 20;
+/// The default quota of an application's user, who writes to many people.
+const APPLICATION_DAILY_BYTES: u64 = 1 << 30;
 /// The addresses of guests share this many counters.
 const ORIGINS: u64 = 4093;
 /// A party that stores less than this part of its quota in a day is not remembered.
@@ -149,6 +154,15 @@ fn daily_quota(router: &Router) -> u64 {
     first!(router, M => M::storage_limits(router)).map_or(u64::MAX, |(bytes, _)| bytes)
 }
 
+/// Whether the sender is an application's user, and so many bytes are within the default for those.
+/// A quota that an administrator has changed applies to all users.
+fn fits_application(cx: &Effects<'_>, bytes: u64) -> bool {
+    cx.level() >= Level::APPLICATION_QUOTA
+        && daily_quota(cx) == DAILY_BYTES
+        && bytes <= APPLICATION_DAILY_BYTES
+        && BareJid::of(cx.payer().name()).is_some_and(|it| cx.holds(Fact::Unattended(it)))
+}
+
 /// Who is charged for the rows of the sender. A server on the allow list is trusted like a bridge.
 fn row_payer<'a>(cx: &'a Effects<'_>) -> Cow<'a, Party> {
     match cx.listed_sender() {
@@ -182,7 +196,7 @@ pub(super) fn check_quota(
                 .unwrap_or(&0)
     };
     Err(cx.exceeds(match *payer {
-        Party::User(_) if own > quota => "Your daily quota of stored data is used up. It is reset at 00:00 UTC",
+        Party::User(_) if own > quota && !fits_application(cx, own) => return Err(cx.refuse(Shortage::DailyQuota)),
         Party::Guests if own > quota.saturating_mul(GUEST_QUOTAS) || of_origin() > quota => {
             "The daily quota of stored data for anonymous users is used up. It is reset at 00:00 UTC"
         }

@@ -6,10 +6,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Effects, Party, SessionId, SessionKind};
+use super::{Added, Effects, Level, Party, SessionId, SessionKind, Shortage};
 use crate::error::StanzaCondition;
-use crate::jid::Jid;
-use crate::module::{Envelope, Event, MessageId, Outcome};
+use crate::jid::{BareJid, Jid};
+use crate::module::{Envelope, Event, Fact, MessageId, Outcome};
 use crate::ns;
 use crate::stanza::RoutedStanza;
 
@@ -30,18 +30,39 @@ pub struct Bounce {
     code: u8,
     /// The explanation, if there is one.
     pub text: Option<String>,
+    limit: Added<{ Level::BOUNCE_LIMITS.0 }, Option<ExceededLimit>>,
+}
+
+/// The limit for which a message was refused, by what lifts it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ExceededLimit {
+    /// The author's quota, until the next day of UTC.
+    DailyQuota,
+    /// The author's share of the disks, until data expires or the disks grow.
+    Disk,
+    /// The space for a user's offline messages, until the user logs in.
+    OfflineQueue,
+    /// A queue or the journal, which empties by itself.
+    Backlog,
 }
 
 impl Bounce {
     pub(crate) fn new(condition: StanzaCondition, text: Option<String>) -> Self {
         let code = condition.code();
-        Self { code, text }
+        let limit = Added::default();
+        Self { code, text, limit }
     }
 
     /// The condition of the error.
     #[must_use]
     pub fn condition(&self) -> StanzaCondition {
         StanzaCondition::from_code(self.code).unwrap_or(StanzaCondition::UndefinedCondition)
+    }
+
+    /// The limit that the message has exceeded. It is known from [`Level::BOUNCE_LIMITS`] on.
+    #[must_use]
+    pub fn limit(&self) -> Option<ExceededLimit> {
+        *self.limit
     }
 
     fn read(reply: &RoutedStanza) -> Self {
@@ -98,6 +119,7 @@ impl Effects<'_> {
         self.router.ledger.accepted += 1;
         let outcome = self.router.decide(&envelope, self.context);
         let bounce = self.bounce_of(&outcome);
+        let bounce = bounce.map(|it| self.with_limit(it, stanza));
         self.context.offset += 1;
 
         if bounce.is_some() {
@@ -113,6 +135,26 @@ impl Effects<'_> {
 
         let cause = std::mem::replace(&mut self.context.cause, outer);
         bounce.map_or(Ok(cause.archived[0]), Err)
+    }
+
+    /// Adds the limit for which the current message was refused, if any.
+    fn with_limit(&self, mut bounce: Bounce, stanza: &RoutedStanza) -> Bounce {
+        if bounce.condition() == StanzaCondition::ResourceConstraint
+            && let Some(limit) = bounce.limit.get_mut(self.level())
+        {
+            let to = stanza.to().unwrap_or_default();
+            let recipient = BareJid::of(&to).and_then(|it| self.users.get(it));
+            let is_available = |id: &SessionId| self.holds(Fact::Available(*id));
+            let is_away = recipient.is_some_and(|it| !it.sessions.values().any(is_available));
+
+            *limit = Some(match self.shortage() {
+                Some(Shortage::DailyQuota) => ExceededLimit::DailyQuota,
+                Some(it) if it.pool() == Some("disk") => ExceededLimit::Disk,
+                Some(it) if is_away && it.pool() != Some("store") => ExceededLimit::OfflineQueue,
+                _ => ExceededLimit::Backlog,
+            });
+        }
+        bounce
     }
 
     /// Notes that an archive has got the current message.

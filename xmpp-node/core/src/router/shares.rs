@@ -323,7 +323,8 @@ impl Effects<'_> {
         self.exceeds("The queue of your session has no space for the answer")
     }
 
-    fn refuse(&self, shortage: Shortage) -> StanzaCondition {
+    /// The condition for a stanza that is refused for this reason.
+    pub(crate) fn refuse(&self, shortage: Shortage) -> StanzaCondition {
         self.context
             .cause
             .shortage

@@ -38,6 +38,7 @@ pub(super) struct Limits {
 
 struct Usage {
     rate: TokenBucket,
+    reports: TokenBucket,
     open: Arc<Semaphore>,
     running: Arc<Semaphore>,
 }
@@ -59,7 +60,7 @@ impl Api {
                 .failures
                 .lock()
                 .check(client.source, token, Instant::now());
-            allowed.map_err(|_| too_many_failures())?;
+            allowed.map_err(|wait| too_many_failures().with_retry_after(wait))?;
 
             // The token may just have been created through another node.
             self.catch_up().await?;
@@ -107,6 +108,20 @@ impl Limits {
         }
     }
 
+    /// Whether a refusal of an application's hook may be reported. A flood must not fill the logs.
+    pub(super) fn may_report(&self, application: &str, now: Instant) -> bool {
+        let mut all = self.usage.lock();
+        let Some(Usage { reports, .. }) = all.get_mut(application) else {
+            return false;
+        };
+
+        let is_due = reports.wait(REPORT_COST, 20 * REPORT_COST, now).is_zero();
+        if is_due {
+            reports.take(REPORT_COST, now);
+        }
+        is_due
+    }
+
     fn admit(
         &self,
         application: Application,
@@ -122,6 +137,7 @@ impl Limits {
             .entry(application.name.clone())
             .or_insert_with(|| Usage {
                 rate: TokenBucket::full(now),
+                reports: TokenBucket::full(now),
                 open: Arc::new(Semaphore::new(OPEN)),
                 running: Arc::new(Semaphore::new(CONCURRENCY)),
             });
@@ -188,6 +204,8 @@ const BURST: Duration = Duration::from_secs(2);
 const OPEN: usize = 256;
 /// Those of them that run at the same time, since each may hash a password or search the store.
 const CONCURRENCY: usize = 4;
+/// The time between two reported refusals, after a burst.
+const REPORT_COST: Duration = Duration::from_secs(2);
 const FAILURES: Policy = Policy {
     failures: 30,
     per_source: 200,

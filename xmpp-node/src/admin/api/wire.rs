@@ -47,13 +47,14 @@ pub(super) async fn read_body(mut body: Body) -> Result<Bytes, AdminError> {
     match read {
         Ok(Ok(whole)) => Ok(whole.to_bytes()),
         Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large(body)),
-        Ok(Err(_)) | Err(_) => {
-            let seconds = BODY_TIMEOUT.as_secs();
-            let text = format!("the body has not arrived completely within {seconds} s");
-            Err(AdminError::new(ErrorCode::Invalid, text)
-                .with_fix("check the header Content-Length"))
-        }
+        Ok(Err(_)) | Err(_) => Err(incomplete_body()),
     }
+}
+
+pub(super) fn incomplete_body() -> AdminError {
+    let seconds = BODY_TIMEOUT.as_secs();
+    let text = format!("the body has not arrived completely within {seconds} s");
+    AdminError::new(ErrorCode::Invalid, text).with_fix("check the header Content-Length")
 }
 
 fn too_large(body: Body) -> AdminError {
@@ -84,7 +85,8 @@ pub(super) fn respond(outcome: Result<Response, AdminError>) -> HttpResponse {
 
     response
         .headers_mut()
-        .insert(name, HeaderValue::from_static(value));
+        .entry(name)
+        .or_insert(HeaderValue::from_static(value));
     response
 }
 

@@ -40,6 +40,7 @@ impl Node {
             .map(u64::from_le_bytes)
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
 
+        let began = self.streams.applied.now();
         let verdict = || -> Option<Verdict> {
             sending::verdict(&self.streams.applied.router(), attempt, key.as_ref())
         };
@@ -58,7 +59,13 @@ impl Node {
         }
 
         let verdict = verdict().ok_or_else(errors::unknown_outcome)?;
-        let receipt = errors::receipt(verdict, &author.jid, &to)?;
+        let sent = errors::Attempt {
+            caller: application.map_or("", |it| it.name.as_str()),
+            from: &author.jid,
+            to: &to,
+            began,
+        };
+        let receipt = errors::receipt(&self.streams.applied.router(), verdict, sent)?;
         Ok(SentMessage {
             id: receipt.id.to_string(),
             origin_id: sending::origin_id(receipt.attempt),
@@ -152,7 +159,7 @@ impl Node {
         if *self.streams.welcome.borrow() == Welcome::Shut {
             return Err(errors::no_quorum());
         }
-        let mut reservation = pace_author(&self.streams, stanza).ok_or_else(errors::slow_room)?;
+        let mut reservation = pace_author(&self.streams, stanza).map_err(errors::slow_room)?;
         reservation.wait().await;
 
         let needed = Level::SESSIONLESS_AUTHORS;

@@ -28,6 +28,9 @@ impl Directory {
         match users.admit(&applicant).await {
             Ok(()) | Err(UpdateError::GroupFull) => Ok(()),
             Err(error @ UpdateError::Undecided) => Err(not_committed(error, local)),
+            Err(error @ UpdateError::TooManyUsers) => {
+                conflict(format!("name: {error}")).map_err(AdminError::at_limit)
+            }
             Err(error) => conflict(format!("name: {error}")),
         }
     }

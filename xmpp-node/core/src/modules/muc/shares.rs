@@ -11,7 +11,7 @@ use super::{
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact};
-use crate::router::{Budget, Effects, Level, Party, Pool, Priority, Router, Tally};
+use crate::router::{Budget, Effects, Level, Party, Pool, Priority, Router, Shortage, Tally};
 
 /// A longer presence has a lower priority, so that it cannot keep ordinary ones out.
 const USUAL_PRESENCE: usize = 4 << 10;
@@ -19,6 +19,28 @@ const USUAL_PRESENCE: usize = 4 << 10;
 const USUAL_LISTS: u64 = 16 << 10;
 
 impl Router {
+    /// Whether a client or a bridge has created the room with this name or JID, by joining it.
+    #[must_use]
+    pub fn is_room_created_by_join(&self, name: &str) -> bool {
+        let jid = self.room_jid(name);
+        let room = jid.as_ref().and_then(Jid::entity);
+        room.is_some_and(|it| *creator(self, it) != Party::Server)
+    }
+
+    /// Whether a room, which need not exist yet, would have too many affiliations with these.
+    #[must_use]
+    pub fn exceeds_affiliations(&self, name: &str, changes: &[(String, Affiliation)]) -> bool {
+        let mut after = Room::default();
+        if let Some(room) = self.room(name) {
+            after.affiliations.clone_from(&room.affiliations);
+        }
+
+        for (address, new) in changes {
+            after.affiliate(address, *new);
+        }
+        after.affiliations.len() > AFFILIATIONS || after.affiliations.bytes() > AFFILIATION_BYTES
+    }
+
     /// The rooms of a creator: a bare JID, also of a removed user, the domain of a bridge, or
     /// [`GUESTS`](crate::router::GUESTS). A room from before level 6 belongs to its owner, if
     /// it has only one. It visits all rooms.
@@ -149,6 +171,11 @@ pub(super) fn set_affiliation(
     new: Affiliation,
 ) {
     let root = cx.state(THIS).root(room).to_jid();
+    cx.emit(Event::Affiliating(
+        root.entity().unwrap_or(room),
+        address,
+        new,
+    ));
     change_kept(cx, root.entity().unwrap_or(room), |it| {
         it.affiliate(room, address, new)
     });
@@ -190,16 +217,21 @@ pub(super) fn claim_room(
     party: &Party,
     priority: Priority,
 ) -> Result<(), StanzaCondition> {
-    let budget = Budget {
-        used: cx.state(THIS).len() as u64,
-        limit: cx.size().max_rooms() as u64,
-    };
     let pool = Pool {
         name: "rooms",
-        budget,
+        budget: cx.client_rooms(),
         has_reserve: true,
     };
-    cx.claim_in(pool, (party, cx.usage().rooms.of(party)), 1, priority)?;
+    let claimed = cx.claim_in(pool, (party, cx.usage().rooms.of(party)), 1, priority);
+
+    // The usual text advises raising the budget, but this pool has no setting.
+    claimed.map_err(|condition| match cx.shortage() {
+        Some(Shortage::Full(_)) if cx.level() >= Level::MANY_ROOMS => cx.exceeds(
+            "Users have created the maximum number of rooms; an administrator can create this \
+             room, or raise the expected number of users",
+        ),
+        _ => condition,
+    })?;
     cx.claim(THIS, party, 1, priority)
 }
 

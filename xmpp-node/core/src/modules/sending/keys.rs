@@ -46,6 +46,13 @@ impl Keys {
         full.is_some_and(|it| it.pop(until)) || own < RESERVED
     }
 
+    /// When the key that [`Self::make_space`] would drop is old enough.
+    pub(super) fn next_space(&self, caller: &str) -> u64 {
+        let own = self.0.get(caller).filter(|it| it.len() >= KEYS_OF_ONE);
+        let full = own.or_else(|| self.0.values().max_by_key(|it| it.len()));
+        full.and_then(Table::oldest).map_or(0, |it| it + GUARANTEED)
+    }
+
     pub(super) fn insert(&mut self, key: Key, now: u64, receipt: Receipt) {
         let Key {
             caller,
@@ -121,6 +128,7 @@ mod tests {
         }
 
         let next = key("shop", KEYS_OF_ONE);
+        assert_eq!(keys.next_space("shop"), MINUTE + GUARANTEED);
         assert!(!keys.make_space(&next, MINUTE + GUARANTEED - 1));
         assert!(keys.make_space(&key("alerts", 0), MINUTE));
 

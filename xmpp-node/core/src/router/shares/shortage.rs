@@ -9,8 +9,20 @@ pub(crate) enum Shortage {
     Full(&'static str),
     /// Whose share of which pool is used up.
     Share(&'static str, &'static str),
+    /// A registered user has stored too much today.
+    DailyQuota,
     /// Another limit, with the whole text.
     Limit(&'static str),
+}
+
+impl Shortage {
+    /// The name of the pool that lacks space.
+    pub(crate) const fn pool(self) -> Option<&'static str> {
+        match self {
+            Self::Full(pool) | Self::Share(_, pool) => Some(pool),
+            Self::DailyQuota | Self::Limit(_) => None,
+        }
+    }
 }
 
 impl fmt::Display for Shortage {
@@ -23,6 +35,9 @@ impl fmt::Display for Shortage {
             Self::Full(pool) => write!(f, "The budget `{pool}` of the server is full"),
             Self::Share(who, pool) => {
                 write!(f, "The share of {who} in the budget `{pool}` is used up")
+            }
+            Self::DailyQuota => {
+                f.write_str("Your daily quota of stored data is used up. It is reset at 00:00 UTC")
             }
             Self::Limit(text) => f.write_str(text),
         }

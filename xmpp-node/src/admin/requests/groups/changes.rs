@@ -130,7 +130,7 @@ impl Node {
         if size + more > MEMBERS {
             let text =
                 format!("{field}: the group {group} has {size} members, and can have {MEMBERS}");
-            return Err(conflict(text, "split the group"));
+            return Err(conflict(text, "split the group").at_limit());
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! Requests that create or change a chat room.
 
 use xmpp_base::runtime::managed;
+use xmpp_core::modules::applications::{self, Application};
 use xmpp_core::modules::muc::{self, Affiliation, RoomChange, RoomExtras};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, ErrorCode, RoomSettings};
@@ -14,6 +15,36 @@ use crate::node::Node;
 const ATTEMPTS: usize = 3;
 
 impl Node {
+    /// Creates a room for an application or, without one, for an administrator.
+    pub(in crate::admin::requests) async fn create_room(
+        &self,
+        name: &str,
+        mut settings: RoomSettings,
+        affiliations: &Affiliations,
+        bookmark: Option<bool>,
+        caller: Option<&Application>,
+    ) -> Result<(), AdminError> {
+        let applied = &self.streams.applied;
+        let is_private =
+            caller.is_some_and(|it| applications::has_private_rooms(&applied.router(), &it.name));
+        if is_private {
+            default_to_private(&mut settings);
+        }
+
+        let created = self.put_room(name, true, &settings, affiliations, bookmark);
+        created.await.map_err(|error| {
+            let router = applied.router();
+            let exists = error.code == ErrorCode::Conflict && router.room(name).is_some();
+            if caller.is_none() || !exists {
+                error
+            } else if router.is_room_created_by_join(name) {
+                taken_by_user(name, is_private)
+            } else {
+                error.with_fix("change the room with set_room, or choose another name")
+            }
+        })
+    }
+
     /// Changes a room, or creates it if it must be `new`.
     pub(in crate::admin::requests) async fn put_room(
         &self,
@@ -27,6 +58,7 @@ impl Node {
         let mut attempts = 1..=ATTEMPTS;
         loop {
             let change = self.room_change(&room, new, settings, affiliations)?;
+            let listed = change.affiliations.clone();
             let (command, level) = self.room_command(room.clone(), change, settings, bookmark);
             let refused = match self.configure_at_level(&command.into(), level).await {
                 Ok(()) => return Ok(()),
@@ -40,19 +72,38 @@ impl Node {
                     .with_fix(format!("to change the room, run `xmpp room set {room}`")),
                 ConfigureError::Confusable => self.confusable_room(&room),
                 ConfigureError::Unknown => self.unknown_room(&room),
-                ConfigureError::Full => conflict(
-                    "one of these limits has been reached: the maximum number of rooms, 1000 affiliations per room, or the \
-                     storage budget for rooms".to_owned(),
-                )
-                .with_fix(managed::either(
-                    "remove unused affiliations or rooms, or raise --expected-users or the budget \
-                     with `xmpp cluster limits`",
-                    "remove unused affiliations or rooms, or raise spec.expectedUsers or \
-                     spec.limits.budgets.muc of XmppCluster <cluster>",
-                )),
+                ConfigureError::Full => self.room_limit(&room, &listed).at_limit(),
                 other => self.level_failure(ConsensusError::Refused(other), level),
             });
         }
+    }
+
+    /// Names the limit that a change of a room has reached.
+    fn room_limit(&self, room: &str, listed: &[(String, Affiliation)]) -> AdminError {
+        let router = self.streams.applied.router();
+        if router.exceeds_affiliations(room, listed) {
+            let text = format!(
+                "affiliations: room {room} can have 1000 affiliations, of 128 KiB together"
+            );
+            return AdminError::new(ErrorCode::Conflict, text)
+                .with_fix("set unused affiliations to `none`, or split the room");
+        }
+
+        let most = router.room_capacity();
+        let is_too_many = router.room(room).is_none() && router.room_count() >= most;
+        let text = match is_too_many {
+            true => format!("name: the cluster has the maximum of {most} rooms"),
+            false => "name: the storage budget for rooms is used up".to_owned(),
+        };
+        let fix = match is_too_many && router.level() < Level::MANY_ROOMS {
+            true => "raise the cluster level to 8, or the expected number of users".to_owned(),
+            false => managed::either(
+                "raise the budget with `xmpp cluster limits --budget muc=SIZE`",
+                "raise spec.limits.budgets.muc of XmppCluster <cluster>",
+            ),
+        };
+        AdminError::new(ErrorCode::Conflict, text)
+            .with_fix(fix + ", or destroy rooms whose history you no longer need")
     }
 
     /// The command for a change, and the level that it needs.
@@ -196,6 +247,30 @@ impl Node {
             affiliations: changes,
         })
     }
+}
+
+/// Makes a room private as far as the request leaves that open, whatever its service's defaults.
+fn default_to_private(settings: &mut RoomSettings) {
+    settings.public.get_or_insert(false);
+
+    // An open room must not show the addresses of its occupants to everybody.
+    if *settings.members_only.get_or_insert(true) {
+        settings.non_anonymous.get_or_insert(true);
+        settings.allow_invites.get_or_insert(false);
+    }
+}
+
+/// After a retry, back ends take `conflict` for their own success, and would post to this room.
+fn taken_by_user(room: &str, is_private: bool) -> AdminError {
+    let code = match is_private {
+        true => ErrorCode::Forbidden,
+        false => ErrorCode::Conflict,
+    };
+    let text = format!("name: room {room} already exists, because a user has created it");
+    AdminError::new(code, text).with_fix(
+        "that user can read along: choose another name, or call destroy_room first. An \
+         administrator can restrict who creates rooms",
+    )
 }
 
 /// All settings but the password.

@@ -1,28 +1,64 @@
 //! The errors of `send_message`. A caller may retry those with the status 429, 503 or 504.
 
 use std::fmt::Display;
+use std::time::Duration;
 
 use xmpp_base::runtime::managed;
 use xmpp_core::error::{ErrorType, StanzaCondition};
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::sending::{KEYS_OF_ONE, Receipt, Verdict};
-use xmpp_core::router::Bounce;
+use xmpp_core::modules::reach;
+use xmpp_core::modules::sending::{self, KEYS_OF_ONE, Receipt, Verdict};
+use xmpp_core::router::{Bounce, ExceededLimit, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
-pub(super) fn receipt(verdict: Verdict, from: &Jid, to: &Jid) -> Result<Receipt, AdminError> {
+/// The request that has got a verdict.
+#[derive(Clone, Copy)]
+pub(super) struct Attempt<'a> {
+    /// The name of the application; empty for an administrator.
+    pub(super) caller: &'a str,
+    pub(super) from: &'a Jid,
+    pub(super) to: &'a Jid,
+    /// The cluster's time before the verdict, so that one at midnight does not cost a whole day.
+    pub(super) began: u64,
+}
+
+pub(super) fn receipt(
+    router: &Router,
+    verdict: Verdict,
+    attempt: Attempt<'_>,
+) -> Result<Receipt, AdminError> {
+    let Attempt {
+        caller,
+        from,
+        to,
+        began,
+    } = attempt;
     let (code, text, fix) = match verdict {
         Verdict::Sent(receipt) => return Ok(receipt),
-        Verdict::Bounced(bounce) => return Err(bounced(&bounce, from, to)),
+        Verdict::Bounced(bounce) => {
+            let error = bounced(&bounce, from, to);
+            return Err(match bounce.limit() {
+                Some(limit) => limited(error, limit, began),
+                None if reach::separates(router, from.as_str(), to.as_str()) => error.with_fix(
+                    "within one domain, make the users mutual contacts with put_roster_item; \
+                     otherwise ask an administrator to extend the reach of the closed domain",
+                ),
+                None => error,
+            });
+        }
         Verdict::KeyReused => (
             ErrorCode::Conflict,
             "key: a different message was already sent with this key".to_owned(),
             "use a new key for each message, and repeat a request without changes",
         ),
-        Verdict::TooManyKeys => (
-            ErrorCode::TooManyRequests,
-            format!("key: too many keys were used within 10 minutes (at most {KEYS_OF_ONE})"),
-            "retry later, or send without a key",
-        ),
+        Verdict::TooManyKeys => {
+            let text =
+                format!("key: too many keys were used within 10 minutes (at most {KEYS_OF_ONE})");
+            let wait = sending::next_key_at(router, caller).saturating_sub(began);
+            return Err(AdminError::new(ErrorCode::TooManyRequests, text)
+                .with_fix("retry later, or send without a key")
+                .with_retry_after(Duration::from_millis(wait)));
+        }
         Verdict::UnknownAuthor => (
             ErrorCode::UnknownUser,
             format!("from: there is no user {from}"),
@@ -51,7 +87,8 @@ fn bounced(bounce: &Bounce, from: &Jid, to: &Jid) -> AdminError {
         }
         StanzaCondition::Forbidden => (
             ErrorCode::Forbidden,
-            "make the sender a member of the room, or give the application the scope `rooms`",
+            "make the sender a member of the room, or send as the own user of an application that \
+             has the scope `rooms`",
         ),
         StanzaCondition::Conflict => (ErrorCode::Conflict, "choose another `nick`, or omit it"),
         StanzaCondition::BadRequest => (ErrorCode::Invalid, "check `to`, `nick` and `xml`"),
@@ -72,6 +109,28 @@ fn bounced(bounce: &Bounce, from: &Jid, to: &Jid) -> AdminError {
         text.extend([": ", reason.as_str()]);
     }
     AdminError::new(code, text).with_fix(fix)
+}
+
+/// Adds what lifts a limit, and when.
+fn limited(error: AdminError, limit: ExceededLimit, now: u64) -> AdminError {
+    match limit {
+        ExceededLimit::Backlog => error,
+        ExceededLimit::DailyQuota => error
+            .with_retry_after(Duration::from_millis(DAY - now % DAY))
+            .with_fix(managed::either(
+                "retry after 00:00 UTC, or raise the quota with `xmpp chat set \
+                 --archive-daily-bytes SIZE`; by default, an application's user has 1 GiB",
+                "retry after 00:00 UTC, or raise spec.chat.archiveDailySize of XmppCluster \
+                 <cluster>; by default, an application's user has 1 GiB",
+            )),
+        ExceededLimit::Disk => error
+            .at_limit()
+            .with_fix("ask an administrator to enlarge the disks, or to shorten the retention"),
+        ExceededLimit::OfflineQueue => error.at_limit().with_fix(
+            "send again when the recipient has logged in. This limit does \
+             not apply to messages that the recipient's archive keeps",
+        ),
+    }
 }
 
 pub(super) fn invalid(field: &str, error: impl Display) -> AdminError {
@@ -99,9 +158,11 @@ pub(super) fn no_quorum() -> AdminError {
     AdminError::new(ErrorCode::Unavailable, text).with_fix("retry later, or on another node")
 }
 
-pub(super) fn slow_room() -> AdminError {
+pub(super) fn slow_room(wait: Duration) -> AdminError {
     let text = "to: the occupants of the room cannot read the messages as fast as they are sent";
-    AdminError::new(ErrorCode::TooManyRequests, text).with_fix(RETRY)
+    AdminError::new(ErrorCode::TooManyRequests, text)
+        .with_fix(RETRY)
+        .with_retry_after(wait)
 }
 
 pub(super) fn unknown_outcome() -> AdminError {
@@ -110,4 +171,6 @@ pub(super) fn unknown_outcome() -> AdminError {
         .with_fix("repeat the request with the same `key`, which prevents a duplicate")
 }
 
+/// In milliseconds.
+const DAY: u64 = 86_400_000;
 const RETRY: &str = "the message was not sent; retry later";

@@ -75,13 +75,13 @@ impl Node {
                 let text = format!(
                     "groups: a group already has the maximum of {MEMBERS} members, or the budget for shared groups is exhausted"
                 );
-                Err(
-                    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                Err(AdminError::new(ErrorCode::Conflict, text)
+                    .at_limit()
+                    .with_fix(managed::either(
                         "split the group, or raise the budget with `xmpp cluster limits`",
                         "split the group, or raise spec.limits.budgets.shared_roster of \
                          XmppCluster <cluster>",
-                    )),
-                )
+                    )))
             }
             other => other.map_err(|error| self.level_failure(error, Level::ACCOUNTS)),
         }

@@ -153,9 +153,11 @@ impl Node {
             Err(ConsensusError::Refused(ConfigureError::Full)) => {
                 let text =
                     format!("the maximum of {OF_ADMINISTRATORS} pending invitations is reached");
-                return Err(AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                    "revoke unused invitations; `xmpp user invitation list` shows them",
-                ));
+                return Err(AdminError::new(ErrorCode::Unavailable, text)
+                    .at_limit()
+                    .with_fix(
+                        "revoke unused invitations; `xmpp user invitation list` shows them",
+                    ));
             }
             Err(error) => return Err(self.level_failure(error, level)),
         }

@@ -1,6 +1,7 @@
 //! Requests that show and change the roster of a user.
 
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::reach;
 use xmpp_core::modules::roster::{self, Command};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Roster, RosterChange, RosterItem};
@@ -55,6 +56,18 @@ impl Node {
             );
         }
 
+        if change.mutual
+            && reach::crosses(
+                &self.streams.applied.router(),
+                user.as_str(),
+                contact.as_str(),
+            )
+        {
+            let text = format!("mutual: a closed domain keeps {user} and {contact} apart");
+            return Err(AdminError::new(ErrorCode::Forbidden, text)
+                .with_fix("ask an administrator to add the address to the reach of that domain"));
+        }
+
         let text = format!("mutual: one of {user} and {contact} has blocked the other");
         let blocked = AdminError::new(ErrorCode::Conflict, text)
             .with_fix("only that user can lift the block");
@@ -102,7 +115,13 @@ impl Node {
             Err(ConsensusError::Refused(ConfigureError::Full)) => {
                 let text = "contact: a roster has reached 1000 contacts or 128 KiB, or the budget \
                             for rosters is exhausted";
-                Err(AdminError::new(ErrorCode::Conflict, text).with_fix("remove unused contacts"))
+                let fix = xmpp_base::runtime::managed::either(
+                    "remove unused contacts, or raise the budget with `xmpp cluster limits --budget roster=SIZE`",
+                    "remove unused contacts, or raise spec.limits.budgets.roster of XmppCluster <cluster>",
+                );
+                Err(AdminError::new(ErrorCode::Conflict, text)
+                    .at_limit()
+                    .with_fix(fix))
             }
             other => other.map_err(|error| self.level_failure(error, Level::APPLICATIONS)),
         }
