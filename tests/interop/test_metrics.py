@@ -24,6 +24,8 @@ OF_CAPACITY = {"xmpp_capacity_days_left", "xmpp_capacity_pressure"}
 #: What the names of samples have behind that of their metric.
 #: Only streams between servers move these, which `test_federation_streams.py` has.
 OF_FEDERATION = {"xmpp_remote_dropped"}
+#: What needs an archive, which `test_size.py` has.
+OF_ARCHIVES = {"xmpp_offline_skipped"}
 ENDINGS = ("", "_total", "_bucket", "_count", "_sum", "_info")
 CLUSTER_SETTINGS = [TOLERANT, 'timing.barrier_timeout = "3s"']
 #: A node takes a snapshot after so many bytes of log (`limits.snapshot_log_bytes`).
@@ -164,4 +166,4 @@ async def test_every_metric_moves(cluster):
         seen.look()
         await asyncio.sleep(0.2)
     seen.look()
-    assert seen.declared - seen.moved - OF_FAULTS - OF_CAPACITY - OF_FEDERATION == ALWAYS_ZERO
+    assert seen.declared - seen.moved - OF_FAULTS - OF_CAPACITY - OF_FEDERATION - OF_ARCHIVES == ALWAYS_ZERO

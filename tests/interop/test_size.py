@@ -3,7 +3,10 @@
 import re
 
 import pytest
+from admin_api import PASSWORD, call
+from application_api import BackEnd
 from harness import Cluster, Harness, Node, wait_until
+from rooms_at_scale import measure
 
 
 def limits(node: Node) -> list[float]:
@@ -24,6 +27,28 @@ def test_the_size_reaches_all_members_and_can_be_reverted(cluster: Cluster) -> N
         shown = second.xmpp("cluster", "limits", "--expected-users", "default")
     assert shown["budgets"]["pep"]["limit"] == before["budgets"]["pep"]["limit"]
     assert limits(second) == [10_000, 15_000, 30_000, 256 << 20]
+
+
+async def test_rooms_keep_their_history_beyond_the_budget_and_through_a_restart(harness: Harness) -> None:
+    with Cluster(harness.directory, harness.binaries, harness.port, size=1) as cluster:
+        (node,) = cluster.form().nodes
+        assert node.xmpp("cluster", "limits")["size"]["room_capacity"] == 160_256
+        node.xmpp("cluster", "limits", "--budget", "muc=64KiB")
+        await measure(node, rooms=21)
+
+
+def test_a_user_who_reads_only_through_the_api_stays_reachable(harness: Harness) -> None:
+    with Cluster(harness.directory, harness.binaries, harness.port, size=1) as cluster:
+        (node,) = cluster.form().nodes
+        call(node, "set_chat")
+        node.xmpp("cluster", "limits", "--session-queue-stanzas", "20")
+        node.user("bob", PASSWORD)
+        shop = BackEnd.add(node, "shop", scopes=["send", "history"])
+
+        for number in range(13):
+            shop.ask("send_message", to="bob", text=f"Order {number} has shipped")
+        assert (node.metric("xmpp_offline_stanzas"), node.metric("xmpp_offline_skipped_total")) == (10, 3)
+        assert shop.ask("list_conversations", name="bob")["conversations"][0]["unread"] == 13
 
 
 async def test_a_size_that_does_not_fit_is_refused_with_one_that_does(harness: Harness) -> None:

@@ -18,6 +18,7 @@ mod federation;
 mod grants;
 mod groups;
 mod limits;
+mod room_list;
 mod rooms;
 mod run;
 mod size;

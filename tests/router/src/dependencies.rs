@@ -25,6 +25,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("sizing", ""),
     ("private_xml", ""),
     ("spam_reports", "clock"),
+    ("reach", ""),
     ("blocking", ""),
     ("carbons", ""),
     ("shares", "federation"),
@@ -34,8 +35,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("disco", "erasure federation"),
     ("version", "disco"),
     ("shared_roster", "accounts"),
-    ("roster", "accounts blocking federation shared_roster"),
-    ("presence", "blocking roster"),
+    ("roster", "accounts blocking federation reach shared_roster"),
+    ("presence", "blocking reach roster"),
     ("last_activity", "erasure presence roster"),
     ("caps", "presence roster"),
     ("remote_requests", "federation roster"),
@@ -49,31 +50,31 @@ const ALLOWED: &[(&str, &str)] = &[
     ("delivery", "carbons offline presence remote_requests"),
     (
         "muc",
-        "blocking carbons clock disco erasure federation incarnation offload presence store",
+        "blocking carbons clock disco erasure federation incarnation offload presence reach store",
     ),
     ("jitsi", "disco federation muc"),
-    ("push", "accounts blocking federation muc presence"),
+    ("push", "accounts blocking federation muc presence reach"),
     ("sleep", "presence push roster"),
     (
         "remote_presence",
-        "caps federation presence push remote_requests roster",
+        "caps federation presence push reach remote_requests roster",
     ),
-    ("archive", "clock erasure muc offload roster store"),
+    ("archive", "clock erasure muc offload roster shares store"),
     (
         "pep",
-        "blocking caps clock disco erasure federation muc offload presence private_xml roster store",
+        "blocking caps clock disco erasure federation muc offload presence private_xml reach roster store",
     ),
     (
         "events",
         "accounts archive blocking clock erasure jitsi muc push store",
     ),
     ("applications", "accounts events muc"),
-    ("groups", "accounts blocking muc pep shared_roster"),
+    ("groups", "accounts blocking muc pep reach shared_roster"),
     ("upload", "clock disco erasure shares store"),
     ("retraction", "archive incarnation muc offline store upload"),
     (
         "abuse",
-        "accounts archive incarnation offline push retraction store upload",
+        "accounts archive carbons incarnation offline push retraction store upload",
     ),
     ("password", "abuse accounts"),
     (
@@ -89,7 +90,8 @@ const ALLOWED: &[(&str, &str)] = &[
         "origins",
         "accounts archive blocking erasure incarnation muc pep roster shared_roster transfer",
     ),
-    ("sending", "accounts applications erasure store"),
+    ("sending", "accounts applications archive erasure store"),
+    ("conversations", "archive incarnation muc pep store"),
     ("gateways", "pep roster sending"),
 ];
 
@@ -97,7 +99,7 @@ const ALLOWED: &[(&str, &str)] = &[
 /// another.
 const KERNEL: &[(&str, &str)] = &[
     ("module", "store"),
-    ("module/events", "blocking erasure muc store"),
+    ("module/events", "archive blocking erasure muc store"),
     ("router/apply", "muc"),
     ("router/dispatch", "clock store"),
     (

@@ -202,7 +202,7 @@ async fn show(client: &AdminClient, heading: &str, output: Output) -> Result<Ans
     require_level(&status, "chat")?;
     let chat = settings(client).await?;
     let upload = upload_state(client, &chat).await?;
-    let rooms = room::list(client).await?;
+    let rooms = room::services(client).await?;
     let pending = room::pending_erasures(client).await?;
     let shown = Shown::new(chat, upload, &status, &rooms, &pending);
     Answer::of(output, &shown, || format!("{heading}{}", shown.text()))

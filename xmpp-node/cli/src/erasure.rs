@@ -117,7 +117,7 @@ async fn restore_default_service(
             && let Some(service) = settings
                 .room_service
                 .filter(|_| settings.was_default_service)
-            && room::list(client).await?.domain.is_none()
+            && room::services(client).await?.domain.is_none()
         {
             let request = Request::ServeRooms {
                 domain: Some(service.domain),

@@ -91,7 +91,7 @@ impl JitsiCommand {
 
 /// The accounts of jicofo and the videobridges, and the room services that jicofo owns.
 async fn owned(client: &AdminClient, status: &JitsiStatus) -> Result<Vec<ErasureTarget>, Failure> {
-    let services = room::list(client).await?.services.into_iter();
+    let services = room::services(client).await?.services.into_iter();
     let services = services
         .filter(|it| it.owners.contains(&status.focus))
         .map(|it| ErasureTarget::RoomService { domain: it.domain });

@@ -302,6 +302,15 @@ pub(super) async fn list(client: &AdminClient) -> Result<Rooms, Failure> {
     }
 }
 
+/// The room services, with only some of their rooms.
+pub(super) async fn services(client: &AdminClient) -> Result<Rooms, Failure> {
+    let page = client.request(call::FindRooms(Search::default())).await;
+    match page.map_err(Failure::from) {
+        Err(failure) if is_unknown(&failure) => Ok(client.request(call::ListRooms {}).await?),
+        other => other.map(|it| it.rooms),
+    }
+}
+
 /// All pages of a search.
 async fn find(client: &AdminClient, text: String) -> Result<Rooms, Failure> {
     let mut search = Search {

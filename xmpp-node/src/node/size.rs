@@ -52,6 +52,7 @@ impl Node {
             users: router.lasting_users() as u64,
             max_users: self.streams.domains.max_users(&router).into(),
             max_rooms: router.size().max_rooms() as u64,
+            room_capacity: Some(router.room_capacity() as u64),
             max_connections: self.shares(&router).clients as u64,
             memory_bytes,
         })
@@ -63,7 +64,8 @@ impl Node {
         for (name, value) in [
             ("expected_users", router.size().users()),
             ("users", self.streams.domains.max_users(router).into()),
-            ("rooms", router.size().max_rooms() as u64),
+            ("rooms", router.room_capacity() as u64),
+            ("client_rooms", router.size().max_rooms() as u64),
             ("connections", limits.connections as u64),
             (
                 "connections_per_address",

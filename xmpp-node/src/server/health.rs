@@ -58,11 +58,11 @@ impl Node {
             .store
             .set_unmigrated(xmpp_core::modules::offload::pending(&router));
         let totals = router.user_totals();
-        let (rooms, occupants) = router
-            .rooms()
-            .fold((0, 0), |(rooms, occupants), (_, room)| {
-                (rooms + 1, occupants + room.occupants.len())
-            });
+        let rooms = count(router.room_count());
+        let occupants = router.occupant_count();
+        let skipped = xmpp_core::modules::offline::skipped(&router);
+        let shown = self.metrics.offline_skipped.inner();
+        shown.store(skipped, std::sync::atomic::Ordering::Relaxed);
         let temporary = count(router.temporary_users());
         drop(router);
         self.metrics.rooms.set(rooms);

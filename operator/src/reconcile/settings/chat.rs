@@ -17,6 +17,7 @@ use super::run::refused;
 use super::{Results, Run, Setting, State, hash, level, needs_level, no_leader};
 use crate::api::to_json;
 use crate::crd::{RoomsSpec, XmppClusterSpec};
+use crate::plan::copies::is_taking_over;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::chat::{self, Record, Wanted};
 use crate::settings::domains::{self, Problem};
@@ -48,6 +49,12 @@ impl Setting for ChatServices {
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
+        // An isolated member would refuse the bucket.
+        if is_taking_over(run.ctx.cluster, &run.ctx.observed) {
+            let why = "spec.chat is applied when no member runs in isolation any more";
+            return run.fail("Changing", why.to_owned());
+        }
+
         let mut record = record(run.ctx);
         let mut outcome = match &self.0 {
             Err(_) => return Ok(()),
@@ -90,7 +97,10 @@ impl Setting for ChatServices {
             }
             (_, State::NoLeader) => (None, no_leader()),
             (_, State::TooEarly(leader)) => (Some(false), needs_level("spec.chat", leader)),
-            (_, State::Failed(problem)) => ((problem.0 != "NoQuorum").then_some(false), problem),
+            (_, State::Failed(problem)) => {
+                let waits = matches!(problem.0, "NoQuorum" | "Changing");
+                ((!waits).then_some(false), problem)
+            }
             (Ok(Some(wanted)), _) => (Some(true), served(ctx, &wanted)),
             (Ok(None), _) => return,
         };
@@ -190,7 +200,10 @@ impl Run<'_> {
             return Ok(());
         }
 
-        let held = self.query(call::ListRooms {}).await?;
+        let held = match self.has_many_rooms() {
+            true => self.query(super::room_list::page(1, None)).await?.rooms,
+            false => self.query(call::ListRooms {}).await?,
+        };
         if held.domain.is_none() && held.services.iter().all(|it| it.domain != domain) {
             let request = Request::ServeRooms {
                 domain: None,

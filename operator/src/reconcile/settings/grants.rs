@@ -41,7 +41,7 @@ impl Setting for Review {
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
         let ctx = run.ctx;
         let leader = run.leader;
-        let held = run.request(call::ListRooms {}).await?.services;
+        let held = run.room_services().await?.services;
 
         for (service, users) in &self.listed {
             let held = held.iter().find(|it| it.domain == *service);

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{ErasureTarget, Request, Rooms, call};
+use xmpp_node_api::admin::{ErasureTarget, Request, Rooms};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
@@ -93,7 +93,7 @@ impl Setting for DefaultRooms {
 async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<()> {
     let ctx = run.ctx;
     let spec = &run.ctx.cluster.spec;
-    let held = service(run).await?;
+    let held = run.room_services().await?;
     let before = ctx.noted(NOTE).unwrap_or_else(|| RoomsSpec {
         enabled: held.domain.is_some(),
         domain: held.domain.clone(),
@@ -163,16 +163,9 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
     if let Some(target) = unused {
         run.erase_if_empty(target).await?;
     }
-    let made = service(run).await?;
+    let made = run.room_services().await?;
     run.remember("service", &(asked, made));
     Ok(())
-}
-
-/// Where the rooms are in the cluster, and who may do what in them.
-async fn service(run: &Run<'_>) -> Result<Rooms> {
-    let mut held = run.request(call::ListRooms {}).await?;
-    held.rooms.clear();
-    Ok(held)
 }
 
 fn waiting(level: u16, blocked: &[&str]) -> String {

@@ -65,6 +65,30 @@ fn a_newcomer_gets_the_same_history_from_the_archive() {
 }
 
 #[test]
+fn a_history_that_exceeds_the_budget_is_read_from_the_archive() {
+    let mut chat = Chat::new();
+    chat.chat("ann", "one");
+    let used = testing::module_summary(&chat.harness.router, "muc").used;
+    chat.harness.set_module_budget("muc", Some(used));
+    chat.chat("ann", "two");
+    chat.chat("bob", "three");
+    assert_eq!(chat.in_memory(), 0);
+
+    chat.harness.set_module_budget("muc", None);
+    chat.join("cat", "");
+    chat.serve();
+    assert_eq!(
+        chat.messages("cat"),
+        [
+            "ann: (late) one",
+            "ann: (late) two",
+            "bob: (late) three",
+            "room: "
+        ]
+    );
+}
+
+#[test]
 fn live_messages_follow_the_history_and_the_subject() {
     let mut chat = Chat::with_idle_room();
     chat.chat("ann", "three");

@@ -64,6 +64,66 @@ fn an_administrators_new_member_is_told_only_of_a_private_room() {
     check(&mut fixture, "cat", Affiliation::Member, "");
 }
 
+fn add_orders(fixture: &mut Fixture, numbers: std::ops::Range<u32>) {
+    for number in numbers {
+        let change = RoomChange {
+            expected: None,
+            settings: private(),
+            affiliations: vec![(jid("bob").to_string(), Affiliation::Member)],
+        };
+        let room = format!("order{number:03}");
+        fixture
+            .harness
+            .propose(1, &muc::Command::Put { room, change }.into());
+    }
+}
+
+#[test]
+fn a_member_of_many_rooms_keeps_the_bookmarks_of_groups_and_of_active_rooms() {
+    let mut fixture = office();
+    run(&mut fixture, set("bob", &["sales"]));
+    add_orders(&mut fixture, 0..90);
+
+    let list = bookmarks(&mut fixture, "bob");
+    let unchanged = "order001@conference.example.test' name='Hall'";
+    let changed = list.replace(unchanged, &unchanged.replace("Hall", "Mine"));
+    store(&mut fixture, "bob", &changed);
+    fixture.harness.wait(5);
+    let bob = sending::author("bob");
+    assert_eq!(
+        fixture.post(&bob, "order000@conference.example.test", "Shipped"),
+        "sent"
+    );
+
+    add_orders(&mut fixture, 90..93);
+    settle(&mut fixture);
+
+    let list = bookmarks(&mut fixture, "bob");
+    let missing = (0..93).filter(|it| !list.contains(&format!("order{it:03}")));
+    assert_eq!(missing.collect::<Vec<u32>>(), [2, 3]);
+    assert!(list.contains(GIVEN));
+    let kept = fixture
+        .harness
+        .router
+        .affiliation("order002", "bob@example.test");
+    assert_eq!(kept, Affiliation::Member);
+}
+
+#[test]
+fn the_bookmarks_of_level_7_shrink_gradually() {
+    let mut fixture = Fixture::new().at_level(Level(7));
+    enable_pep(&mut fixture);
+    let count = |it: &mut Fixture| bookmarks(it, "bob").matches("<conference").count();
+    add_orders(&mut fixture, 0..95);
+    assert_eq!(count(&mut fixture), 95);
+
+    fixture = fixture.at_level(Level::RECENT_BOOKMARKS);
+    for (number, expected) in [(95, 92), (96, 90), (97, 90)] {
+        add_orders(&mut fixture, number..number + 1);
+        assert_eq!(count(&mut fixture), expected);
+    }
+}
+
 #[test]
 fn a_member_without_an_account_here_gets_one_invitation() {
     let mut fixture = office();

@@ -19,6 +19,66 @@ fn invented_resources_do_not_count_against_other_senders() {
     assert_eq!(post.take("dan"), ["cat0"], "it has no earlier message");
 }
 
+/// Ann has used up her share of Dan's queue with ten archived messages.
+fn with_full_queue(level: Level) -> Post {
+    let limits = Limits {
+        queue_stanzas: 20,
+        ..Limits::default()
+    };
+    let mut post = Post::of(Fixture::with_limits(limits).at_level(level));
+    let settings = archive::Settings {
+        is_on: true,
+        ..archive::Settings::default()
+    };
+    post.0
+        .harness
+        .propose(1, &archive::Command::Set(settings).into());
+
+    post.write("ann", DAN, 0..10);
+    assert_eq!(post.take("ann"), [""; 0]);
+    post
+}
+
+#[test]
+fn a_full_queue_keeps_its_messages_and_accepts_archived_ones() {
+    // The queue is in memory, or in the store.
+    for seconds in [0, 61] {
+        let mut post = with_full_queue(Level::NEWEST);
+        post.wait(seconds);
+        let rows = post.1.rows.len();
+
+        post.write("ann", DAN, 10..13);
+        post.serve();
+        assert_eq!(post.take("ann"), [""; 0]);
+        assert_eq!(offline::skipped(post.router()), 3);
+        assert_eq!(post.1.rows.len(), rows + 6, "both archives have them");
+
+        post.log_in();
+        assert_eq!(post.read("dan"), ids("ann", 0..10, ""));
+    }
+}
+
+#[test]
+fn a_full_queue_refuses_what_its_user_could_miss() {
+    let unarchived = "<no-permanent-store xmlns='urn:xmpp:hints'/>";
+    for (level, hint, is_fetching) in [
+        (Level(7), "", false),
+        (Level::NEWEST, unarchived, false),
+        (Level::NEWEST, "", true),
+    ] {
+        let mut post = with_full_queue(level);
+        post.wait(61);
+        if is_fetching {
+            post.log_in();
+        }
+
+        let rest = format!("to='{DAN}' type='chat' id='late'><body>b</body>{hint}");
+        post.0.say("ann", "message", &rest);
+        assert_eq!(post.take("ann"), ["late!resource-constraint"]);
+        assert_eq!(offline::skipped(post.router()), 0);
+    }
+}
+
 #[test]
 fn a_full_journal_delays_moves_but_not_deliveries() {
     let mut post = Post::new();

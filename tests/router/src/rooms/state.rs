@@ -76,8 +76,37 @@ fn there_is_a_most_of_rooms_and_of_rooms_of_one_address() {
             room.clone(),
         );
     }
+
+    let create = |fixture: &mut Fixture, name: &str| {
+        let change = RoomChange {
+            expected: None,
+            settings: room.settings.clone(),
+            affiliations: Vec::new(),
+        };
+        let room = name.to_owned();
+        let command = xmpp_core::modules::muc::Command::Put { room, change };
+        fixture.harness.propose(1, &command.into());
+        fixture.harness.router.room(name).is_some()
+    };
+    fixture = fixture.at_level(Level(7));
     fixture.presence("bob", &format!("new@{ROOMS}/bob"), X);
     assert_eq!(fixture.heard("bob"), ["bob!resource-constraint"]);
+    assert!(!create(&mut fixture, "one"));
+
+    // From level 8, the budget bounds the rooms of administrators, which take none from users.
+    fixture = fixture.at_level(Level::MANY_ROOMS);
+    assert_eq!(fixture.harness.router.room_capacity(), 160_256);
+    fixture
+        .harness
+        .set_module_budget("muc", Some(10_001 * 2048));
+    assert!(create(&mut fixture, "one"));
+    assert!(!create(&mut fixture, "two"));
+    fixture.presence("bob", &format!("new@{ROOMS}/bob"), X);
+    assert!(fixture.heard("bob")[0].starts_with("+bob"));
+
+    let usage = fixture.harness.router.room_usage();
+    assert!(usage.contains(&("client_rooms", 101, 10_000)), "{usage:?}");
+    assert_eq!(fixture.harness.router.occupant_count(), 101);
 }
 
 #[test]

@@ -13,8 +13,12 @@ pub struct SizeStatus {
     pub users: u64,
     /// Maximum number of users.
     pub max_users: u64,
-    /// Maximum number of rooms.
+    /// Maximum number of rooms that clients and bridges create. Below level 8, all rooms count.
     pub max_rooms: u64,
+    /// The number of rooms at which administrators, applications and imports can create no more.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub room_capacity: Option<u64>,
     /// Maximum number of connections to this node. The open file limit may have lowered it.
     pub max_connections: u64,
     /// The memory of the host or the limit of the node's control group, whichever is lower.

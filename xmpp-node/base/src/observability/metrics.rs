@@ -106,6 +106,8 @@ pub struct Metrics {
     pub occupants: Gauge,
     /// Stanzas that wait for users who are away.
     pub offline_stanzas: Gauge,
+    /// Messages that were only archived, because an offline queue was full.
+    pub offline_skipped: Counter,
     /// Changes of leader that this node has seen.
     pub leader_changes: Counter,
     /// How often this node has found its snapshot or its log damaged or missing.
@@ -217,6 +219,7 @@ impl Metrics {
             rooms: Gauge::default(),
             occupants: Gauge::default(),
             offline_stanzas: Gauge::default(),
+            offline_skipped: Counter::default(),
             leader_changes: Counter::default(),
             damaged_files: Counter::default(),
             level: Gauge::default(),

@@ -90,7 +90,9 @@ impl Shown {
                 users.unwrap_or_else(|| format!("{} (default)", Size::DEFAULT_USERS)),
             );
             add("users", format!("{} of {}", size.users, size.max_users));
-            add("rooms", size.max_rooms.to_string());
+            let capacity = size.room_capacity.unwrap_or(size.max_rooms);
+            add("rooms", capacity.to_string());
+            add("client_rooms", size.max_rooms.to_string());
             add(
                 "connections",
                 format!("{} on this node", size.max_connections),

@@ -85,7 +85,8 @@ impl ImportArguments {
         };
         let mut totals = Totals::default();
         let done = AtomicU64::new(0);
-        (totals.max_rooms, totals.keeps_missing) = (size.map(|it| it.max_rooms), self.keep_missing);
+        totals.max_rooms = size.map(|it| it.room_capacity.unwrap_or(it.max_rooms));
+        totals.keeps_missing = self.keep_missing;
         let mut previous = Previous::find(client, &source, &self.domain).await?;
         if let Some(previous) = &mut previous {
             if self.keep_missing {

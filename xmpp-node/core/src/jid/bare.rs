@@ -223,6 +223,11 @@ impl<V: Clone> JidMap<V> {
         self.iter().map(|(_, value)| value)
     }
 
+    /// Each domain with the number of its entries.
+    pub(crate) fn domains(&self) -> impl Iterator<Item = (&str, usize)> {
+        self.domains.iter().map(|(name, map)| (&**name, map.len()))
+    }
+
     /// The entries of one domain.
     pub(crate) fn at(
         &self,

@@ -8,22 +8,26 @@
 //! |---|---|
 //! | `rules` | which messages are archived |
 //! | `entry` | gives them their ids, and appends their rows |
+//! | `activity` | which of them apps show, and when a room had the last one |
 //! | `preferences` | what users say about that (XEP-0441) |
 //! | `query` | reads a request |
 //! | `results` | answers it |
 //! | `rename` | shows old messages under the present JID of a renamed user |
 //! | `transfer` | imports and exports messages, under the ids that other servers gave them |
 //! | `moderation` | moderators retract messages of a room (XEP-0425) |
+//! | `references` | reads which messages a message corrects, retracts or answers |
 //! | `deletion` | administrators find and delete single messages |
 //!
 //! While the journal is full, or its sender has exceeded the quota of the day, a message that would
 //! be archived is refused. Anonymous users and the rooms of Jitsi have no archives.
 
+pub(super) mod activity;
 mod deletion;
 mod entry;
 mod moderation;
 mod preferences;
 mod query;
+pub(super) mod references;
 mod rename;
 mod results;
 pub(super) mod rules;
@@ -31,14 +35,17 @@ pub(super) mod transfer;
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::deletion::delete;
-pub use self::deletion::{FoundMessage, StoredMessage};
+pub use self::deletion::{FoundMessage, Removal, Remover, StoredMessage};
+pub(super) use self::deletion::{delete, keep_retraction};
 pub use self::entry::issuer;
+pub(super) use self::moderation::is_unarchived;
 use self::preferences::Preferences;
+pub use self::references::References;
 pub use self::rename::message_of;
 pub use self::transfer::id_of;
 use super::erasure::{self, Step};
 use super::muc::{self, RoomEvent};
+pub use super::shares::DAILY_BYTES;
 use super::store::{
     self, Change, Collection, Completion, Content, Deferred, Lookup, Owners, Page, Rows,
 };
@@ -51,7 +58,7 @@ use crate::module::{
 use crate::ns::MAM;
 use crate::ns::MODERATE;
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ConfigureError, Digest, Effects, LargeMap, Level, Router,
+    Added, ChecksumHasher, ChecksumInput, ConfigureError, Digest, Effects, LargeMap, Level, Router,
     SessionId, Shared, checksum_numbers,
 };
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
@@ -60,9 +67,6 @@ use crate::xml::Xml;
 const EXTENDED: &str = "urn:xmpp:mam:2#extended";
 const SEARCH: &str = "urn:xmpp:fulltext:0";
 const HOUR: u64 = 3_600_000;
-/// About 100 000 short messages. Without a quota, one user could fill the disks of all members
-/// within an hour.
-pub const DAILY_BYTES: u64 = 100 << 20;
 /// The bytes that the archive of a user or room counts for in memory.
 const OVERHEAD: u64 = 64;
 
@@ -103,17 +107,20 @@ pub(crate) struct Archives {
     rooms: LargeMap<String, RoomArchive>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct RoomArchive {
     /// The number of its collection.
     collection: u64,
     /// The time in the id of its last message.
     time: u64,
+    /// The same for the last message that apps show, or 0 if that is unknown.
+    shown: Added<{ Level::CONVERSATIONS.0 }, u64>,
 }
 
 impl ChecksumInput for RoomArchive {
     fn feed(&self, hasher: &mut ChecksumHasher) {
         (&self.collection, &self.time).feed(hasher);
+        self.shown.feed(hasher);
     }
 }
 

@@ -5,6 +5,9 @@
 //! cluster has a store, the queue moves there (`storage`), and memory keeps only a summary
 //! (`backlog`). While a client fetches stored messages, later ones from the same senders wait
 //! in the queue. The stored messages of a removed user are returned to their senders (`removal`).
+//!
+//! A user who reads only through the API never empties the queue. So when it is full, a message
+//! that the user's archive keeps is accepted without being queued.
 
 mod backlog;
 mod removal;
@@ -39,7 +42,7 @@ impl Module for Offline {
         (334, "Message Processing Hints"),
     ];
 
-    type State = removal::Returns;
+    type State = removal::State;
     type User = Backlog;
     type Session = ();
     type Command = Command;
@@ -181,7 +184,33 @@ pub(crate) fn store(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedSta
 
 fn queue(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedStanza) -> Outcome {
     let stored = carbons::as_delivered(cx, message.clone());
-    strangers::within_share(cx, user, message, |cx| cx.store(user, stored))
+    strangers::within_share(cx, user, message, |cx| match cx.store(user, stored) {
+        Outcome::Error(StanzaCondition::ResourceConstraint) if may_skip(cx, user, message) => {
+            let level = cx.level();
+            cx.change_state(THIS, |it| {
+                if let Some(skipped) = it.skipped.get_mut(level) {
+                    *skipped += 1;
+                }
+            });
+            Outcome::Handled
+        }
+        outcome => outcome,
+    })
+}
+
+/// Whether the archive suffices for a message that finds the queue full. An available client may
+/// have read the archive already, and would miss the message. It also empties the queue, so the
+/// sender can retry.
+fn may_skip(router: &Router, user: BareJid<'_>, message: &RoutedStanza) -> bool {
+    router.level() >= Level::ARCHIVED_OVERFLOW
+        && is_archived(message, user)
+        && recipient(router, user).is_none()
+}
+
+/// The number of messages that were only archived, because an offline queue was full.
+#[must_use]
+pub fn skipped(router: &Router) -> u64 {
+    *router.state(THIS).skipped
 }
 
 /// Whether the archive of a user has a message. Nodes remove the ids that senders write in the name

@@ -136,10 +136,27 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
                 .and(", or remove unused rooms with ")
                 .and(plugin("room remove NAME")),
         ),
+        "client_rooms" => (
+            "rooms that users may create",
+            plugin("abuse top")
+                .and(" shows who created the rooms")
+                .then("raise the limit with ")
+                .and(Fix::either(
+                    "`xmpp cluster limits --expected-users N`",
+                    "spec.expectedUsers of XmppCluster <cluster>",
+                ))
+                .and(", or remove unused rooms with ")
+                .and(plugin("room remove NAME")),
+        ),
         other => (
             other,
             plugin("abuse top")
                 .and(" shows who created the rooms")
+                .then("from cluster level 8, raise the limit with ")
+                .and(Fix::either(
+                    "`xmpp cluster limits --budget muc=SIZE`",
+                    "spec.limits.budgets.muc of XmppCluster <cluster>",
+                ))
                 .then("to remove unused rooms, run ")
                 .and(plugin("room list"))
                 .and(", then ")

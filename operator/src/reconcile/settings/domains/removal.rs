@@ -188,7 +188,7 @@ impl Progress {
         }
 
         if self.rooms.is_none() {
-            self.rooms = Some(run.request(call::ListRooms {}).await?);
+            self.rooms = Some(run.all_rooms().await?);
         }
         let rooms = self.rooms.iter();
         let lost: Vec<String> = rooms
@@ -225,7 +225,7 @@ async fn in_service(run: &Run<'_>, items: &[&Item]) -> Result<BTreeSet<Item>> {
     }
 
     if items.iter().any(|it| it.kind == Kind::RoomService) {
-        let rooms = run.request(call::ListRooms {}).await?;
+        let rooms = run.room_services().await?;
         let services = rooms.services.iter();
         held.extend(services.map(|it| Item::new(Kind::RoomService, &it.domain)));
     }

@@ -96,6 +96,7 @@ impl Metrics {
             "rooms": self.rooms, "Number of chat rooms";
             "room_occupants": self.occupants, "Occupants of all chat rooms";
             "offline_stanzas": self.offline_stanzas, "Stanzas queued for offline users";
+            "offline_skipped": self.offline_skipped, "Messages that were archived but not queued, because an offline queue was full";
             "batches": self.batches, "Applied log entries that contain stanzas";
             "batch_stanzas": self.batch_stanzas, "Stanzas per log entry";
             "batch_bytes": self.batch_bytes, "Size of a log entry in bytes";

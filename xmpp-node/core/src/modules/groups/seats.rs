@@ -4,17 +4,22 @@
 //! bookmarks. It is added once: the user may change or delete it. A bookmark that the user had
 //! before is never touched.
 //!
-//! Bounds: a user has [`WITHDRAWN`] former seats, each with a bookmark of [`WITHDRAWN_BYTES`].
+//! Bounds: besides the seats of groups, a user has [`RECENT`] seats, and
+//! [`WITHDRAWN`] former seats, each with a bookmark of [`WITHDRAWN_BYTES`].
 
 use serde::{Deserialize, Serialize};
 
 use super::{THIS, is_in_group_of, is_registered, note_seat};
 use crate::jid::{BareJid, Jid};
-use crate::modules::blocking;
 use crate::modules::muc::{self, Affiliation, Room};
 use crate::modules::pep::provisioning::{bookmark, new_bookmark, put_bookmark, remove_bookmark};
-use crate::router::{ChecksumHasher, ChecksumInput, Effects, Router, SessionId, checksum};
+use crate::modules::{blocking, reach};
+use crate::router::{ChecksumHasher, ChecksumInput, Effects, Level, Router, SessionId, checksum};
 
+/// Clients join these rooms automatically, and must still be able to join some others.
+const RECENT: usize = muc::ROOMS_OF_ONE - 10;
+/// The most bookmarks that one new seat removes. Earlier levels have given up to 2000.
+const REMOVED_AT_ONCE: usize = 4;
 const WITHDRAWN: usize = 32;
 const WITHDRAWN_BYTES: usize = 1024;
 
@@ -145,11 +150,17 @@ fn follow(
         }
     };
     if is_due && !muc::is_shut_to(cx, name, user) {
-        if blocking::has_blocked(cx, user.as_str(), name.as_str()) {
+        let fresh = new_bookmark(&room.settings);
+        let is_new = matches!(seat.bookmark, Bookmark::NotGiven | Bookmark::Withdrawn(_));
+        if is_new && !is_in_group && cx.level() >= Level::RECENT_BOOKMARKS {
+            make_space(cx, name, user);
+        }
+        if blocking::has_blocked(cx, user.as_str(), name.as_str())
+            || reach::separates(cx, user.as_str(), name.as_str())
+        {
             return Some(seat);
         }
 
-        let fresh = new_bookmark(&room.settings);
         match give(cx, name, user, &seat.bookmark, &fresh) {
             Some(given) => seat.bookmark = given,
             None => seat.lacks_space = true,
@@ -170,6 +181,53 @@ fn follow(
         Bookmark::NotGiven
     };
     (is_kept || seat.lacks_space).then_some(seat)
+}
+
+/// Forgets the seats that a `new` one pushes beyond [`RECENT`]: first those without a bookmark from
+/// the server, then those of the least recently active rooms. Memberships stay, and so do bookmarks
+/// that the user has changed.
+fn make_space(cx: &mut Effects<'_>, new: BareJid<'_>, user: BareJid<'_>) {
+    let seats = &cx.state(THIS).seats;
+    if seats.of(user.as_str()).nth(RECENT - 1).is_none() {
+        return;
+    }
+
+    let mut others = Vec::new();
+    for (room, seat) in seats.of(user.as_str()) {
+        let given = match seat.bookmark {
+            Bookmark::Given(given) => Some(given),
+            Bookmark::NotGiven | Bookmark::Own => None,
+            Bookmark::Withdrawn(_) => continue,
+        };
+        if let Some(room) = BareJid::of(room)
+            && room != new
+            && !is_in_group_of(cx, room, user)
+            // The backlog has yet to end the membership from a former group.
+            && !muc::find_room(cx, room).is_some_and(|it| it.is_group_member(user.as_str()))
+        {
+            let activity = given.and_then(|_| cx.room_activity(room));
+            others.push((activity, room.to_string(), given));
+        }
+    }
+    cx.add_work(others.len());
+    others.sort_unstable();
+    others.truncate((others.len() + 1).saturating_sub(RECENT));
+
+    let mut removed = 0;
+    for (_, room, given) in others {
+        if given.is_some() && bookmark(cx, user, &room).map(|it| checksum(&it)) == given {
+            remove_bookmark(cx, user, &room);
+            removed += 1;
+        }
+        cx.change_state(THIS, |it| {
+            it.set_seat(user.as_str(), &room, None);
+            it.backlog.seats.remove(user.as_str(), &room);
+        });
+
+        if removed == REMOVED_AT_ONCE {
+            break;
+        }
+    }
 }
 
 /// Returns `None` if there is no space.

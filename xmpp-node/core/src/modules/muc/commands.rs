@@ -227,7 +227,7 @@ pub(super) fn put_room(
         .and_then(Jid::entity)
         .ok_or(ConfigureError::Unknown)?;
     let mut after = match (find_room(cx, name), &change.expected) {
-        (None, None) if cx.state(THIS).len() >= cx.size().max_rooms() => {
+        (None, None) if cx.room_count() >= cx.room_capacity() => {
             return Err(ConfigureError::Full);
         }
         (None, None) if cx.confusable_room(named).is_some() => {

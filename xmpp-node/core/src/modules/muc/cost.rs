@@ -14,8 +14,12 @@ use super::{
 use crate::jid::{BareJid, Jid};
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::ns;
-use crate::router::{Level, Router, SessionId};
+use crate::router::{Budget, Level, Router, SessionId};
 use crate::stanza::{Kind, Stanza};
+
+/// Histories may take half of the budget, and a small room counts for about 1 KiB. With its indices
+/// it takes several times as much memory, so the bytes alone would allow too many rooms.
+const BUDGET_PER_ROOM: u64 = 2 << 10;
 
 /// The fixed limits of rooms, by their names in metrics.
 pub const ROOM_LIMITS: [(&str, u64); 7] = [
@@ -67,6 +71,34 @@ impl Router {
         self.state(THIS).after(jid)
     }
 
+    /// The next `count` rooms in which a user is present or has an affiliation, which may be a ban.
+    #[must_use]
+    pub fn rooms_of_user(
+        &self,
+        user: BareJid<'_>,
+        after: &str,
+        count: usize,
+    ) -> Vec<(BareJid<'_>, &Room)> {
+        let state = self.state(THIS);
+        let after = Jid::from_normalized(after).ok();
+        let affiliated = state.affiliated_after(user.as_str(), after.as_ref(), count);
+        let mut rooms: Vec<_> = affiliated.into_iter().filter_map(Jid::entity).collect();
+
+        for client in self
+            .sessions_of(user)
+            .into_iter()
+            .filter_map(|it| self.jid_of(it))
+        {
+            let joined = state.places(&client).map(|(room, _)| room);
+            rooms.extend(joined.filter(|it| Some(it.to_jid()) > after));
+        }
+        rooms.sort_by_cached_key(|&it| it.to_jid());
+        rooms.dedup();
+
+        let rooms = rooms.into_iter().take(count);
+        rooms.filter_map(|it| Some((it, state.get(it)?))).collect()
+    }
+
     /// A room by its name, or by its JID.
     #[must_use]
     pub fn room(&self, name: &str) -> Option<&Room> {
@@ -111,20 +143,62 @@ impl Router {
         if self.room_services().next().is_none() {
             return Vec::new();
         }
-        let sizes = self.rooms().map(|(_, room)| room.occupants.len() as u64);
-        vec![
+
+        let largest = self.state(THIS).overview.largest() as u64;
+        let bytes = self.budget(THIS);
+        let mut usage = vec![
             (
                 "rooms",
-                self.state(THIS).len() as u64,
-                self.size().max_rooms() as u64,
+                self.room_count() as u64,
+                self.room_capacity() as u64,
             ),
-            ("room_occupants", sizes.max().unwrap_or(0), OCCUPANTS.into()),
-            (
-                "kept_bytes",
-                self.budget(THIS).used,
-                self.budget(THIS).limit,
-            ),
-        ]
+            ("room_occupants", largest, OCCUPANTS.into()),
+            ("kept_bytes", bytes.used, bytes.limit),
+        ];
+        if self.level() >= Level::MANY_ROOMS {
+            let Budget { used, limit } = self.client_rooms();
+            usage.push(("client_rooms", used, limit));
+        }
+        usage
+    }
+
+    /// The number of rooms.
+    #[must_use]
+    pub fn room_count(&self) -> usize {
+        self.state(THIS).len()
+    }
+
+    /// Each domain that has rooms, with their number.
+    pub fn room_domains(&self) -> impl Iterator<Item = (&str, usize)> {
+        self.state(THIS).counts_by_domain()
+    }
+
+    /// The number of occupants of all rooms.
+    #[must_use]
+    pub fn occupant_count(&self) -> usize {
+        self.state(THIS).overview.occupants()
+    }
+
+    /// The number of rooms at which administrators, applications and imports can create no more.
+    #[must_use]
+    pub fn room_capacity(&self) -> usize {
+        let by_budget = match self.level() >= Level::MANY_ROOMS {
+            true => self.budget(THIS).limit / BUDGET_PER_ROOM,
+            false => 0,
+        };
+        self.size().max_rooms().max(by_budget as usize)
+    }
+
+    /// The rooms that count when a client or a bridge creates one, and their limit.
+    pub(super) fn client_rooms(&self) -> Budget {
+        let used = match self.level() >= Level::MANY_ROOMS {
+            true => self.usage().creators.len(),
+            false => self.room_count(),
+        };
+        Budget {
+            used: used as u64,
+            limit: self.size().max_rooms() as u64,
+        }
     }
 
     /// The estimated fan-out of a stanza; 0 if it concerns no room, or only one occupant.

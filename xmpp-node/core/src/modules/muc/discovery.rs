@@ -47,29 +47,16 @@ pub(super) fn handle_service_stanza(
                 .child(identity("Chat rooms") + known)
         }
         ns::DISCO_ITEMS => {
-            // Among guests, the name of a conference is often all that protects it.
-            let user = BareJid::of(from.bare_str()).and_then(|it| router.account(it));
-            let guest = has_guards(router) && user.is_some_and(|user| user.temporary.is_some());
-            // A hidden room is shown to those who are in it.
-            let shown = |name: BareJid<'_>, room: &Room| {
-                !guest && !room.is_locked(router.level(), now) && room.settings.public
-                    || router.state(THIS).nick(from, name).is_some()
-            };
-            let rooms = router.state(THIS).iter().filter(|(jid, room)| {
-                jid.domain() == domain && may_know(router, from, *jid) && shown(*jid, room)
-            });
-            let rooms: Vec<_> = rooms.collect();
-            let names: Vec<&str> = rooms.iter().map(|(jid, _)| jid.local()).collect();
+            let rooms = listed_rooms(router, from, domain, now);
+            let names: Vec<&str> = rooms.iter().map(|it| it.local()).collect();
             let (range, set) = if router.level() < Level::ROOM_LIST_PAGES {
                 (0..names.len().min(LISTED), Xml::default())
             } else {
                 page(&names, stanza)?
             };
-            let items = rooms[range].iter().map(|(jid, room)| {
-                element("item")
-                    .attr("jid", jid)
-                    .attr("name", title(*jid, room))
-                    .empty()
+            let items = rooms[range].iter().filter_map(|jid| {
+                let name = title(*jid, find_room(router, *jid)?);
+                Some(element("item").attr("jid", jid).attr("name", name).empty())
             });
             element("query")
                 .ns(ns::DISCO_ITEMS)
@@ -78,6 +65,34 @@ pub(super) fn handle_service_stanza(
         _ => return Err(StanzaCondition::ServiceUnavailable),
     };
     Ok(Outcome::Result(answer))
+}
+
+/// The rooms at a domain that somebody sees, sorted: the public ones, and those that it is in.
+fn listed_rooms<'a>(router: &'a Router, from: &Jid, domain: &str, now: u64) -> Vec<BareJid<'a>> {
+    let rooms = router.state(THIS);
+    let user = from.entity().and_then(|it| router.account(it));
+    let is_guest = user.is_some_and(|it| it.temporary.is_some());
+
+    let joined = rooms.places(from).map(|(room, _)| room);
+    let mut listed: Vec<_> = joined.filter(|it| it.domain() == domain).collect();
+
+    // Among guests, the name of a conference is often all that protects it.
+    if !is_guest || !has_guards(router) {
+        let is_open = |it: &Room| !it.is_locked(router.level(), now);
+        for (room, was_locked) in rooms.overview.public_at(domain) {
+            if !was_locked || rooms.get(room).is_some_and(is_open) {
+                listed.push(room);
+            }
+        }
+    }
+    if is_guest {
+        listed.retain(|it| may_know(router, from, *it));
+    }
+
+    // This sort merges the two sorted runs in linear time.
+    listed.sort_by_key(|it| it.local());
+    listed.dedup();
+    listed
 }
 
 /// Whether a request is about a node (XEP-0030, 3.2 and 4.2).

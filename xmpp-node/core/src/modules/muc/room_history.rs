@@ -12,16 +12,14 @@ use super::THIS;
 use crate::jid::{BareJid, Jid};
 use crate::module::Stored;
 use crate::modules::store::{Collection, Data, RowId};
-use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Position, Router, Shared,
-};
+use crate::router::{ChecksumHasher, ChecksumInput, Effects, LargeMap, Position, Router, Shared};
 
 const HELD_BYTES: usize = 1 << 20;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Histories {
     /// The index of each room that has one, by its JID.
-    indices: Shared<ChecksummedMap<String, Index>>,
+    indices: LargeMap<String, Index>,
     /// By the JID of the room and the real JID.
     newcomers: Shared<BTreeMap<(String, String), Newcomer>>,
     held_bytes: usize,
@@ -71,9 +69,9 @@ pub(super) fn index<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a Ind
 /// Replaces the index of a room. One without rows is removed.
 pub(super) fn set(cx: &mut Effects<'_>, room: &str, index: Index) {
     if !index.rows.is_empty() {
-        change(cx, |it| it.indices.to_mut().insert(room.to_owned(), index));
+        change(cx, |it| it.indices.insert(room.to_owned(), index));
     } else if cx.state(THIS).histories.indices.contains_key(room) {
-        change(cx, |it| it.indices.to_mut().remove(room));
+        change(cx, |it| it.indices.remove(room));
     }
 }
 

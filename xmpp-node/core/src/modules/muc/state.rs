@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::deferred_leaves::DeferredLeave;
 use super::destroyed_rooms::Tombstones;
+use super::overview::{Overview, Summary};
 use super::room_history::Histories;
 use super::{Affiliation, Counted, Room, RoomService};
 use crate::jid::{BareJid, Jid, JidMap};
@@ -23,6 +24,7 @@ pub(crate) struct Rooms {
     pub(crate) departed: Counted<DeferredLeave>,
     pub(crate) tombstones: Merged<Tombstones>,
     pub(crate) histories: Merged<Histories>,
+    pub(super) overview: Overview,
     /// Clones share the rooms until they change, so a clone for a snapshot copies none.
     map: JidMap<Arc<Room>>,
     /// The bytes that the rooms count for.
@@ -75,6 +77,10 @@ impl Rooms {
         self.map.irregular()
     }
 
+    pub(super) fn counts_by_domain(&self) -> impl Iterator<Item = (&str, usize)> {
+        self.map.domains()
+    }
+
     pub(super) fn len(&self) -> usize {
         self.map.len()
     }
@@ -125,6 +131,7 @@ impl Rooms {
                 .for_each(|it| self.put_place(it, jid, nick));
         }
         self.bytes += room.bytes();
+        self.overview.update(jid, None, Some(Summary::of(&room)));
         self.map.insert(jid, room.into());
     }
 
@@ -135,7 +142,9 @@ impl Rooms {
     ) -> Option<T> {
         let room = Arc::make_mut(self.map.get_mut(jid)?);
         self.bytes -= room.bytes();
+        let old = Some(Summary::of(room));
         let done = change(room);
+        self.overview.update(jid, old, Some(Summary::of(room)));
         self.bytes += room.bytes();
         Some(done)
     }
@@ -146,6 +155,7 @@ impl Rooms {
             return;
         };
         self.bytes -= room.bytes();
+        self.overview.update(jid, Some(Summary::of(&room)), None);
         for address in room.affiliations.keys() {
             self.index_affiliation(address, jid, false);
         }
@@ -202,6 +212,28 @@ impl Rooms {
     /// The rooms in which a bare JID has an affiliation.
     pub(super) fn affiliated_with(&self, address: &str) -> BTreeSet<Jid> {
         self.affiliated.get(address).cloned().unwrap_or_default()
+    }
+
+    /// Those of them that follow a room.
+    pub(super) fn affiliated_after(
+        &self,
+        address: &str,
+        room: Option<&Jid>,
+        count: usize,
+    ) -> Vec<&Jid> {
+        use std::ops::Bound::{Excluded, Unbounded};
+
+        let range = (room.map_or(Unbounded, Excluded), Unbounded);
+        let rooms = self.affiliated.get(address).into_iter();
+        rooms
+            .flat_map(|it| it.range::<Jid, _>(range))
+            .take(count)
+            .collect()
+    }
+
+    /// As [`Self::affiliated_with`], without a copy.
+    pub(super) fn affiliations_of(&self, address: &str) -> Option<&BTreeSet<Jid>> {
+        self.affiliated.get(address)
     }
 
     /// All bare JIDs and domains that have an affiliation.

@@ -1,5 +1,5 @@
 //! The history of an idle room leaves memory as far as the archive has it. Only the ids of the rows
-//! remain, in `room_history`.
+//! remain, in `room_history`. A history that the budget does not let grow leaves memory at once.
 //!
 //! A newcomer who wants such messages enters at once, and gets the history and the subject when a
 //! lookup has brought the rows. Messages of the room wait behind them (XEP-0045, 7.1). If no store
@@ -52,8 +52,56 @@ pub(in crate::modules) fn offload_history(
     if offload::postpone(cx, room) {
         return;
     }
+    move_to_index(cx, room, collection, &new);
+}
+
+/// Adds a message to a history that must not grow. If the message is in this `archive`, the history
+/// moves there. Otherwise the message replaces older ones.
+pub(super) fn push_without_growth(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    said: HistoryEntry,
+    archive: Option<Collection>,
+) {
+    let level = cx.level();
+    // A waiting newcomer would get the message twice: from the archive, and as a held one.
+    let may_move = level >= Level::MANY_ROOMS && room_history::newcomers(cx, room).next().is_none();
+
+    if let Some(collection) = archive.filter(|_| may_move)
+        && let Some(row) = row_of(level, &said, room)
+    {
+        let earlier = find_room(cx, room).into_iter();
+        let earlier = earlier.flat_map(|it| it.history.iter());
+        let earlier = earlier.filter_map(|it| row_of(level, it, room));
+        let rows: Vec<RowId> = earlier.chain([row]).collect();
+        move_to_index(cx, room, collection, &rows);
+    } else {
+        change_room(cx, room, |it| {
+            let before = it.history.bytes();
+            it.history.push_within(said, before);
+        });
+    }
+}
+
+impl Router {
+    /// The time of the last message in the history of a room, or else of its creation, in
+    /// milliseconds since 1970.
+    #[must_use]
+    pub fn room_activity(&self, room: BareJid<'_>) -> Option<u64> {
+        let found = find_room(self, room)?;
+        let in_memory = found.history.iter().last().map(|it| it.stamp);
+        let row = room_history::index(self, room).and_then(|it| it.rows.last());
+        let stored = row.map(|it| store::time_of_day_at(self.level(), it.time));
+
+        Some(in_memory.max(stored).unwrap_or(found.created))
+    }
+}
+
+/// Adds rows to the index of a room, and drops all archived messages from its history in memory.
+fn move_to_index(cx: &mut Effects<'_>, room: BareJid<'_>, collection: Collection, new: &[RowId]) {
+    let level = cx.level();
     let old = room_history::index(cx, room).map_or(&[][..], |it| &it.rows);
-    let mut all = [old, &new].concat();
+    let mut all = [old, new].concat();
     // An import can bring older messages later.
     all.sort_by_key(|it| it.time);
     let rows = all[all.len().saturating_sub(HISTORY)..].to_vec().into();

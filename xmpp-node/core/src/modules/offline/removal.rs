@@ -13,7 +13,7 @@ use crate::error::StanzaCondition;
 use crate::module::Stored;
 use crate::modules::incarnation;
 use crate::modules::store::{self, Change, Collection, Content, Page, Query, RowId};
-use crate::router::{ConfigureError, Effects, Router, Shared, checksum_numbers};
+use crate::router::{Added, ConfigureError, Effects, Level, Router, Shared, checksum_numbers};
 
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,23 +25,24 @@ pub enum Command {
 /// The number of remaining messages, the last returned row, and the rows that waited.
 type Progress = (u64, Option<RowId>, Runs);
 
-/// The collections of removed users that still have messages.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Returns {
-    /// By the number of the collection.
+pub(crate) struct State {
+    /// The collections of removed users that still have messages, by their numbers.
     collections: Shared<BTreeMap<u64, Progress>>,
     /// The sum of the remaining messages.
     messages: u64,
+    /// See [`super::skipped`].
+    pub(super) skipped: Added<{ Level::ARCHIVED_OVERFLOW.0 }, u64>,
 }
 
-impl Stored for Returns {
+impl Stored for State {
     fn size(&self) -> u64 {
         0
     }
 
     fn checksum(&self) -> u64 {
         let first = self.collections.keys().next();
-        first.map_or(0, |it| checksum_numbers([*it, self.messages]))
+        first.map_or(0, |it| checksum_numbers([*it, self.messages])) ^ *self.skipped
     }
 }
 

@@ -58,7 +58,7 @@ impl Size {
         (self.users * (DEVICES + 1)).clamp(MIN_COUNT, 1_000_000) as usize
     }
 
-    /// The maximum number of rooms.
+    /// The maximum number of rooms that clients and bridges create. Below level 8, all rooms count.
     #[must_use]
     pub fn max_rooms(self) -> usize {
         self.users.max(MIN_COUNT) as usize
