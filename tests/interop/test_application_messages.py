@@ -15,6 +15,7 @@ CLUSTER_SIZE = 1
 def shop(shared_cluster: Cluster) -> BackEnd:
     node = shared_cluster.nodes[0]
     node.ask("set_chat", {})
+    node.ask("serve_rooms", {})
     return BackEnd.add(node, "shop", scopes=SCOPES, events=["*"])
 
 
@@ -32,8 +33,8 @@ def events(shop: BackEnd, kind: str, **data: str) -> list[Json]:
 
 
 @pytest.mark.parametrize("shows_addresses", [False, True])
-def test_history_and_events_agree_and_the_author_outlasts_membership_and_name(cluster: Cluster, shop: BackEnd, shows_addresses: bool) -> None:
-    ann = cluster.user(f"ann{shows_addresses:d}", PASSWORD)
+def test_history_and_events_agree_and_the_author_outlasts_membership_and_name(shop: BackEnd, shows_addresses: bool) -> None:
+    ann = shop.node.user(f"ann{shows_addresses:d}", PASSWORD)
     room = f"order{shows_addresses:d}@conference.{DOMAIN}"
     shop.ask("create_room", name=room, settings={"non_anonymous": shows_addresses}, affiliations={ann: "member"})
     cases = {
@@ -58,20 +59,20 @@ def test_history_and_events_agree_and_the_author_outlasts_membership_and_name(cl
     assert {it["author"] for it in history(shop, room)} == {f"jo{ann}"}
 
 
-def test_with_follows_a_contact_and_not_the_next_user_of_the_name(cluster: Cluster, shop: BackEnd) -> None:
-    cat = cluster.user("cat", PASSWORD)
-    first = send(shop, cluster.user("jane", PASSWORD), cat, "one")
+def test_with_follows_a_contact_and_not_the_next_user_of_the_name(shop: BackEnd) -> None:
+    cat = shop.node.user("cat", PASSWORD)
+    first = send(shop, shop.node.user("jane", PASSWORD), cat, "one")
     shop.node.ask("rename_user", {"name": "jane", "new_name": "jane.doe"})
     last = send(shop, "jane.doe", cat, "two")
-    shop.node.ask("rename_user", {"name": cluster.user("other", PASSWORD), "new_name": "jane"})
+    shop.node.ask("rename_user", {"name": shop.node.user("other", PASSWORD), "new_name": "jane"})
     send(shop, "jane", cat, "another person")
 
     for fields, expected in ({}, "one two"), ({"limit": 1}, "two"), ({"before": last["id"]}, "one"), ({"after": first["id"]}, "two"):
         assert [it["text"] for it in history(shop, cat, **{"with": "jane.doe"}, **fields)] == expected.split()
 
 
-async def test_a_deletion_for_everyone_reaches_both_archives_and_apps(cluster: Cluster, shop: BackEnd) -> None:
-    users = eve, dan = [cluster.user(it, PASSWORD) for it in ("eve", "dan")]
+async def test_a_deletion_for_everyone_reaches_both_archives_and_apps(shop: BackEnd) -> None:
+    users = eve, dan = [shop.node.user(it, PASSWORD) for it in ("eve", "dan")]
     kept, scam = (send(shop, eve, dan, "Pay me") for _ in range(2))
     apps = [await Stream.user(shop.node, it, PASSWORD) for it in users]
     await until_answer(apps[0], "<enable xmlns='urn:xmpp:carbons:2'/>")
@@ -90,3 +91,14 @@ async def test_a_deletion_for_everyone_reaches_both_archives_and_apps(cluster: C
     publish = f"<publish node='urn:xmpp:mds:displayed:0'><item id='{eve}'>{marker}</item></publish>"
     await until_answer(apps[1], f"<pubsub xmlns='http://jabber.org/protocol/pubsub'>{publish}</pubsub>")
     assert events(shop, "message.read") == [{"user": dan, "with": eve, "message": kept["id"]}]
+
+
+def test_a_deletion_for_everyone_spares_the_archive_of_another_customer(shop: BackEnd) -> None:
+    node = shop.node
+    node.printed("domain add other.test")
+    fay, stranger = node.user("fay", PASSWORD), "sam@other.test"
+    node.user(stranger, PASSWORD)
+    sent = node.ask("send_message", {"from": stranger, "to": fay, "text": "Hello"})
+
+    shop.ask("delete_message", owner=fay, id=sent["id"], for_everyone=True)
+    assert [len(node.ask("find_messages", {"owner": it})["messages"]) for it in (fay, stranger)] == [0, 1]
