@@ -110,7 +110,7 @@ class App(Connection):
 
     def slot(self) -> list[str]:
         """The URLs to upload and download one byte."""
-        answer = self.get("<request xmlns='urn:xmpp:http:upload:0' filename='a' size='1'/>", f"upload.{DOMAIN}")
+        answer = self.get("<request xmlns='urn:xmpp:http:upload:0' filename='a' size='1'/>", f"upload.{TENANT}")
         return [answer.find(f"*/{{*}}{it}").get("url") for it in ("put", "get")]
 
     def write(self, to: str, text: str, kind: str = "chat") -> None:

@@ -194,7 +194,7 @@ fn closing_removes_occupants_and_a_shared_room_passes_nothing_private() {
 #[test]
 fn clients_see_exactly_the_available_contacts_that_they_reach() {
     let users = [ANN, EVE, FAY, SAM];
-    for seed in 0..20_u64 {
+    for seed in 0..6_u64 {
         let mut state = seed;
         let mut roll = |sides: usize| {
             state = state

@@ -183,7 +183,10 @@ fn relays(relays: &[Relay]) -> Result<(), Fault> {
 }
 
 #[cfg(feature = "internal")]
-pub(in crate::admin) fn reach(reach: crate::admin::ReachMode, also: &[String]) -> Result<(), Fault> {
+pub(in crate::admin) fn reach(
+    reach: crate::admin::ReachMode,
+    also: &[String],
+) -> Result<(), Fault> {
     require(
         reach != crate::admin::ReachMode::All || also.is_empty(),
         "reach_also",

@@ -176,7 +176,8 @@ fn publish(cx: &mut Effects<'_>, number: u64, notice: &Notice) {
         // The present position may be that of the message.
         cx.reserve(1);
 
-        // A closed domain reaches all app servers, but an address with a localpart may be a person's.
+        // A closed domain reaches all app servers, but an address with a localpart may be a
+        // person's.
         let is_person = service.local().is_some();
         if !(is_person && crate::modules::reach::separates(cx, user.as_str(), service.as_str())) {
             cx.send_to(&service, &request);
