@@ -88,7 +88,7 @@ async def test_only_the_setting_makes_rooms_private_and_bans_hold(cluster: Clust
     added = shell("xmpp -o json app add shop --scopes rooms,send_as", node, tmp_path)
     shop = BackEnd(cluster.nodes[-1], json.loads(added.stdout)["token"])
     eve = await Stream.user(node, cluster.user("eve", PASSWORD), PASSWORD)
-    eve.send(f"<presence to='taken@{ROOMS}/eve'/>")
+    eve.send(f"<presence to='taken@{ROOMS}/eve'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
     await eve.next()
     name = eve.jid.partition("/")[0]
 
@@ -126,8 +126,9 @@ def test_the_header_is_the_key_unless_the_body_has_one(node: Node) -> None:
 
 def test_a_limit_says_whether_and_when_a_retry_helps(cluster: Cluster, node: Node) -> None:
     shop, reader = BackEnd.add(node, "busy", scopes=SCOPES), cluster.user("reader", PASSWORD)
-    crowd = {f"u{number}@far.test": "member" for number in range(1000)}
-    shop.ask("create_room", name="crowd", affiliations=crowd)
+    shop.ask("create_room", name="crowd")
+    for batch in range(10):
+        shop.ask("set_room", name="crowd", affiliations={f"u{batch}-{it}": "member" for it in range(100)})
     one_more = {"name": "crowd", "affiliations": {reader: "member"}}
 
     status, error = shop.exchange("set_room", **one_more)

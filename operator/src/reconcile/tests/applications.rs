@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::domains::{requests, started};
+use super::domains::{requests, set_fields, started};
 use super::member::Member;
 use super::*;
 use crate::model::grace::UNUSED_SINCE;
@@ -57,13 +57,6 @@ async fn open_rooms_cause_a_warning_and_private_ones_wait_for_their_level() {
     let held = || member.state().settings.applications["shop"].0.clone();
     let open = json!({ "name": "shop", "scopes": ["rooms"] });
     let private = json!({ "name": "shop", "scopes": ["rooms"], "privateRooms": true });
-    let warns = |world: &World| {
-        world
-            .server
-            .all()
-            .values()
-            .any(|it| it["reason"] == "OpenRooms")
-    };
 
     requests(&mut world, &spec(&private)).await;
     assert_eq!(world.condition(READY).1, "WaitsForLevel");
@@ -71,10 +64,15 @@ async fn open_rooms_cause_a_warning_and_private_ones_wait_for_their_level() {
 
     member.state().level = 8;
     requests(&mut world, &spec(&private)).await;
-    assert_eq!((held().private_rooms, warns(&world)), (Some(true), false));
+    assert_eq!(held().private_rooms, Some(true));
 
-    requests(&mut world, &spec(&open)).await;
-    assert_eq!((held().private_rooms, warns(&world)), (Some(false), true));
+    set_fields(&mut world, &spec(&open));
+    let mut written = Vec::new();
+    for _ in 0..5 {
+        written.extend(world.reconcile().await.0);
+    }
+    written.retain(|it| it == "event OpenRooms");
+    assert_eq!((held().private_rooms, written.len()), (Some(false), 1));
 }
 
 #[tokio::test]
