@@ -179,6 +179,7 @@ groups:
     rows: {name: tls2}
   - at: {tls.issuerRef: {}}
     given: {name: own}
+    passes: 8
     rows: {name: other, kind: ClusterIssuer, group: other.example.test}
   - at: {tls: {}}
     says: [CertificatesReady, Valid]
