@@ -378,8 +378,10 @@ spec:
                       description: 'The types of events to record: `message.created`,
                         `message.missed`, `user.created`, `user.removed`, `user.online`,
                         `user.offline`, `room.created`, `room.ended`, `room.joined`,
-                        `room.left`, or a pattern such as `room.*` or `*`. At most
-                        8 applications can have events.'
+                        `room.left`, `message.deleted`, `message.read`, `member.added`,
+                        `member.updated`, `member.removed`, `member.banned`, `member.unbanned`,
+                        `user.blocked`, `user.unblocked`, `user.reported`, or a pattern
+                        such as `room.*` or `*`. At most 8 applications can have events.'
                       items:
                         maxLength: 40
                         minLength: 1
@@ -401,6 +403,13 @@ spec:
                       minLength: 1
                       nullable: true
                       type: string
+                    privateRooms:
+                      description: Makes the rooms that it creates members-only and
+                        unlisted by default, and lets it post for a user only where
+                        that user may speak. Recommended with the scope `rooms`. Default
+                        false.
+                      nullable: true
+                      type: boolean
                     requestsPerSecond:
                       description: The rate limit on each member. Default 100.
                       format: int32
@@ -2158,6 +2167,24 @@ spec:
                         directory cannot log in with an old password.
                       nullable: true
                       type: boolean
+                    reach:
+                      description: With whom a domain exchanges stanzas.
+                      enum:
+                      - All
+                      - Domain
+                      - Contacts
+                      nullable: true
+                      type: string
+                    reachAlso:
+                      description: Up to 64 further addresses or domains that a closed
+                        domain reaches.
+                      items:
+                        maxLength: 256
+                        minLength: 1
+                        pattern: ^[^/*, ]+$
+                        type: string
+                      maxItems: 64
+                      type: array
                     resources:
                       description: Maximum number of concurrent sessions per user.
                         Default 16.
@@ -2360,6 +2387,9 @@ spec:
                       tokens or a directory'
                     rule: '!has(self.passwords) || self.passwords || (has(self.anonymous)
                       && self.anonymous) || has(self.tokens) || has(self.directory)'
+                  - message: 'reachAlso applies only to a closed domain: set reach
+                      to Domain or Contacts'
+                    rule: '!has(self.reachAlso) || has(self.reach)'
                 maxItems: 32
                 type: array
                 x-kubernetes-list-map-keys:
