@@ -155,7 +155,7 @@ def test_backups_that_cannot_be_read_are_not_an_empty_list(operator, plugin, clu
     cluster.change(restoreFrom=source)
     where = ["--namespace", cluster.namespace]
     cluster.bed.kubectl("create", "quota", "no-jobs", "--hard=count/jobs.batch=0", *where)
-    eventually(lambda: cluster.bed.read("quota", "no-jobs", namespace=cluster.namespace)["status"]["hard"], "the quota counts")
+    eventually(lambda: cluster.bed.read("quota", "no-jobs", namespace=cluster.namespace)["status"]["hard"], "the quota counts", CHANGE)
 
     lister = person("lister", "clusterrole", f"{operator.name}-plugin")
     for who, code, cause in (({"kubeconfig": lister}, 0, "may not create Jobs"), ({}, 1, "quota")):
