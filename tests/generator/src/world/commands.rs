@@ -165,8 +165,8 @@ impl World {
         };
         if let Some(message) = find() {
             let object = abuse::Object::message(&self.router, message);
-            let announces = self.router.level() >= xmpp_core::router::Level::ANNOUNCED_DELETIONS
-                && choices.below(2) == 1;
+            let announces =
+                self.router.level() >= Level::ANNOUNCED_DELETIONS && choices.below(2) == 1;
             self.delete(
                 owner,
                 if announces {

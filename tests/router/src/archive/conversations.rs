@@ -2,9 +2,10 @@
 
 use super::*;
 use crate::renames::{log_in, remove, rename};
+use xmpp_core::modules::archive::FoundMessage;
 use xmpp_core::modules::conversations::{self, Conversation, Listing, Markers, Position, Version};
-use xmpp_core::modules::pep;
-use xmpp_core::modules::store::{Change, Data, Record, Row, RowId};
+use xmpp_core::modules::store::{Change, Data, Query, Record, Row, RowId};
+use xmpp_core::modules::{abuse, pep, transfer};
 
 fn bob() -> BareJid<'static> {
     BareJid::of(BOB).expect("a user")
@@ -147,6 +148,37 @@ fn only_shown_messages_count_in_chats_and_rooms() {
                 "{sender}: {content}"
             );
         }
+    }
+}
+
+#[test]
+fn a_deletion_does_not_move_the_point_up_to_which_a_chat_is_read() {
+    for (displayed, wanted) in [("m0", "ann 2 m3"), ("m2", "ann 1 m3"), ("m3", "ann 0 m3")] {
+        let mut chat = Chat::for_conversations();
+        for id in ["m0", "m1", "m2", "m3"] {
+            let rest = format!("to='{BOB}' type='chat' id='{id}'><body>{id}</body>");
+            chat.say("ann", "message", &rest);
+        }
+        let marker = format!("<displayed xmlns='urn:xmpp:chat-markers:0' id='{displayed}'/>");
+        chat.say(
+            "bob",
+            "message",
+            &format!("to='{ANN}' type='chat'>{marker}"),
+        );
+        chat.0.harness.serve_store(&mut chat.1);
+
+        let router = &chat.harness.router;
+        let archive = transfer::archive_of(router, bob()).expect("an archive");
+        let rows = chat.1.query(&Query::of(archive)).expect("a page").rows;
+        let found = FoundMessage::of_row(archive, &rows[2]).expect("a message");
+        let delete = abuse::Command::Delete {
+            owner: bob().to_jid(),
+            object: abuse::Object::message(router, found),
+            expected: abuse::deletions(router),
+        };
+        chat.harness.propose(1, &delete.into());
+
+        assert_eq!(chat.inbox(), [wanted], "{displayed}");
     }
 }
 

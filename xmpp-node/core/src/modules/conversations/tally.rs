@@ -44,12 +44,22 @@ pub(super) struct Tally {
     unknown_until: Option<u64>,
     /// The ids that the user's `<displayed/>` have named.
     displayed: BTreeSet<String>,
+    deleted: Option<Deleted>,
     /// The latest correction for each author and id, until the last message is found.
     corrections: BTreeMap<(String, String), Row>,
     /// The time of the last message, and its latest version.
     last: Option<(u64, Row)>,
     unread: u32,
     count: Count,
+}
+
+/// A direct message that has lost its ids by an administrator's deletion. It counts as the target
+/// of a later `<displayed/>` that names no other message.
+struct Deleted {
+    /// The number of unread messages after it.
+    unread: u32,
+    /// The targets that have not been found yet.
+    missing: BTreeSet<String>,
 }
 
 enum Party {
@@ -85,6 +95,7 @@ impl Tally {
             marked: marked(router, markers, with),
             unknown_until: markers.unknown_until(with),
             displayed: BTreeSet::new(),
+            deleted: None,
             corrections: BTreeMap::new(),
             last: None,
             unread: 0,
@@ -103,7 +114,8 @@ impl Tally {
 
     /// Whether it needs no older row.
     pub(super) fn is_settled(&self) -> bool {
-        self.last.is_some() && self.count != Count::Running || self.rows >= MAX_ROWS
+        let is_counted = self.count != Count::Running && self.deleted.is_none();
+        self.last.is_some() && is_counted || self.rows >= MAX_ROWS
     }
 
     /// Takes the next older row.
@@ -130,7 +142,7 @@ impl Tally {
         Some(Conversation {
             is_room: self.is_room(),
             with: self.with,
-            unread: self.unread,
+            unread: self.deleted.as_ref().map_or(self.unread, |it| it.unread),
             is_exact: self.count != Count::AtLeast,
             last: FoundMessage::of_row(collection, &self.last?.1)?,
         })
@@ -144,6 +156,7 @@ impl Tally {
         if self.count == Count::Running && purpose == Purpose::Shown {
             self.unread += 1;
         }
+        self.follow_deletion(message, &purpose);
 
         match purpose {
             Purpose::Displayed(id) if self.is_own(message) => {
@@ -171,7 +184,7 @@ impl Tally {
 
         if self.marked.is_some_and(is_marked)
             || matches!(purpose, Purpose::Shown | Purpose::Tombstone) && self.is_own(message)
-            || self.was_displayed(message, purpose)
+            || self.was_displayed(message)
         {
             Count::Exact
         } else if *purpose == Purpose::Shown
@@ -183,7 +196,7 @@ impl Tally {
         }
     }
 
-    fn was_displayed(&self, message: &Message<'_>, purpose: &Purpose) -> bool {
+    fn was_displayed(&self, message: &Message<'_>) -> bool {
         if self.displayed.is_empty() {
             return false;
         }
@@ -192,10 +205,24 @@ impl Tally {
             return self.displayed.contains(&archive::id_of(message.row));
         }
 
-        // An administrator's deletion removes the id. That must not make older messages unread.
+        message.ids().iter().any(|it| self.displayed.contains(it)) && !self.is_own(message)
+    }
+
+    fn follow_deletion(&mut self, message: &Message<'_>, purpose: &Purpose) {
+        if self.displayed.is_empty() || self.is_room() || self.is_own(message) {
+            return;
+        }
+
         let ids = message.ids();
-        let is_named = ids.iter().any(|it| self.displayed.contains(it));
-        is_named && !self.is_own(message) || ids.is_empty() && *purpose == Purpose::Tombstone
+        if let Some(deleted) = &mut self.deleted {
+            deleted.missing.retain(|it| !ids.contains(it));
+            self.deleted.take_if(|it| it.missing.is_empty());
+        } else if self.count == Count::Running && *purpose == Purpose::Tombstone && ids.is_empty() {
+            self.deleted = Some(Deleted {
+                unread: self.unread,
+                missing: self.displayed.clone(),
+            });
+        }
     }
 
     fn latest_version(&mut self, message: &Message<'_>) -> Row {
