@@ -37,13 +37,13 @@ use self::registration::Registration;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Entity, Envelope, Event, Iq, Message, Module, Outcome, Stored, Target};
+use crate::ns::PUSH;
 use crate::router::{
     Added, ConfigureError, Digest, Effects, LargeMap, Level, Router, SessionId, checksum_numbers,
 };
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
 
-const PUSH: &str = "urn:xmpp:push:0";
 const ACK_TIMEOUT: u64 = 5000;
 const INTERVAL: u64 = 1000;
 pub(super) const REGISTRATIONS: usize = 8;

@@ -21,10 +21,10 @@ const NICK_FIELDS: [&str; 2] = ["muc#register_roomnick", "muc#roomnick"];
 
 impl Stanza {
     /// Normalises the addresses in a request to change a contact list or affiliations with a room,
-    /// or to block or unblock addresses. Other stanzas stay as they are.
+    /// to block or unblock addresses, or to enable or disable push. Other stanzas stay as they are.
     ///
     /// # Errors
-    /// `bad-request` if an address is not valid.
+    /// `bad-request` if an address is not valid, or `jid-malformed` for that of an app server.
     pub fn normalise_contacts(
         &mut self,
         is_own: impl Fn(&str) -> bool,
@@ -41,6 +41,15 @@ impl Stanza {
         for item in items.filter(|item| item.name == "item") {
             edits.attribute(&item, "jid", |it| address(it, &is_own))?;
         }
+
+        // Another spelling of an app server would pass the rules for its domain.
+        let request = self.children().next();
+        if let Some(push) = request.filter(|it| it.namespace() == Some(ns::PUSH)) {
+            edits.attribute(&push, "jid", |it| {
+                address(it, &is_own).map_err(|_| StanzaCondition::JidMalformed)
+            })?;
+        }
+
         if let Some(content) = edits.finish() {
             self.content = content.freeze();
         }

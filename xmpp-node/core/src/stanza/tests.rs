@@ -405,6 +405,13 @@ fn the_address_of_a_contact_is_normalised_and_nothing_else_is() {
         changed("<iq type='set' id='1'><block xmlns='urn:xmpp:blocking'><item jid='A@b'/><item jid='c'/><item jid='D'/></block></iq>"),
         Ok("<iq type='set' id='1'><block xmlns='urn:xmpp:blocking'><item jid='a@b'/><item jid='c'/><item jid='d'/></block></iq>".to_owned())
     );
+    for name in ["enable", "disable"] {
+        let push = |jid: &str| {
+            format!("<iq type='set' id='1'><{name} xmlns='urn:xmpp:push:0' jid='{jid}'/></iq>")
+        };
+        assert_eq!(changed(&push("Push.Test.")), Ok(push("push.test")));
+        assert_eq!(changed(&push("@")), Err(StanzaCondition::JidMalformed));
+    }
     for other in [
         "<iq type='get' id='1'><query xmlns='jabber:iq:roster'><item jid='A@b'/></query></iq>",
         "<iq type='set' id='1'><query xmlns='other'><item jid='A@b'/></query></iq>",
