@@ -35,8 +35,8 @@ fn seeded<T>(count: u64, target: fn(&[u8]) -> T) -> Vec<T> {
 
 #[test]
 fn generated_inputs_of_all_modules_pass_all_checks() {
-    let runs = seeded(24, run);
-    for module in modules::descriptions().filter(|_| runs.len() >= 24) {
+    let runs = seeded(36, run);
+    for module in modules::descriptions().filter(|_| runs.len() >= 36) {
         assert!(
             runs.iter().any(|it| it.contains(module.name)),
             "all inputs of `{}` are refused",
