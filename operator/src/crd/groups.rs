@@ -20,7 +20,7 @@ pub struct GroupSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub domain: Option<String>,
-    /// Includes all present and future users of the domain, up to 1000. A domain can have one such
+    /// Includes all present and future users of the domain. Up to 1000 share contacts. A domain can have one such
     /// group.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub everyone: bool,

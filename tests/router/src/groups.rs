@@ -1,8 +1,10 @@
 //! Groups, their rooms, and bookmarks. The tests of each subject are in the files of this folder.
 
 mod everyone;
+mod lists;
 mod members;
 mod personal;
+mod sources;
 
 use super::accounts::jid;
 use super::rooms::{Fixture, ROOM, session};
@@ -139,7 +141,11 @@ fn enable_pep(fixture: &mut Fixture) {
 
 /// Ann owns a private room, which the empty group `sales` has.
 fn office() -> Fixture {
-    let mut fixture = Fixture::new();
+    office_at(Level::NEWEST)
+}
+
+fn office_at(level: Level) -> Fixture {
+    let mut fixture = Fixture::new().at_level(level);
     enable_pep(&mut fixture);
     put_hall(&mut fixture, private(), &[("ann", Affiliation::Owner)]);
     run(&mut fixture, link("sales"));

@@ -185,6 +185,14 @@ pub struct NodeStatus {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed_users_listed: Vec<String>,
+    /// The names of the groups of all users that can share no further contacts, by domain.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
+    pub full_groups: std::collections::BTreeMap<String, String>,
+    /// The rooms of groups of all users that have their maximum number of occupants.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub full_rooms: Vec<String>,
     /// The keys in the node's configuration file that the cluster overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<OverriddenKey>,

@@ -102,6 +102,10 @@ pub fn sample(number: u64) -> NodeStatus {
         unusable_names: Vec::new(),
         #[cfg(feature = "v0_5")]
         removed_users_listed: Vec::new(),
+        #[cfg(feature = "internal")]
+        full_groups: [].into(),
+        #[cfg(feature = "internal")]
+        full_rooms: Vec::new(),
         #[cfg(feature = "v0_5")]
         webhooks: Vec::new(),
         #[cfg(feature = "internal")]

@@ -113,6 +113,8 @@ codes! {
     RelayWithoutPassword = "relay_without_password", "A TURN server is advertised to clients without a password.";
     TokenKeysUnavailable = "token_keys_unavailable", "A node cannot fetch the token verification keys of a domain.";
     DirectoryFails = "directory_fails", "The user directory of a domain is partly or completely unavailable to a node.";
+    GroupLeftDirectory = "group_left_directory", "A group has rooms, but the directory has deleted, emptied or stopped sharing it.";
+    GroupOpen = "group_open", "An empty group has rooms, which the directory's next new group with its name gets.";
     DirectorySkipped = "directory_skipped", "Some directory users cannot get a JID, or the leader could not synchronize them.";
     DirectoryWithoutIds = "directory_without_ids", "An LDAP server returns no stable ID for some users, so renames and reused names can go undetected.";
     DirectoryIdsShared = "directory_ids_shared", "Several LDAP entries have the same ID, so one person could get another's account.";
@@ -138,6 +140,8 @@ codes! {
     AbuseAddressMissing = "abuse_address_missing", "A domain federates with all servers, but no abuse address is published.";
     NameConfusable = "name_confusable", "Most apps cannot tell the names of two users or two rooms apart.";
     NameUnusable = "name_unusable", "Most apps change the name of a user or room, and therefore cannot use it.";
+    GroupFull = "group_full", "The group of all users can share no further contacts.";
+    RoomFull = "room_full", "A room of the group of all users has its maximum number of occupants.";
     RemovedUserListed = "removed_user_listed", "A room service lists a removed user, whose rights the next user of that name would get.";
     SpamReported = "spam_reported", "Users have reported spam or abuse, and the reports have not been dismissed.";
     WebhookBehind = "webhook_behind", "The receiver of an application's webhook rejects its events, or does not keep up with them.";

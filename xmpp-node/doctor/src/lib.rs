@@ -12,6 +12,7 @@ pub mod code;
 pub mod facts;
 pub mod federation;
 pub mod finding;
+pub mod full_groups;
 mod lifetime;
 pub mod observe;
 pub mod records;

@@ -11,6 +11,7 @@ pub(crate) mod services;
 
 use parking_lot::Mutex;
 use xmpp_base::system::{self, HashMap};
+use xmpp_core::modules::groups;
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::status::{
@@ -256,6 +257,10 @@ impl Node {
         };
         let budgets = budgets(&self.streams.applied.router());
         let removed_users_listed = self.streams.applied.router().removed_users_listed(20);
+        let full_groups = groups::full_groups(&self.streams.applied.router())
+            .map(|(domain, name)| (domain.to_owned(), name.to_owned()))
+            .collect();
+        let full_rooms = groups::full_rooms(&self.streams.applied.router());
         let webhooks = super::webhooks::statuses(&self.streams.applied.router());
         let hook_refusals = super::hooks::last_refusals(&self.streams.applied.router());
         let unusable_names = names::unusable(&self.streams.applied.router());
@@ -312,6 +317,8 @@ impl Node {
             erasures: self.erasure_status(),
             unusable_names,
             removed_users_listed,
+            full_groups,
+            full_rooms: full_rooms.iter().map(ToString::to_string).collect(),
             webhooks,
             hook_refusals,
             overridden: self.overridden_keys(),

@@ -18,6 +18,18 @@ fn members(fixture: &Fixture) -> Vec<&str> {
         .collect()
 }
 
+fn company(level: Level, size: usize) -> Fixture {
+    let mut fixture = office_at(level);
+    fixture.harness.twins = None;
+
+    let users = (rooms::USERS.len()..size).map(|at| admit(&format!("u{at}"), None, "s").encode());
+    for users in Vec::from_iter(users).chunks(500) {
+        let header = fixture.harness.header(9, 1, users.len() as u32);
+        fixture.harness.chunk(header, users);
+    }
+    fixture
+}
+
 fn roster(fixture: &mut Fixture) -> String {
     fixture.answer(
         "ann",
@@ -88,14 +100,7 @@ fn turning_it_off_leaves_the_members_who_were_added_by_name() {
 
 #[test]
 fn a_large_group_changes_in_steps_and_fills_its_vacancies() {
-    let mut fixture = office();
-    fixture.harness.twins = None;
-    let users =
-        (rooms::USERS.len()..MEMBERS).map(|at| admit(&format!("u{at}"), None, "s").encode());
-    let users: Vec<Bytes> = users.collect();
-    let header = fixture.harness.header(9, 1, users.len() as u32);
-    fixture.harness.chunk(header, &users);
-
+    let mut fixture = company(Level::NEWEST, MEMBERS);
     run(&mut fixture, everyone("sales", true));
     assert!(members(&fixture).len() < MEMBERS / 4);
     settle(&mut fixture);
@@ -122,4 +127,47 @@ fn a_large_group_changes_in_steps_and_fills_its_vacancies() {
     );
     assert!(settle(&mut fixture) > 1);
     assert_eq!(fixture.room().affiliations.len(), 1);
+}
+
+#[test]
+fn users_beyond_its_contacts_get_and_lose_its_rooms() {
+    let size = MEMBERS + 300;
+    let mut fixture = company(Level::NEWEST, size);
+    run(&mut fixture, everyone("sales", true));
+    settle(&mut fixture);
+    assert_eq!(members(&fixture).len(), MEMBERS);
+    assert_eq!(fixture.room().affiliations.len(), size);
+
+    run(&mut fixture, admit("x", None, "s"));
+    assert_eq!(affiliation(&fixture, "x"), Affiliation::Member);
+    renames::rename(&mut fixture, "x", "y");
+    run(&mut fixture, Account::Disable(jid("y"), DisabledBy::Administrator));
+    assert_eq!(fixture.room().affiliations.len(), size);
+    run(&mut fixture, Account::Enable(jid("y")));
+    assert_eq!(affiliation(&fixture, "y"), Affiliation::Member);
+
+    // Guests and bans fit, and the shortened list has all members who are in no group.
+    let items = "<item jid='z@x.test' affiliation='member'/><item jid='spam.test' affiliation='outcast'/>";
+    assert_eq!(fixture.administrate("ann", items), "");
+    let query = "<query xmlns='http://jabber.org/protocol/muc#admin'><item affiliation='member'/></query>";
+    let list = fixture.answer("ann", "get", ROOM, query);
+    assert!(list.contains("z@x.test") && (MEMBERS..size).contains(&list.matches("<item").count()));
+
+    run(&mut fixture, everyone("sales", false));
+    settle(&mut fixture);
+    assert_eq!(fixture.room().affiliations.len(), 3);
+}
+
+#[test]
+fn those_who_were_left_out_get_the_rooms_when_the_level_rises() {
+    let mut fixture = company(Level::GROUP_ROOMS, MEMBERS);
+    run(&mut fixture, everyone("sales", true));
+    settle(&mut fixture);
+    run(&mut fixture, admit("x", None, "s"));
+    assert_eq!(affiliation(&fixture, "x"), Affiliation::None);
+
+    let to = Level::COMMON_ROOMS;
+    fixture.harness.propose(1, &Command::Raise { to });
+    settle(&mut fixture);
+    assert_eq!(affiliation(&fixture, "x"), Affiliation::Member);
 }

@@ -281,6 +281,29 @@ fn a_newcomer_gets_as_much_history_as_it_wants() {
 }
 
 #[test]
+fn a_message_from_a_slow_clock_hides_no_earlier_history() {
+    for (level, most, expected) in [
+        (Level::GROUP_ROOMS, 9, "d"),
+        (Level::UNSORTED_HISTORY, 9, "abd"),
+        (Level::UNSORTED_HISTORY, 2, "bd"),
+    ] {
+        let mut fixture = Fixture::with_room_at(level, &["ann"]);
+        for (minute, body) in [(61, "a"), (62, "b"), (30, "c"), (63, "d")] {
+            fixture.harness.stopped = Some(minute * 60_000);
+            fixture.chat("ann", body);
+        }
+
+        let history = format!("<history since='1970-01-01T01:00:00Z' maxstanzas='{most}'/>");
+        let x = format!("<x xmlns='{}'>{history}</x>", ns::MUC);
+        fixture.presence("bob", &format!("{ROOM}/bob"), &x);
+
+        let heard = fixture.heard("bob");
+        let late = heard.iter().filter_map(|it| it.strip_prefix("ann: (late)"));
+        assert_eq!(late.map(str::trim).collect::<String>(), expected);
+    }
+}
+
+#[test]
 fn a_temporary_user_enters_only_its_room_and_cannot_pretend_to_be_another() {
     let mut fixture = Fixture::with_room(&["ann"]);
     let come = |fixture: &mut Fixture, session: u128, room| {

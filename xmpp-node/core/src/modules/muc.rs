@@ -31,6 +31,7 @@
 //! | `posting` | messages of authors who have not joined |
 //! | `invitations` | invitations, and requests for the right to speak |
 //! | `admin` | roles and affiliations are read and changed |
+//! | `lists` | the limits on affiliations and bans |
 //! | `rights` | a change of rights applies to those who are inside |
 //! | `registration` | members reserve their nicks |
 //! | `self_registered` | members who may have added themselves, and await a review |
@@ -65,8 +66,7 @@
 //! # Bounds
 //! The rooms that `cost` allows, and [`OCCUPANTS`] occupants of each. An address may be in
 //! [`ROOMS_OF_ONE`] rooms, or in [`ROOMS_OF_ANONYMOUS`] if its user is temporary, unless it owns
-//! all rooms. A room has [`AFFILIATIONS`] affiliations of at most [`AFFILIATION_BYTES`], and a
-//! history as `history` says.
+//! all rooms. A room has affiliations as `lists` says, and a history as `history` says.
 
 mod admin;
 mod blocking;
@@ -87,6 +87,7 @@ mod history;
 mod invitations;
 mod join;
 mod legacy;
+mod lists;
 mod messages;
 mod occupant_ids;
 mod occupants;
@@ -96,6 +97,7 @@ mod posting;
 mod presence;
 mod privacy;
 mod privileges;
+mod readers;
 mod refusals;
 mod registration;
 mod remote;
@@ -140,6 +142,7 @@ pub use self::occupant_ids::{identify, occupant_ids};
 pub use self::occupants::Occupants;
 pub(super) use self::owner::destroy_room;
 pub use self::privileges::{Affiliation, Role};
+pub use self::readers::Ground;
 pub use self::removal::TENANT_GRACE_DAYS;
 pub use self::room::{Occupant, Room};
 pub use self::services::{MAX_SERVICES, RoomService, ServicePolicy};
@@ -160,9 +163,9 @@ pub(crate) const OCCUPANTS: u32 = 1000;
 pub(crate) const ROOMS_OF_ONE: usize = 100;
 /// The same for an anonymous user. All of them together must leave rooms for others.
 pub(crate) const ROOMS_OF_ANONYMOUS: usize = 8;
-/// Affiliations that a room keeps.
+/// Bans that a room keeps, and likewise other affiliations that come from no group.
 pub(crate) const AFFILIATIONS: usize = 1000;
-/// The bytes of all affiliations of a room, so that each list fits into one answer.
+/// The bytes of each of these lists, so that it fits into one answer.
 pub(crate) const AFFILIATION_BYTES: u64 = 128 << 10;
 
 #[derive(Clone, Copy)]

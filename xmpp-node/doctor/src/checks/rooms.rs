@@ -1,14 +1,16 @@
-//! Findings about the lists of room services.
+//! Findings about the lists of room services, and about full groups and rooms.
 
 use crate::code::Code;
 use crate::facts::Facts;
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
+use crate::full_groups;
 
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let newest = facts.statuses().max_by_key(|it| it.applied);
     let listed = newest.into_iter().flat_map(|it| &it.removed_users_listed);
-    listed.map(|user| removed_user(user)).collect()
+    let full = newest.into_iter().flat_map(full_groups::findings);
+    listed.map(|user| removed_user(user)).chain(full).collect()
 }
 
 fn removed_user(user: &str) -> Finding {

@@ -9,11 +9,12 @@ use super::broadcast::broadcast_occupant;
 use super::departures::{Departure, remove_occupants};
 use super::extension::send_to_each;
 use super::guards::{domains_of, guard_changes};
+use super::lists::check_space_for_affiliation;
 use super::presence::change_occupant;
 use super::registration::may_reserve;
 use super::rights::Review;
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Role, RoomRequest, THIS, bare_address,
+    Affiliation, Role, RoomRequest, THIS, bare_address,
     change_room, find_room, may_replace,
 };
 use super::{extras, granted, legacy, shares};
@@ -66,8 +67,7 @@ pub(super) fn handle_admin_get(
             return Err(StanzaCondition::Forbidden);
         }
         let root = find_room(router, router.state(THIS).root(request.room)).unwrap_or(room);
-        let listed = root.affiliations.iter();
-        for (address, _) in listed.filter(|(_, affiliation)| **affiliation == wanted) {
+        for address in root.listed(router.level(), wanted) {
             let item = element("item")
                 .attr("affiliation", wanted.as_str())
                 .attr("jid", address)
@@ -125,13 +125,7 @@ pub(super) fn handle_admin_set(
                 change_role(cx, request.room, &nick, role, why);
             }
             Change::Affiliation(address, affiliation) => {
-                // An app that sends the whole list back must not make its members permanent.
-                let stays_group_member = affiliation == Affiliation::Member
-                    && find_room(cx, request.room).is_some_and(|it| it.is_group_member(&address));
-                change_affiliation(cx, request.room, &address, affiliation, why);
-                if stays_group_member {
-                    granted::mark(cx, request.room, &address);
-                }
+                granted::change_by_client(cx, request.room, &address, affiliation, why);
             }
         }
     }
@@ -247,28 +241,6 @@ fn permitted(
     }
     check_space_for_affiliation(cx, request.room, address, new)?;
     Ok(Change::Affiliation(address.to_owned(), new))
-}
-
-/// Whether a room can remember one more affiliation.
-pub(super) fn check_space_for_affiliation(
-    cx: &Effects<'_>,
-    room: BareJid<'_>,
-    address: &str,
-    new: Affiliation,
-) -> Result<(), StanzaCondition> {
-    let root = cx.state(THIS).root(room);
-    match find_room(cx, root).map(|room| &room.affiliations) {
-        Some(known) if new != Affiliation::None && !known.contains_key(address) => {
-            if known.len() >= AFFILIATIONS || known.bytes() >= AFFILIATION_BYTES {
-                return Err(cx.exceeds("The room has the maximum number or size of affiliations"));
-            }
-            match new {
-                Affiliation::Outcast => shares::claim_ban(cx, root),
-                _ => shares::claim_kept(cx, root),
-            }
-        }
-        _ => Ok(()),
-    }
 }
 
 /// Gives an occupant another role, and tells everybody. `why` is who did it, and the reason.

@@ -9,7 +9,7 @@ use super::removal::release_nicks;
 use super::rights::Review;
 use super::suspension::release;
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, MAX_SERVICES, Room, RoomExtras, RoomService,
+    Affiliation, MAX_SERVICES, Room, RoomExtras, RoomService,
     RoomSettings, ServicePolicy, THIS, Traits, find_room, granted, set_extras, shares,
 };
 use crate::jid::Jid;
@@ -248,11 +248,13 @@ pub(super) fn put_room(
     for (address, new) in &change.affiliations {
         after.affiliate(address, *new);
     }
-    let too_many =
-        after.affiliations.len() > AFFILIATIONS || after.affiliations.bytes() > AFFILIATION_BYTES;
-    if after.bytes() > before
-        && (too_many || cx.claim(THIS, &Party::Server, 1, Priority::Normal).is_err())
-    {
+    let grows = after.bytes() > before;
+    // An address can move to a full list without making the room larger.
+    let too_many = match cx.level() >= Level::COMMON_ROOMS {
+        true => cx.exceeds_affiliations(named, &change.affiliations),
+        false => grows && after.has_too_many_affiliations(cx.level()),
+    };
+    if too_many || grows && cx.claim(THIS, &Party::Server, 1, priority(cx.level(), change)).is_err() {
         return Err(ConfigureError::Full);
     }
     if change.expected.is_none() {
@@ -276,6 +278,16 @@ pub(super) fn put_room(
         incarnation::request_scrubbing(cx);
     }
     Ok(())
+}
+
+/// A change that only bans may use the reserve of the budget, like the ban of a client.
+fn priority(level: Level, change: &RoomChange) -> Priority {
+    let only_bans = change.expected.as_ref() == Some(&change.settings)
+        && change.affiliations.iter().all(|it| it.1 <= Affiliation::None);
+    match only_bans && level >= Level::COMMON_ROOMS {
+        true => Priority::Essential,
+        false => Priority::Normal,
+    }
 }
 
 /// [`put_room`] for an administrator. Unlike an import, it tells new members of the room.

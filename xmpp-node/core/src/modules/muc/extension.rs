@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::admin::check_space_for_affiliation;
+use super::lists::check_space_for_affiliation;
 use super::broadcast::{broadcast_each, broadcast_occupant, send_final_to_all};
 use super::departures::{end_if_empty, remove_full};
 use super::history::HistoryEntry;

@@ -1,13 +1,14 @@
 //! Members whom a group or an administrator has added.
 //!
 //! A membership that a group has given is marked, and only a marked one ends with the group.
-//! Setting the affiliation in any other way removes the mark.
+//! Setting the affiliation in any other way removes the mark, except in [`change_by_client`].
 
-use super::admin::{change_affiliation, check_space_for_affiliation};
+use super::admin::change_affiliation;
+use super::lists::check_space_for_affiliation;
 use super::guards::is_banned;
 use super::remote::is_shut_out;
 use super::rights::{is_excluded, is_no_sender};
-use super::{Affiliation, Room, RoomChange, THIS, change_room, find_room};
+use super::{Affiliation, Room, RoomChange, THIS, change_room, find_room, shares};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact};
 use crate::ns;
@@ -49,14 +50,25 @@ pub(in crate::modules) fn try_add_member(
 ) -> bool {
     let address = user.as_str();
     let member = Affiliation::Member;
-    let is_added = cx.state(THIS).affiliation(room, address) == Affiliation::None
-        && !is_shut_to(cx, room, user)
+    let is_added = may_become_member(cx, room, user)
         && check_space_for_affiliation(cx, room, address, member).is_ok();
 
     if is_added {
         change(cx, room, address, member);
     }
     is_added
+}
+
+fn may_become_member(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> bool {
+    router.state(THIS).affiliation(room, user.as_str()) == Affiliation::None
+        && !is_shut_to(router, room, user)
+}
+
+fn has_space_for_group_member(cx: &Effects<'_>, room: BareJid<'_>, address: &str) -> bool {
+    match cx.level() >= Level::COMMON_ROOMS {
+        true => shares::claim_kept(cx, room).is_ok(),
+        false => check_space_for_affiliation(cx, room, address, Affiliation::Member).is_ok(),
+    }
 }
 
 /// Gives or takes the membership that comes from a group. Any other affiliation stays.
@@ -67,11 +79,36 @@ pub(in crate::modules) fn set_group_member(
     is_member: bool,
 ) {
     if is_member {
-        if try_add_member(cx, room, user) {
+        if may_become_member(cx, room, user) && has_space_for_group_member(cx, room, user.as_str()) {
+            change(cx, room, user.as_str(), Affiliation::Member);
             mark(cx, room, user.as_str());
         }
     } else if find_room(cx, room).is_some_and(|it| it.is_group_member(user.as_str())) {
         change(cx, room, user.as_str(), Affiliation::None);
+    }
+}
+
+/// Changes an affiliation for an admin or owner. Apps set `member` to demote, to lift a ban, and
+/// when they send a whole list back. None of that must let a membership outlast the group.
+pub(super) fn change_by_client(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    address: &str,
+    new: Affiliation,
+    why: (&str, &str),
+) {
+    let old = cx.state(THIS).affiliation(room, address);
+    let was_marked = find_room(cx, room).is_some_and(|it| it.is_group_member(address));
+    change_affiliation(cx, room, address, new, why);
+    if new != Affiliation::Member {
+        return;
+    }
+
+    let returns_to_group = cx.level() >= Level::DEMOTED_GROUP_MEMBERS
+        && old != new
+        && BareJid::of(address).is_some_and(|user| cx.holds(Fact::GroupMember { room, user }));
+    if was_marked || returns_to_group {
+        mark(cx, room, address);
     }
 }
 

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use crate::jid::BareJid;
 use crate::modules::erasure;
 use crate::ns;
-use crate::router::{Effects, checksum_numbers};
+use crate::router::{Effects, Level, checksum_numbers};
 use crate::stanza::RoutedStanza;
 use crate::tag::Child;
 use crate::xml::element;
@@ -52,7 +52,8 @@ impl HistoryEntry {
     }
 }
 
-/// The last messages of a room, oldest first.
+/// The last messages of a room, in the order in which they were said. After a wrong clock, that is
+/// not the order of their times.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct History {
     said: VecDeque<HistoryEntry>,
@@ -105,16 +106,18 @@ impl History {
     }
 
     /// The messages that a newcomer asked for.
-    pub(super) fn wanted(&self, by: &Wanted) -> impl Iterator<Item = &HistoryEntry> {
+    pub(super) fn wanted(&self, level: Level, by: &Wanted) -> impl Iterator<Item = &HistoryEntry> {
+        let is_recent = |said: &&HistoryEntry| said.stamp >= by.since;
+        let newest = self.said.iter().rev();
+        let searched = newest.take_while(|it| level >= Level::UNSORTED_HISTORY || is_recent(it));
+
         let mut bytes = 0;
-        let newest = self.said.iter().rev().take(by.messages);
-        let recent = newest.take_while(|said| said.stamp >= by.since);
+        let recent = searched.filter(is_recent).take(by.messages);
         let fitting = recent.take_while(|said| {
             bytes += said.stanza.bytes.len();
             bytes <= by.characters
         });
-        let skipped = self.said.len() - fitting.count();
-        self.said.range(skipped..)
+        Vec::from_iter(fitting).into_iter().rev()
     }
 }
 

@@ -1,7 +1,8 @@
 //! Messages to a room itself: invitations (XEP-0045, 7.8.2), and requests for the right to speak
 //! (XEP-0045, 7.13 and 8.6).
 
-use super::admin::{change_affiliation, change_role, check_space_for_affiliation};
+use super::admin::{change_affiliation, change_role};
+use super::lists::check_space_for_affiliation;
 use super::broadcast::{broadcast_each, send_final_to_all};
 use super::departures::remove_full;
 use super::guards::{guard_queue, guard_request, has_guards, is_banned};

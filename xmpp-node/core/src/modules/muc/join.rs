@@ -354,7 +354,8 @@ pub(super) fn introduce(
     };
     let mut full = broadcast_notice(cx, name, &notice);
     if !stored_history::fetch(cx, name, to, wanted) {
-        fits &= send_history(cx, name, to, room.history.wanted(wanted));
+        let history = room.history.wanted(cx.level(), wanted);
+        fits &= send_history(cx, name, to, history);
     }
     if !fits && !full.contains(to.address) {
         full.push(to.address.clone());

@@ -5,10 +5,13 @@
 //! [`Level::REGISTRATION_FOR_MEMBERS`], anybody can register with an open room, and becomes a
 //! member.
 //!
+//! In the room of a group, only an admin's request can give somebody the name of a colleague.
+//!
 //! A member who removes the registration ceases to be one. Admins and owners only release their
 //! nicks.
 
-use super::admin::{change_affiliation, check_space_for_affiliation};
+use super::admin::change_affiliation;
+use super::lists::check_space_for_affiliation;
 use super::discovery::known_room;
 use super::guards::has_guards;
 use super::refusals::is_blank;
@@ -17,7 +20,7 @@ use super::{Affiliation, Room, RoomRequest, change_room, may_replace};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::MAX_PART_BYTES;
-use crate::module::Outcome;
+use crate::module::{Fact, Outcome};
 use crate::ns;
 use crate::router::{Effects, Level, Router};
 use crate::xml::{Xml, element};
@@ -83,6 +86,11 @@ pub(super) fn register(
     };
     let nick = nick.unwrap_or_default();
     may_reserve(cx, room, &nick, request.bare())?;
+    if old.as_ref() != Some(&nick) && names_colleague(cx, request, &nick) {
+        let text = "This nick is the name of another member. Choose another one";
+        return Ok(Outcome::Explained(StanzaCondition::Conflict, text));
+    }
+
     let own = request.affiliation(cx);
     let new = own.max(Affiliation::Member);
     check_space_for_affiliation(cx, request.room, request.bare(), new)?;
@@ -100,6 +108,16 @@ pub(super) fn register(
         change_affiliation(cx, request.room, request.bare(), new, ("", ""));
     }
     Ok(Outcome::Result(Xml::default()))
+}
+
+/// Apps join the rooms of groups under their user's name, which fails if somebody has reserved it.
+fn names_colleague(router: &Router, request: &RoomRequest<'_>, nick: &str) -> bool {
+    router.level() >= Level::COLLEAGUE_NICKS
+        && router.holds(Fact::ColleagueName {
+            room: request.room,
+            nick,
+            address: request.bare(),
+        })
 }
 
 /// Whether a nick can be reserved for a bare address.

@@ -266,7 +266,7 @@ impl Room {
     }
 
     /// Whether one more occupant of this affiliation fits into the room (XEP-0045, 7.2.9).
-    pub(super) fn has_place_for(&self, affiliation: Affiliation) -> bool {
+    pub(in crate::modules) fn has_place_for(&self, affiliation: Affiliation) -> bool {
         let most = self.settings.most_occupants.min(OCCUPANTS) as usize;
         let most = match affiliation >= Affiliation::Admin {
             true => most + RESERVED,

@@ -27,20 +27,6 @@ impl Router {
         room.is_some_and(|it| *creator(self, it) != Party::Server)
     }
 
-    /// Whether a room, which need not exist yet, would have too many affiliations with these.
-    #[must_use]
-    pub fn exceeds_affiliations(&self, name: &str, changes: &[(String, Affiliation)]) -> bool {
-        let mut after = Room::default();
-        if let Some(room) = self.room(name) {
-            after.affiliations.clone_from(&room.affiliations);
-        }
-
-        for (address, new) in changes {
-            after.affiliate(address, *new);
-        }
-        after.affiliations.len() > AFFILIATIONS || after.affiliations.bytes() > AFFILIATION_BYTES
-    }
-
     /// The rooms of a creator: a bare JID, also of a removed user, the domain of a bridge, or
     /// [`GUESTS`](crate::router::GUESTS). A room from before level 6 belongs to its owner, if
     /// it has only one. It visits all rooms.
@@ -261,9 +247,9 @@ pub(super) fn claim_member(
         return Ok(());
     }
     let root = cx.state(THIS).root(request.room);
-    let known = find_room(cx, root).map(|it| &it.affiliations);
+    let known = find_room(cx, root).map(|it| it.list_size(cx.level(), Affiliation::Member));
     if known.is_some_and(|it| {
-        it.len() >= AFFILIATIONS / 4 * 3 || it.bytes() >= AFFILIATION_BYTES / 4 * 3
+        it.entries >= AFFILIATIONS / 4 * 3 || it.bytes >= AFFILIATION_BYTES / 4 * 3
     }) {
         return Err(
             cx.exceeds("The room has so many affiliations that only its admins can add more")

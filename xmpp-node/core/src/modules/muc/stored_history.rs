@@ -122,9 +122,10 @@ pub(super) fn fetch(
     let found = room_history::index(cx, room).zip(find_room(cx, room));
     let query = found
         .filter(|(index, it)| {
-            let last = index.rows.last().map_or(0, |it| it.time);
-            it.history
-                .lacks(wanted, store::time_of_day_at(cx.level(), last))
+            // The rows of an earlier era can have later times.
+            let rows = index.rows.iter();
+            let latest = rows.map(|it| store::time_of_day_at(cx.level(), it.time)).max();
+            it.history.lacks(wanted, latest.unwrap_or(0))
         })
         .map(|(index, _)| by_ids(index));
     let has_begun = query
@@ -242,7 +243,8 @@ fn welcome(
     let mut history = history.unwrap_or_else(|| found.history.clone());
     history.retain(|it| it.position < newcomer.joined);
     let to = Recipient { address, session };
-    let mut fits = send_history(cx, room, to, history.wanted(&newcomer.wanted.into()));
+    let level = cx.level();
+    let mut fits = send_history(cx, room, to, history.wanted(level, &newcomer.wanted.into()));
     for (position, tag_len, text) in newcomer.held {
         let message = RoutedStanza::restored(Kind::Message, tag_len, text.0.to_vec());
         fits &= broadcast(cx, to, &message, position);
@@ -324,10 +326,16 @@ fn merged(router: &Router, room: BareJid<'_>, answer: &Answer) -> Option<History
     let mut all: Vec<HistoryEntry> = rows.filter_map(|it| entry_of(level, it)).collect();
     let in_memory = find_room(router, room)?.history.iter();
     // What the archive lacks can be older than its rows.
+    let mut next = 0;
     for said in in_memory {
         let is_archived = row_of(level, said, room).is_some();
-        let at = all.partition_point(|it| is_archived || it.stamp <= said.stamp);
+        let precedes = |it: &HistoryEntry| is_archived || it.stamp <= said.stamp;
+        let at = match level >= Level::UNSORTED_HISTORY {
+            true => next.max(all.iter().rposition(precedes).map_or(0, |at| at + 1)),
+            false => all.partition_point(precedes),
+        };
         all.insert(at, said.clone());
+        next = at + 1;
     }
     let mut history = History::default();
     all.into_iter().for_each(|it| history.push(it));

@@ -6,10 +6,11 @@
 //! | to a user | all of that user |
 //! | `groupchat` from a room at a bridge or another server | the addressed one |
 //! | a private message from a room at another server | the addressed one, while it has a session |
+//! | a Jingle request | the addressed one, while it has a session |
 //! | in a local room | those in the room |
 //! | in a private group | also those of members that have no session, and all of each member who has no client in the room, if they may read its archive |
 //!
-//! Bounds: a room has a limited number of affiliations. The interval for an absent member grows by
+//! Bounds: a message visits each member of its room. The interval for an absent member grows by
 //! [`MEMBER_INTERVAL`] with each member, so a busy group of any size causes about ten notifications
 //! per second for them.
 
@@ -17,13 +18,13 @@ use std::collections::BTreeSet;
 
 use super::content::Content;
 use super::notifications::arrive;
-use super::{INTERVAL, THIS, is_on, of};
+use super::{INTERVAL, THIS, is_on, of, of_session};
 use crate::jid::{BareJid, Jid};
 use crate::module::Message;
 use crate::modules::muc::{self, Affiliation, Room};
 use crate::modules::{blocking, presence};
 use crate::ns;
-use crate::router::{Effects, Level, Router};
+use crate::router::{Effects, Level, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
 /// In milliseconds.
@@ -51,6 +52,19 @@ pub(super) fn notify(cx: &mut Effects<'_>, Message { to, author, stanza }: Messa
     };
     for (number, interval) in recipients {
         arrive(cx, number, &message, interval);
+    }
+}
+
+/// Notifies for an IQ request that was just queued for a client.
+pub(super) fn notify_of_request(cx: &mut Effects<'_>, client: SessionId, request: &RoutedStanza) {
+    let numbers: Vec<u64> = of_session(cx, client).map(|it| it.number).collect();
+    if !numbers.is_empty()
+        && cx.level() >= Level::PUSH_JINGLE
+        && let Some(content) = Content::of_request(request)
+    {
+        for number in numbers {
+            arrive(cx, number, &content, INTERVAL);
+        }
     }
 }
 

@@ -391,12 +391,31 @@ impl Level {
     pub const APPLICATION_QUOTA: Self = V0_6;
     /// A domain can keep its users to itself, or to their contacts.
     pub const CLOSED_DOMAINS: Self = V0_6;
+    /// A domain can allow user search, deleting one's own account, and multi-use invitations.
+    pub const SELF_SERVICE: Self = V0_6;
     /// An application can be set to create private rooms, and to respect the bans of its users.
     pub const PRIVATE_ROOMS: Self = V0_6;
     /// The refusal of a message without a session records which kind of limit it has exceeded.
     pub const BOUNCE_LIMITS: Self = V0_6;
     /// The cluster stores the last post that each incoming hook has refused.
     pub const HOOK_REFUSALS: Self = V0_6;
+    /// A reply on another device wakes a phone that shows an alert for that conversation.
+    pub const PUSH_REPLIES: Self = V0_6;
+    /// A Jingle request to the full JID of a phone causes a notification.
+    pub const PUSH_JINGLE: Self = V0_6;
+    /// The vCard and the nickname of a user follow the display name.
+    pub const PROFILE_DISPLAY_NAMES: Self = V0_6;
     /// Applications and administrators set the nickname and the avatar of a user.
     pub const PROFILES: Self = V0_6;
+    /// Memberships of groups have sources, a directory's groups have IDs, and groups can be renamed.
+    pub const GROUP_SOURCES: Self = V0_6;
+    /// The group of all users gives its rooms to any number of users. The members from groups count
+    /// towards no limit of a room, and bans have their own.
+    pub const COMMON_ROOMS: Self = V0_6;
+    /// A member of a group whom a client demotes or unbans has the room only through the group.
+    pub const DEMOTED_GROUP_MEMBERS: Self = V0_6;
+    /// In the room of a group, nobody can register the name of a colleague as a nick.
+    pub const COLLEAGUE_NICKS: Self = V0_6;
+    /// The history for a newcomer does not rely on times that only increase.
+    pub const UNSORTED_HISTORY: Self = V0_6;
 }

@@ -83,10 +83,11 @@ impl Node {
         let router = self.streams.applied.router();
         if router.exceeds_affiliations(room, listed) {
             let text = format!(
-                "affiliations: room {room} can have 1000 affiliations, of 128 KiB together"
+                "affiliations: room {room} can have 1000 affiliations, of 128 KiB together; from cluster level 8 on, \
+                 it can have as many bans besides, and members from groups do not count"
             );
             return AdminError::new(ErrorCode::Conflict, text)
-                .with_fix("set unused affiliations to `none`, or split the room");
+                .with_fix("set unused affiliations to `none`, or add members through a group");
         }
 
         let most = router.room_capacity();

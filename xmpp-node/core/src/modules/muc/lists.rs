@@ -1,0 +1,152 @@
+//! The limits on the affiliations of a room.
+//!
+//! Bans and other affiliations are two lists, so neither can use up the space of the other. The
+//! members from groups are in neither: the number of users and the budget bound them. Below
+//! [`Level::COMMON_ROOMS`], all affiliations are in one list.
+//!
+//! Bounds: a list has [`AFFILIATIONS`] entries of [`AFFILIATION_BYTES`] together.
+
+use super::counted::cost;
+use super::{AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Room, THIS, find_room, shares};
+use crate::error::StanzaCondition;
+use crate::jid::BareJid;
+use crate::router::{Effects, Level, Router};
+
+/// The size of a list.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Size {
+    pub(super) entries: usize,
+    pub(super) bytes: u64,
+}
+
+impl Size {
+    fn is_exceeded(self) -> bool {
+        self.entries > AFFILIATIONS || self.bytes > AFFILIATION_BYTES
+    }
+}
+
+impl Router {
+    /// Whether a room, which need not exist yet, would have too many affiliations with these.
+    #[must_use]
+    pub fn exceeds_affiliations(&self, name: &str, changes: &[(String, Affiliation)]) -> bool {
+        let level = self.level();
+        let mut room = Room::default();
+        if let Some(present) = self.room(name) {
+            let limited = present.limited_affiliations(level);
+            room.affiliations = limited.map(|(jid, it)| (jid.clone(), *it)).collect();
+        }
+
+        let before = LISTS.map(|it| room.list_size(level, it));
+        for (address, new) in changes {
+            room.affiliate(address, *new);
+        }
+
+        // One request of a client can overfill a list, which must not block other changes.
+        LISTS.into_iter().zip(before).any(|(list, before)| {
+            let after = room.list_size(level, list);
+            after.is_exceeded() && (after.bytes > before.bytes || level < Level::COMMON_ROOMS)
+        })
+    }
+}
+
+impl Room {
+    pub(super) fn has_too_many_affiliations(&self, level: Level) -> bool {
+        LISTS
+            .into_iter()
+            .any(|it| self.list_size(level, it).is_exceeded())
+    }
+
+    /// The size of the list to which an affiliation belongs.
+    pub(super) fn list_size(&self, level: Level, of: Affiliation) -> Size {
+        let all = Size {
+            entries: self.affiliations.len(),
+            bytes: self.affiliations.bytes(),
+        };
+        if level < Level::COMMON_ROOMS {
+            return all;
+        }
+
+        let mut bans = Size::default();
+        for (address, ban) in self.affiliations.iter().filter(|(_, it)| is_ban(**it)) {
+            bans.entries += 1;
+            bans.bytes += cost(address, ban);
+        }
+        if is_ban(of) {
+            return bans;
+        }
+
+        let by_group = &self.extras.by_group;
+        Size {
+            entries: all.entries.saturating_sub(bans.entries + by_group.len()),
+            bytes: all.bytes.saturating_sub(bans.bytes + by_group.bytes()),
+        }
+    }
+
+    /// The addresses with an affiliation, for one answer. It includes [`AFFILIATION_BYTES`] of the
+    /// members from groups, because many apps ask at each join.
+    pub(super) fn listed(&self, level: Level, wanted: Affiliation) -> Vec<&String> {
+        let mut space = AFFILIATION_BYTES;
+        let mut listed = Vec::new();
+        for (address, _) in self.affiliations.iter().filter(|(_, it)| **it == wanted) {
+            if self.is_limited(level, address) {
+                listed.push(address);
+            } else if space > 0 {
+                space = space.saturating_sub(cost(address, &wanted));
+                listed.push(address);
+            }
+        }
+        listed
+    }
+
+    fn limited_affiliations(&self, level: Level) -> impl Iterator<Item = (&String, &Affiliation)> {
+        let all = self.affiliations.iter();
+        all.filter(move |(address, _)| self.is_limited(level, address))
+    }
+
+    fn is_limited(&self, level: Level, address: &str) -> bool {
+        level < Level::COMMON_ROOMS || !self.is_group_member(address)
+    }
+}
+
+/// Whether a room can remember this affiliation of an address.
+pub(super) fn check_space_for_affiliation(
+    cx: &Effects<'_>,
+    room: BareJid<'_>,
+    address: &str,
+    new: Affiliation,
+) -> Result<(), StanzaCondition> {
+    let level = cx.level();
+    let root = cx.state(THIS).root(room);
+    let Some(room) = find_room(cx, root).filter(|_| new != Affiliation::None) else {
+        return Ok(());
+    };
+
+    let old = room.affiliations.get(address).copied();
+    let enters_list = old.is_none_or(|old| {
+        level >= Level::COMMON_ROOMS
+            && old != new
+            && (is_ban(old) != is_ban(new) || room.is_group_member(address))
+    });
+    if enters_list {
+        let size = room.list_size(level, new);
+        if size.entries >= AFFILIATIONS || size.bytes >= AFFILIATION_BYTES {
+            return Err(cx.exceeds(match is_ban(new) && level >= Level::COMMON_ROOMS {
+                true => "The room has the maximum number or size of bans. Lift some, or ban domains",
+                false => "The room has the maximum number or size of affiliations",
+            }));
+        }
+    }
+
+    match (old, new) {
+        (Some(_), _) => Ok(()),
+        (None, Affiliation::Outcast) => shares::claim_ban(cx, root),
+        (None, _) => shares::claim_kept(cx, root),
+    }
+}
+
+fn is_ban(affiliation: Affiliation) -> bool {
+    affiliation == Affiliation::Outcast
+}
+
+/// One affiliation of each list.
+const LISTS: [Affiliation; 2] = [Affiliation::Outcast, Affiliation::Member];
