@@ -149,6 +149,17 @@ async def test_no_file_runs_as_a_script_a_room_returns_and_logging_out_forgets_t
         site.do(1, "group", "set", "Everyone", "--add-room", "notes")
         await expect(room.locator("textarea.chat-textarea")).to_be_visible()
 
+        site.do(1, "group", "set", "Everyone", "--everyone=false")
+        site.do(1, "domain", "set", "example.test", "--search")
+        site.do(1, "user", "add", "u17", given=PASSWORD)
+        site.do(1, "user", "set", "u17", "--display-name", f"Juliet of {MARKUP}")
+        await page.locator("a.add-contact").first.dispatch_event("click")
+        form = page.locator("form.add-xmpp-contact")
+        await form.locator("input[name=jid]").press_sequentially("vero jul", delay=100)
+        await form.get_by_text(f"Juliet of {MARKUP} <u17@example.test>").click()
+        await form.get_by_role("button", name="Add").click()
+        await eventually(lambda: any('"subscribe"' in it and "u17@" in it for it in sent), "the user who was found is asked")
+
         assert await page.evaluate(HAS_LOGIN_KEY)
         await page.locator("a.show-profile").first.click()
         await page.get_by_role("button", name="Log out").click()

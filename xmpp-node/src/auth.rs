@@ -8,4 +8,5 @@ pub(crate) mod http_client;
 pub mod jwt;
 pub(crate) mod key_file;
 pub mod passwords;
+pub(crate) mod records;
 pub mod throttle;

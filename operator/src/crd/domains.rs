@@ -62,6 +62,18 @@ pub struct DomainSpec {
         inner(length(min = 1, max = 256), regex(pattern = r"^[^/*, ]+$"))
     )]
     pub reach_also: Vec<String>,
+    /// Lets the domain's users search for each other by name. Requires cluster level 8. Default
+    /// false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub search: Option<bool>,
+    /// Lets users delete their own accounts, which are erased after 7 days. Users from `usersFrom`
+    /// or a directory cannot. Requires cluster level 8. Default false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub self_removal: Option<bool>,
+    /// Allows invitations with which several people create accounts. Requires cluster level 8.
+    /// Default false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub multi_use_invitations: Option<bool>,
     /// The source of this domain's users and their passwords. If this field is not set, the
     /// operator does not change the domain's users.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -10,6 +10,7 @@ mod jitsi;
 pub(crate) mod reach;
 mod record;
 mod rooms;
+pub(crate) mod self_service;
 #[cfg(test)]
 mod tests;
 

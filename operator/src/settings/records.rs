@@ -25,7 +25,7 @@ pub(crate) type Records = BTreeMap<String, String>;
 /// without it is incomplete.
 pub(crate) const TIMELINE: &str = "timeline";
 /// The record of users, whose local copy is the Secret.
-pub(crate) const USERS: &str = "users";
+pub(crate) const USERS: &str = xmpp_node_api::admin::USER_RECORD;
 /// Present if the data came from a backup without records, until the owner has decided.
 pub(crate) const UNKNOWN_OWNERS: &str = "unknownOwners";
 pub(crate) const BRIDGES: &str = "bridges";
@@ -48,6 +48,7 @@ const NOTES: &[(&str, Rule)] = &[
     ("limits", follow_data),
     ("listedUsers", merge_grants),
     ("rooms", follow_data),
+    ("selfService", follow_data),
     ("sized", follow_data),
     (UNKNOWN_OWNERS, follow_data),
     ("webAccounts", merge_web_accounts),

@@ -18,6 +18,7 @@ mod morning;
 mod sizing;
 mod store_check;
 mod tally;
+mod user_search;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -153,6 +154,8 @@ pub enum Part {
     History,
     /// The list of conversations of users with large archives or many rooms.
     Conversations,
+    /// A search among 10 000 users, or those of `--crowd`.
+    UserSearch,
     /// The speed and the cost of the background check of large stores.
     StoreCheck,
     /// The latency of other users while one user, or 100 guests, send expensive requests.
@@ -302,6 +305,9 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
             Part::History => history::run(&binary, plan, &mut comparison.record, say).await?,
             Part::Conversations => {
                 conversations::run(&binary, plan, &mut comparison.record, say).await?;
+            }
+            Part::UserSearch => {
+                user_search::run(&binary, plan, &mut comparison.record, say).await?;
             }
             Part::StoreCheck => {
                 store_check::run(&binary, plan, &mut comparison.record, say).await?

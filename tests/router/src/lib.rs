@@ -39,6 +39,7 @@ mod rooms;
 mod routes;
 mod routing;
 mod second_domain;
+mod self_service;
 mod sending;
 mod sessions;
 mod shared_roster;

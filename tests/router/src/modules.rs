@@ -102,6 +102,9 @@ fn used() -> Fixture {
     let trim = xmpp_core::modules::store::Command::Trim(u64::MAX);
     fixture.harness.propose(1, &trim.into());
     reach::use_reach(&mut fixture.harness);
+    fixture
+        .harness
+        .propose(1, &self_service::allowing(DOMAIN, true));
     // The last of these joins waits.
     for number in 0..5 {
         let join = format!("<x xmlns='{}'/>", ns::MUC);

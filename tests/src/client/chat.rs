@@ -14,6 +14,21 @@ use xmpp_demo::site::DOMAIN;
 use super::Client;
 
 impl Client {
+    /// The number of users that a search finds (XEP-0055).
+    pub async fn search_users(&mut self, text: &str) -> Result<usize> {
+        let query = format!(
+            "<query xmlns='{}'><x xmlns='{}' type='submit'><field var='search'><value>{text}</value></field></x></query>",
+            ns::USER_SEARCH,
+            ns::FORM
+        );
+        let attributes = format!("type='set' to='search.{DOMAIN}'");
+
+        let (_, result) = self.ask(&attributes, &query).await?;
+        Ok(std::str::from_utf8(result.bytes())?
+            .matches("<item>")
+            .count())
+    }
+
     /// Fetches the roster, and counts the contacts with subscriptions in both directions.
     pub async fn mutual_contacts(&mut self) -> Result<usize> {
         let query = format!("<query xmlns='{}'/>", ns::ROSTER);

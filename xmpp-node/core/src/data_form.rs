@@ -97,12 +97,35 @@ impl DataForm {
     }
 
     pub(crate) fn xml(&self) -> Xml {
+        self.xml_before(Xml::default())
+    }
+
+    /// The form with a table (XEP-0004, 3.4).
+    pub(crate) fn table<const N: usize>(&self, columns: &[Field; N], rows: &[[String; N]]) -> Xml {
+        let cell = |(column, value): (&Field, &String)| {
+            let field = element("field").attr("var", &column.var);
+            field.child(element("value").text(value))
+        };
+        let item = |row: &[String; N]| element("item").children(columns.iter().zip(row).map(cell));
+
+        let header = element("reported").children(columns.iter().map(Field::xml));
+        self.xml_before(header + rows.iter().map(item).collect::<Xml>())
+    }
+
+    pub(crate) fn titled(self, title: &'static str) -> Self {
+        Self {
+            title: Some(title),
+            ..self
+        }
+    }
+
+    fn xml_before(&self, rest: Xml) -> Xml {
         let title = self.title.map(|title| element("title").text(title));
         let content = title.into_iter().chain(self.fields.iter().map(Field::xml));
         element("x")
             .ns(ns::FORM)
             .attr("type", self.kind)
-            .children(content)
+            .children(content.chain([rest]))
     }
 
     /// The form's part of a verification string (XEP-0115, 5.1).

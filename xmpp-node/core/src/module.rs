@@ -21,12 +21,13 @@ pub(crate) use self::renames::Renames;
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
+use crate::local_query::LocalQuery;
 use crate::modules::store::{Completion, Deferred, Lookup, Owners, Page, Rows};
 use crate::router::{
     Author, ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, SessionKind,
     Tally,
 };
-use crate::stanza::RoutedStanza;
+use crate::stanza::{RoutedStanza, Stanza};
 use crate::xml::Xml;
 
 /// A feature. The kernel calls each hook in the order of [`crate::modules`], and only from level
@@ -72,6 +73,12 @@ pub(crate) trait Module: Copy {
 
     /// Answers an IQ request to the domain or to a bare JID.
     fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        None
+    }
+
+    /// Begins a [query that the client's node answers](crate::local_query). The node calls this
+    /// outside of `apply`, for each IQ request of a client.
+    fn local_query(router: &Router, client: &Jid, request: &Stanza) -> Option<Box<dyn LocalQuery>> {
         None
     }
 

@@ -8,6 +8,7 @@
 //! - `spam_reports` comes before `blocking`.
 //! - `remote_requests` comes directly after `blocking`.
 //! - `blocking` and `strangers` come before all modules that deliver stanzas.
+//! - `self_service` comes before `muc` and `password`.
 //! - `retraction` comes before `archive`, and `archive` before `carbons`.
 //! - `invitations` comes before `roster` and `disco`.
 //! - `remote_presence` and `gateways` come before `roster`.
@@ -26,6 +27,7 @@ modules! {
     blocking::Blocking,
     remote_requests::RemoteRequests,
     strangers::Strangers,
+    self_service::SelfService(Command),
     retraction::Retractions(Command),
     archive::Archive(Command),
     carbons::Carbons,

@@ -116,6 +116,8 @@ pub const COMMANDS: &str = "http://jabber.org/protocol/commands";
 pub const PREAUTH: &str = "urn:xmpp:pars:0";
 /// Registration (XEP-0077).
 pub const REGISTER: &str = "jabber:iq:register";
+/// User search (XEP-0055).
+pub const USER_SEARCH: &str = "jabber:iq:search";
 /// What clients store at their server (XEP-0049).
 pub const PRIVATE: &str = "jabber:iq:private";
 /// Forms (XEP-0004).

@@ -32,6 +32,7 @@ use crate::framer::Element;
 use crate::jid::{Jid, JidError};
 use crate::tag::{Attribute, TagReader, checked};
 use crate::text::{escape, unescape_attribute};
+use crate::xml::Xml;
 
 /// The three kinds of stanzas. The log contains their numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -249,6 +250,12 @@ impl Stanza {
     /// Everything after the start tag, end tag included.
     pub fn content(&self) -> &Bytes {
         &self.content
+    }
+
+    /// Replaces the content of an IQ request with one element.
+    pub fn replace_payload(&mut self, payload: Xml) {
+        self.content = Bytes::from(String::from(payload) + "</iq>");
+        self.children = 1;
     }
 
     /// Appends the rewritten start tag and returns its length in bytes. The

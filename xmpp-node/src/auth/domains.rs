@@ -19,11 +19,11 @@ use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_base::security::tls::{Shown, Swapped};
 use xmpp_base::system::{self, HashMap};
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::{accounts, erasure, reach};
+use xmpp_core::modules::{accounts, erasure, reach, self_service};
 use xmpp_core::router::{self, Router};
 use xmpp_core::scram::Hash;
 use xmpp_core::stream::{self, Anonymous};
-use xmpp_node_api::admin::{Domain, DomainStatus, ReachMode};
+use xmpp_node_api::admin::{Domain, DomainStatus, ReachMode, SelfService};
 use xmpp_node_api::config::{Clients, Fault};
 use xmpp_node_api::time::Timestamp;
 use zeroize::Zeroizing;
@@ -259,8 +259,14 @@ impl Served {
         } = &self.settings;
         let [lack_sha256, lack_sha1] = Hash::ALL.map(|hash| accounts::lacking(router, name, hash));
         let rule = reach::rule(router, name);
+        let allowed = self_service::of(router, name);
 
         DomainStatus {
+            self_service: SelfService {
+                search: allowed.search,
+                self_removal: allowed.self_removal,
+                multi_use_invitations: allowed.multi_use_invitations,
+            },
             reach: rule.map(|it| match it.contacts_only {
                 true => ReachMode::Contacts,
                 false => ReachMode::Domain,

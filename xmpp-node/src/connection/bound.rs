@@ -23,6 +23,7 @@ use super::completion::Completer;
 use super::context::rates;
 use super::fan_out::Reservation;
 use super::flood::Flood;
+use super::local_query::Running;
 use super::lost::why_lost;
 use super::outgoing::Outgoing;
 use super::pacing::pace;
@@ -104,6 +105,8 @@ pub(super) struct Bound {
     pub(super) temporary: bool,
     /// The task that derives the keys for a new password.
     pub(super) deriving: Option<JoinHandle<()>>,
+    /// The request that this node is answering.
+    pub(super) query: Option<Running>,
 }
 
 impl Bound {
@@ -204,6 +207,7 @@ impl Bound {
         reject = self.read_addresses(&router, &mut stanza, reject);
         drop(router);
 
+        reject = reject.or_else(|| self.refuse_removal(context, &stanza));
         let derivation = self.take_password(context, &mut stanza, &mut reject);
         context.put_invitation_ticket(&self.name, &mut stanza);
 
@@ -239,6 +243,12 @@ impl Bound {
         let is_metered = derivation.is_none() || stanza.sent_len() > PASSWORD_BYTES;
         let sender = (self.session, &self.account, &mut self.flood);
         let reservation = pace(context, &router, sender, &stanza, is_metered);
+        if reject.is_none()
+            && let Some(query) = router.local_query(&self.name, &stanza)
+        {
+            drop(router);
+            return self.begin_query(context, query, stanza, reservation);
+        }
         drop(router);
 
         match reject {
@@ -270,8 +280,18 @@ impl Bound {
         }
 
         let to = stanza.to.as_ref().map_or(to, Jid::domain);
+        self.pack(&stanza, to, reject);
+
+        if let Some(derivation) = derivation {
+            self.submit(&context.proposals);
+            self.deriving = Some(tokio::spawn(derivation));
+        }
+    }
+
+    /// Adds a stanza to the next command, and counts it for the rate limits.
+    pub(super) fn pack(&mut self, stanza: &Stanza, to: &str, reject: Option<StanzaCondition>) {
         let before = self.packer.len();
-        self.packer.push(&stanza, to, reject);
+        self.packer.push(stanza, to, reject);
 
         // Its bytes on the stream were counted when they were read. A short stanza from a long
         // address is long in the log.
@@ -279,11 +299,6 @@ impl Bound {
         self.rate_limit.read(grown);
         self.rate_limit.took_stanza();
         self.overhead.refund(stanza.sent_len() + FREE_BYTES);
-
-        if let Some(derivation) = derivation {
-            self.submit(&context.proposals);
-            self.deriving = Some(tokio::spawn(derivation));
-        }
     }
 
     pub(super) fn submit(&mut self, proposals: &Proposals) {
@@ -364,6 +379,9 @@ impl Bound {
         let reserving = async {
             // The stream could otherwise wait for permits that it holds itself.
             self.window.release(&context.applied).await;
+            if let Some(query) = self.query.take() {
+                self.end_query(*query.await);
+            }
             self.reservation.wait().await;
             self.submit(&context.proposals);
             self.window.release(&context.applied).await;
@@ -402,8 +420,8 @@ impl Bound {
         self.resumable && self.confirmation.mode() == Mode::Managed
     }
 
-    /// Whether reading pauses, since the peer is faster than it may be.
+    /// Whether reading pauses, since the peer is faster than it may be, or waits for a query.
     pub(super) fn is_paced(&self) -> bool {
-        self.waits_until.is_some() || self.reservation.is_pending()
+        self.waits_until.is_some() || self.reservation.is_pending() || self.query.is_some()
     }
 }

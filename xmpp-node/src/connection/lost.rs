@@ -1,7 +1,7 @@
 //! The stream error for a peer whose session the router has taken from its stream.
 
 use xmpp_core::error::{StreamCondition, StreamError};
-use xmpp_core::modules::accounts;
+use xmpp_core::modules::{accounts, erasure};
 use xmpp_core::router::{Bridge, Router, SessionId, User};
 
 use super::bound::Bound;
@@ -14,7 +14,10 @@ pub(super) fn why_lost(router: &Router, bound: &Bound) -> StreamError {
     }
 
     // The condition alone suggests a wrong password.
+    let user = bound.name.entity();
+    let is_deleted = user.is_some_and(|it| erasure::is_pending(router, it));
     error.with_text(match router.user(bound.name.bare_str()) {
+        Some(_) if is_deleted => "This account was disabled and will be erased. An administrator can undo that",
         Some(_) => "This account was disabled. Ask your administrator",
         None => "This account was renamed or removed. Ask your administrator for its new address",
     })

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 use xmpp_base::observability::metrics::Paced;
+use xmpp_base::system::thread_cpu_time;
 use xmpp_core::router::{Router, SessionId};
 use xmpp_core::stanza::Stanza;
-use xmpp_replication::meter::{Account, Claim};
+use xmpp_replication::meter::{Account, Claim, Cost};
 
 use super::StreamContext;
 use super::fan_out::{Reservation, is_large};
@@ -93,6 +94,19 @@ pub(crate) fn pace_author(
     Ok(reservation
         .map(|(reservation, _)| reservation)
         .unwrap_or_default())
+}
+
+/// Does work for a sender outside of `apply`, and charges its CPU time to that sender.
+pub(super) fn charged<T>(account: &Account, work: impl FnOnce() -> T) -> T {
+    let before = thread_cpu_time();
+    let result = work();
+
+    let cost = Cost {
+        time: thread_cpu_time().saturating_sub(before),
+        ..Cost::default()
+    };
+    account.charge(cost, None, Instant::now());
+    result
 }
 
 /// Beyond so many rooms, those that are not flooded are forgotten.

@@ -260,7 +260,7 @@ impl ServedSession {
         Self::Requested(requested)
     }
 
-    /// Waits for a change of the session, for its reservation, or for rows of the store.
+    /// Waits for a change of the session, for its reservation or query, or for rows of the store.
     /// Cancel-safe.
     pub(super) async fn changed(&mut self) {
         match self {
@@ -269,10 +269,12 @@ impl ServedSession {
             Self::Bound(bound) => {
                 let reading = bound.completer.as_mut().filter(|it| it.is_reading());
                 let reading = OptionFuture::from(reading.map(|it| it.read()));
+                let query = OptionFuture::from(bound.query.as_mut());
                 tokio::select! {
                     () = bound.signal.changed() => {}
                     () = bound.reservation.wait(), if bound.reservation.is_pending() => {}
                     Some(()) = reading => {}
+                    Some(answered) = query => bound.end_query(*answered),
                 }
             }
         }
@@ -357,6 +359,7 @@ impl ServedSession {
 
                 let bound = Bound {
                     deriving: None,
+                    query: None,
                     session: requested.session,
                     address: escape(name.as_str()).into_owned(),
                     name: name.clone(),

@@ -6,6 +6,7 @@ mod directories;
 mod jitsi;
 mod reach;
 mod removal;
+mod self_service;
 
 use std::collections::BTreeMap;
 
@@ -114,7 +115,8 @@ impl Setting for Domains {
             progress.put_back(run, wanted, &pending).await?;
             progress.remove(run, wanted).await?;
             progress.send(run, wanted).await?;
-            progress.set_reach(run).await
+            progress.set_reach(run).await?;
+            progress.set_self_service(run).await
         };
         let result = result.await;
         // Successful changes are recorded even if a later one failed.

@@ -267,7 +267,7 @@ groups:
     rows: {name: other.example.test, passwords: false, resources: 3, anonymous: false}
   - at: {domains.0: {}}
     given: {name: staff.example.test}
-    rows: {reach: Domain}
+    rows: {reach: Domain, search: true, selfRemoval: true, multiUseInvitations: true}
     level: 8
   - at: {domains.0: {}}
     given: {name: staff.example.test, reach: Contacts, reachAlso: [help@example.test]}
@@ -275,7 +275,7 @@ groups:
     level: 8
   - at: {domains.0: {}}
     given: {name: staff.example.test}
-    rows: {reach: Domain}
+    rows: {reach: Domain, search: true}
     says: [DomainsReady, WaitsForLevel]
   - at: {domains.0.usersFrom: *domain, jitsi.usersFrom: {jitsi: {release: jitsi, login: Passwords, domain: found.test}}}
     given: {secretRef: {name: ann}}

@@ -256,6 +256,11 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
             "The median time in which a follower lists a user's newest 20 conversations with their unread counts.",
             &[],
         ),
+        Part::UserSearch => (
+            "User search",
+            "The time that a client of a follower waits for a search, at four searches per second. All display names have accents.",
+            &[],
+        ),
         Part::StoreCheck => (
             "Checking large stores",
             "Three members are measured alternately without a background pass, and in each of its two phases. A whole pass takes the sum\n\

@@ -35,6 +35,7 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
         | Part::Uploads
         | Part::History
         | Part::Conversations
+        | Part::UserSearch
         | Part::StoreCheck
         | Part::Isolation => &[],
         Part::Bridges | Part::Clients | Part::Rooms | Part::Scale => &[Figure::CpuUs],

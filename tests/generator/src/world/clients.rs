@@ -127,6 +127,13 @@ impl World {
         stanza.remove_stanza_ids(|it| self.router.is_local(it));
         if reject.is_none() {
             stanza.fill_in_relays("a.test", |_| Vec::new());
+            if let Some(mut query) = self.router.local_query(&name, &stanza) {
+                stanza.replace_payload(loop {
+                    if let Some(answer) = query.step(&self.router) {
+                        break answer;
+                    }
+                });
+            }
         }
         // A node calls these for each stanza, so they must not panic either.
         let _ = (self.router.audience(&stanza), self.router.fan_out(&stanza));

@@ -209,6 +209,10 @@ pub struct DomainStatus {
     #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reach_also: Vec<String>,
+    /// What its users may do without an administrator; absent if nothing is allowed.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "super::SelfService::is_off")]
+    pub self_service: super::SelfService,
     /// See [`Domain::resources`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resources: Option<u32>,

@@ -35,6 +35,10 @@ pub struct UserInvitation {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rooms: Vec<String>,
+    /// How many more accounts a multi-use invitation creates; absent for any other.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uses: Option<u32>,
 }
 
 impl UserInvitation {
@@ -50,6 +54,16 @@ impl UserInvitation {
             ("Rooms", self.rooms.join(", ")),
         ];
         all.into_iter().filter(|(_, text)| !text.is_empty())
+    }
+
+    /// How often the link works, such as "once".
+    #[cfg(feature = "internal")]
+    #[must_use]
+    pub fn how_often(&self) -> String {
+        match self.uses {
+            None | Some(1) => "once".to_owned(),
+            Some(uses) => format!("{uses} times"),
+        }
     }
 
     /// The domain in its address.

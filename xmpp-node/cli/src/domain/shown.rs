@@ -59,6 +59,10 @@ pub(super) fn render(domain: &DomainStatus) -> String {
                 .reach
                 .map(|it| super::reach::described(it, &domain.reach_also)),
         ),
+        (
+            "Allows",
+            super::self_service::described(domain.self_service),
+        ),
         ("Key error", domain.keys_fault.clone()),
         (
             "Directory",

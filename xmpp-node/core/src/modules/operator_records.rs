@@ -1,5 +1,6 @@
 //! The records in which the Kubernetes operator notes what it owns. They are in the state so that
-//! every backup and every volume has the records that belong to its data. Members only store them.
+//! every backup and every volume has the records that belong to its data.
+//! `apply` only stores them.
 //!
 //! A record can be larger than an admin request, so it arrives in parts. The last part replaces the
 //! previous value, so a backup never has half a record.

@@ -1,5 +1,5 @@
-//! Lets users change their own passwords (XEP-0077, 3.3). Nobody can remove an account, and only an
-//! invitation creates one.
+//! Lets users change their own passwords (XEP-0077, 3.3). Only an invitation creates an account,
+//! and `self_service` removes one.
 //!
 //! A password never enters the log. The node that reads the request puts a random *ticket* in its
 //! place ([`Stanza::take_password`](crate::stanza::Stanza::take_password)), derives the keys, and

@@ -11,8 +11,6 @@
 //! | `<services/>` | all relays, or those of one `type` |
 //! | `<credentials/>` with a `<service/>` | the relays of that `host`, and of that `type` and `port` if it names any |
 
-use bytes::Bytes;
-
 use super::{Kind, Stanza};
 use crate::ns;
 use crate::tag::Child;
@@ -118,7 +116,6 @@ impl Stanza {
         });
 
         let answer = Element::like(&child).children(offers.map(RelayOffer::to_xml));
-        self.content = Bytes::from(String::from(answer) + "</iq>");
-        self.children = 1;
+        self.replace_payload(answer);
     }
 }

@@ -3,8 +3,6 @@
 //! The uptime is that of the sender's node. As for relays, the node writes it into the request, and
 //! `apply` sends it back.
 
-use bytes::Bytes;
-
 use super::{Kind, Stanza};
 use crate::ns;
 use crate::xml::element;
@@ -19,8 +17,7 @@ impl Stanza {
         if is_request {
             let answer = element("query").ns(ns::LAST_ACTIVITY);
             let answer = answer.attr("seconds", seconds()).empty();
-            self.content = Bytes::from(String::from(answer) + "</iq>");
-            self.children = 1;
+            self.replace_payload(answer);
         }
     }
 }

@@ -1,13 +1,13 @@
 //! The requests for the records of the Kubernetes operator. The records contain keyed hashes of
 //! passwords, so they are sealed.
 
-use secrecy::ExposeSecret as _;
 use xmpp_base::security::sealing::SealingError;
 use xmpp_core::modules::operator_records::{self, Command};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, OperatorRecords, Secret};
 
 use super::bridges::not_initialized;
+use crate::auth::records::{label, open};
 use crate::node::Node;
 
 impl Node {
@@ -44,21 +44,11 @@ impl Node {
 
         let mut all = OperatorRecords::default();
         for (name, parts) in stored {
-            let mut value = String::new();
-            for part in parts {
-                let opened = sealing.open(&label(&name), &part);
-                let opened = opened.map_err(|error| failure(&name, error))?;
-                value.push_str(&String::from_utf8_lossy(opened.expose_secret()));
-            }
-            all.records.insert(name, Secret::new(value));
+            let value = open(&sealing, &name, &parts).map_err(|error| failure(&name, error))?;
+            all.records.insert(name, value);
         }
         Ok(all)
     }
-}
-
-/// No domain contains a space, so a record never opens as the secret of a bridge.
-fn label(name: &str) -> String {
-    format!("operator record {name}")
 }
 
 fn failure(name: &str, error: SealingError) -> AdminError {

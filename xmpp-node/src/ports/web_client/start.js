@@ -64,11 +64,44 @@ function followBookmarks({ api, state }) {
   });
 }
 
+// Converse.js lacks XEP-0055, so the address field of "Add a Contact" gets its suggestions here.
+function suggestUsers({ api, state }) {
+  const SEARCH = "jabber:iq:search";
+  const ask = (to, type, xmlns) => converse.env.$iq({ to, type }).c("query", { xmlns });
+
+  async function search(service, text) {
+    const request = ask(service, "set", SEARCH).c("x", { xmlns: "jabber:x:data", type: "submit" });
+    request.c("field", { var: "FORM_TYPE" }).c("value").t(SEARCH).up().up();
+    request.c("field", { var: "search" }).c("value").t(text);
+
+    const result = await api.sendIQ(request);
+    return [...result.querySelectorAll("item")].map((item) => {
+      const [jid, name] = ["jid", "fn"].map((field) => item.querySelector(`[var=${field}]`).textContent);
+      return { label: name ? `${name} <${jid}>` : jid, value: jid };
+    });
+  }
+
+  document.addEventListener("focusin", async ({ target }) => {
+    const field = target.closest?.(".add-xmpp-contact converse-autocomplete[name=jid]");
+    if (!field) return;
+
+    // Unless the domain lists it, this address could be another server's.
+    const own = state.session.get("domain");
+    const service = `search.${own}`;
+    const items = await api.sendIQ(ask(own, "get", converse.env.Strophe.NS.DISCO_ITEMS)).catch(() => null);
+    if (!items?.querySelector(`item[jid="${service}"]`)) return;
+
+    field.getAutoCompleteList = (text) => search(service, text).catch(() => []);
+    Object.assign(field.auto_complete, { data: (item) => item, filter: () => true, sort: false, match_current_word: false });
+  });
+}
+
 converse.plugins.add("cluster", {
   initialize() {
     const { api, state } = this._converse;
     api.listen.on("chatRoomInitialized", mergeOccupants);
     followBookmarks(this._converse);
+    suggestUsers(this._converse);
 
     // The footer of the login form loads pictures from another host.
     api.elements.define("converse-footer", class extends HTMLElement {});

@@ -68,6 +68,7 @@ pub(in crate::reconcile) struct Settings {
     /// By domain and name.
     pub(in crate::reconcile) groups: BTreeMap<String, GroupDetails>,
     reach: BTreeMap<String, DomainStatus>,
+    self_service: BTreeMap<String, xmpp_node_api::admin::SelfService>,
     push_timeout: Option<u64>,
     web_client: (bool, String),
     store: Option<Value>,
@@ -182,6 +183,11 @@ impl State {
                     domain["directory"] = held.domains[&name]["directory"].clone();
                 }
                 held.domains.insert(name, domain);
+            }
+            "set_self_service" => {
+                let allowed = serde_json::from_value(fields.clone()).expect("the switches");
+                held.self_service.insert(name, allowed);
+                held.self_service.retain(|_, it| !it.is_off());
             }
             "set_reach" if fields["reach"] == "all" => drop(held.reach.remove(&name)),
             "set_reach" => {
@@ -383,6 +389,7 @@ impl State {
                 fault: self.directories_fail.then(fault),
                 ..DirectoryStatus::default()
             }),
+            self_service: held.self_service.get(&name).copied().unwrap_or_default(),
             ..held.reach.get(&name).cloned().unwrap_or_default()
         };
         status.domains = domains.map(domain).collect();

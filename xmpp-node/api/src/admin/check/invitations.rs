@@ -14,6 +14,17 @@ pub(in crate::admin) fn invitee(name: Option<&str>, domain: Option<&str>) -> Opt
     field("domain", both).or_else(|| address(name?))
 }
 
+pub(in crate::admin) fn uses(uses: Option<u32>, is_personal: bool) -> Option<Fault> {
+    let reason = match uses? {
+        0 | 10_001.. => Some("must be 1 to 10000"),
+        2.. if is_personal => {
+            Some("a link for several people cannot have a name or a display name")
+        }
+        _ => None,
+    };
+    field("uses", reason)
+}
+
 pub(in crate::admin) fn lifetime(seconds: Option<u32>) -> Option<Fault> {
     let invalid = seconds.filter(|it| !UserInvitation::SECONDS.contains(it));
     field(

@@ -1,6 +1,6 @@
 //! An administrator creates an invitation or a password reset.
 
-use super::{Invitation, Kind, THIS, TokenHash, generation};
+use super::{Invitation, Kind, THIS, TokenHash, allows_multi_use, generation};
 use crate::jid::Jid;
 use crate::modules::accounts;
 use crate::modules::groups::Welcome;
@@ -37,9 +37,28 @@ pub(super) fn create(
         generation: generation.unwrap_or_default(),
         expires: cx.now() + 1000 * u64::from(seconds),
         welcome: Added::default(),
+        uses: Added::default(),
     };
     if let Some(stored) = invitation.welcome.get_mut(cx.level()) {
         *stored = welcome;
     }
     cx.change_state(THIS, |it| it.insert(hash, invitation))
+}
+
+pub(super) fn create_multi_use(
+    cx: &mut Effects<'_>,
+    hash: TokenHash,
+    domain: Jid,
+    seconds: u32,
+    welcome: Welcome,
+    uses: u32,
+) -> Result<(), ConfigureError> {
+    if !allows_multi_use(cx, &domain) {
+        return Err(ConfigureError::Changed);
+    }
+    create(cx, hash, domain, false, seconds, welcome)?;
+
+    let level = cx.level();
+    cx.change_state(THIS, |it| it.set_uses(hash, uses, level));
+    Ok(())
 }

@@ -52,14 +52,18 @@ impl Node {
         domain: Option<&str>,
         seconds: Option<u32>,
         welcome: Welcome,
+        uses: u32,
     ) -> Result<InvitationLink, AdminError> {
         let first = &self.settings.domain;
         let (field, address) = match name {
             Some(name) => ("name", self.user_address(name)?),
             None => ("domain", self.local_domain(domain.unwrap_or(first))?),
         };
+        if uses > 1 {
+            self.require_multi_use(address.domain())?;
+        }
         for group in &welcome.membership.groups {
-            self.require_capacity("groups", address.domain(), group, 1)?;
+            self.require_capacity("groups", address.domain(), group, uses as usize)?;
         }
         self.require_admitted("rooms", &welcome.rooms, address.domain())?;
 
@@ -69,6 +73,7 @@ impl Node {
             false,
             seconds.unwrap_or(DEFAULT_SECONDS),
             welcome,
+            uses,
         )
         .await
     }
@@ -93,6 +98,7 @@ impl Node {
             true,
             seconds.unwrap_or(RESET_SECONDS),
             Welcome::default(),
+            1,
         )
         .await
     }
@@ -104,6 +110,7 @@ impl Node {
         is_reset: bool,
         seconds: u32,
         welcome: Welcome,
+        uses: u32,
     ) -> Result<InvitationLink, AdminError> {
         let domain = address.domain();
         self.require_in_service(field, domain)?;
@@ -119,6 +126,17 @@ impl Node {
         let token = format!("{token:032x}");
         let hash = TokenHash::of(&token);
         let (level, command) = match welcome == Welcome::default() {
+            _ if uses > 1 => (
+                Level::SELF_SERVICE,
+                Command::CreateMultiUse {
+                    hash,
+                    address: address.clone(),
+                    seconds,
+                    membership: welcome.membership,
+                    rooms: welcome.rooms,
+                    uses,
+                },
+            ),
             true => (
                 Level::INVITATIONS,
                 Command::Create {
@@ -270,6 +288,7 @@ impl Node {
 fn described(hash: TokenHash, invitation: &Invitation) -> UserInvitation {
     UserInvitation {
         id: hash.id(),
+        uses: Some(*invitation.uses).filter(|it| *it > 0),
         kind: match invitation.kind {
             Kind::Account => InvitationKind::Account,
             Kind::Reset => InvitationKind::Reset,

@@ -1,0 +1,38 @@
+//! Read-only requests of clients that their node answers from its own copy of the state.
+//!
+//! This suits a query that takes too long for `apply`, or whose result may differ between members,
+//! for example by their Unicode tables. The reply must still come from `apply`, so that the order
+//! of stanzas and the counters of XEP-0198 stay right:
+//!
+//! 1. A module recognises the request in its hook `local_query`, and checks who asks.
+//! 2. The node runs the [`LocalQuery`] in steps, and charges the time to the sender.
+//! 3. The node proposes the request with the answer as its payload.
+//! 4. In `apply`, the module checks the sender again, and replies with that payload.
+//!
+//! The state may lack the latest commands, also those of the same client. The answer enters the
+//! log, so it must be short and contain no secret. A request can reach `apply` with the client's
+//! own payload, so `apply` must do nothing with it but send it back.
+
+use crate::jid::Jid;
+use crate::module::Module;
+use crate::router::{Router, first};
+use crate::stanza::{Kind, Stanza};
+use crate::xml::Xml;
+
+/// A query in progress.
+pub trait LocalQuery: Send {
+    /// Works for a fraction of a millisecond, and returns the answer, which is one element, if it
+    /// is complete. The state can change between two steps.
+    fn step(&mut self, router: &Router) -> Option<Xml>;
+}
+
+impl Router {
+    /// The query that the node must run for a valid stanza of this sender, if any.
+    #[must_use]
+    pub fn local_query(&self, sender: &Jid, stanza: &Stanza) -> Option<Box<dyn LocalQuery>> {
+        if stanza.kind != Kind::Iq || !stanza.answerable || sender.local().is_none() {
+            return None;
+        }
+        first!(self, M => M::local_query(self, sender, stanza))
+    }
+}

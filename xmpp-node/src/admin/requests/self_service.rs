@@ -1,0 +1,57 @@
+//! The request that sets what the users of a domain may do without an administrator.
+
+use xmpp_base::runtime::managed;
+use xmpp_core::modules::self_service::{self, Command, search_service};
+use xmpp_core::router::{ConfigureError, Level};
+use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_replication::consensus::ConsensusError;
+
+use crate::node::Node;
+
+impl Node {
+    pub(super) async fn set_self_service(
+        &self,
+        name: &str,
+        search: Option<bool>,
+        self_removal: Option<bool>,
+        multi_use_invitations: Option<bool>,
+    ) -> Result<(), AdminError> {
+        let needed = Level::SELF_SERVICE;
+        let allows_any = [search, self_removal, multi_use_invitations].contains(&Some(true));
+        if !allows_any && self.streams.applied.router().level() < needed {
+            return self.local_domain(name).map(drop);
+        }
+
+        let command = Command::Set {
+            domain: name.to_owned(),
+            search,
+            self_removal,
+            multi_use_invitations,
+        };
+        let done = self.configure_at_level(&command.into(), needed).await;
+        done.map_err(|error| match error {
+            ConsensusError::Refused(ConfigureError::Unknown) => self.unknown_domain(name),
+            ConsensusError::Refused(ConfigureError::Exists) => {
+                let service = search_service(name);
+                let text = format!("search: user search needs the address {service}, which is taken");
+                AdminError::new(ErrorCode::Conflict, text)
+                    .with_fix("give the bridge, room service or domain at that address another name")
+            }
+            error => self.level_failure(error, needed),
+        })
+    }
+
+    /// Fails unless a domain allows multi-use invitations.
+    pub(super) fn require_multi_use(&self, domain: &str) -> Result<(), AdminError> {
+        if self_service::of(&self.streams.applied.router(), domain).multi_use_invitations {
+            return Ok(());
+        }
+
+        let text = format!("uses: {domain} does not allow invitations for several people");
+        let fix = managed::either(
+            format!("run `xmpp domain set {domain} --multi-use-invitations`"),
+            "set `multiUseInvitations: true` in the domain's entry in spec.domains",
+        );
+        Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix))
+    }
+}
