@@ -57,8 +57,20 @@ def test_a_random_sequence_gives_the_access_of_the_model(harness: Harness, seed:
 
 def test_a_group_opens_its_room_only_to_its_present_members(harness: Harness) -> None:
     steps = (
-        "affiliate board ann none command; set_group ann add; set_group bob add; rename ann cyd; connect cyd d1; back_up; "
-        "set_group cyd remove; restore; set_group bob remove; remove cyd; add cyd another"
+        "affiliate board ann none command; give_board team add; set_group team ann add hand; set_group team bob add hand; "
+        "rename ann cyd; connect cyd d1; back_up; set_group team cyd remove hand; restore; set_group team bob remove hand; "
+        "remove cyd; add cyd another"
+    )
+
+    assert play(harness.binaries, steps.split("; ")) is None
+
+
+def test_each_source_changes_only_its_own_memberships(harness: Harness) -> None:
+    steps = (
+        "affiliate board ann none command; give_board team add; invite_to_group team l1; redeem l1 cyd another; "
+        "import_change team/ann yes unconfirmed; set_group team ann add manifest; import_change team/ann no unconfirmed; "
+        "set_directory_group ann add; use_directory ldap; set_group team ann remove manifest; give_board team_2 add; "
+        "rename_group team crew; recreate_directory_group second; set_directory_group ann add; set_everyone crew yes; remove_group crew"
     )
 
     assert play(harness.binaries, steps.split("; ")) is None
@@ -67,7 +79,8 @@ def test_a_group_opens_its_room_only_to_its_present_members(harness: Harness) ->
 def test_a_closed_domain_follows_names_and_restores_and_can_be_reverted(harness: Harness) -> None:
     steps = (
         "connect ann d1; set_reach contacts nobody; befriend ann bob f1; set_reach contacts bob; rename bob cyd; back_up; remove cyd; "
-        "add cyd another; set_group ann add; set_group cyd add; put_application cyd send t1; set_reach all nobody; restore"
+        "add cyd another; give_board team add; set_group team ann add hand; set_group team cyd add hand; put_application cyd send t1; "
+        "set_reach all nobody; restore"
     )
 
     assert play(harness.binaries, steps.split("; ")) is None

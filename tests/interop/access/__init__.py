@@ -6,7 +6,7 @@ and its arguments. After each step, both report facts such as `ann enters hall`,
 | Module | Contents |
 |---|---|
 | `state` | the data of the model, and the rights that follow from it |
-| `model`, `model_directory`, `model_import` | what each step does to that data, without I/O |
+| `model`, `model_directory`, `model_groups`, `model_import` | what each step does to that data, without I/O |
 | `expected` | the facts according to the model |
 | `world` | what each step does to a real node |
 | `deployment`, `app`, `directory`, `source` | the node, clients, directories and an old server |

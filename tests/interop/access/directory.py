@@ -7,37 +7,56 @@ from functools import cached_property
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from itertools import count
 
-from directories import BASE, SEARCHER, SECRET, Slapd, dn, person
+from directories import BASE, SEARCHER, SECRET, Slapd, dn, group, person
 from harness import Cluster
 from issuers import MockIssuer
 
+from .model import Model
 from .model_directory import Entry
+from .model_groups import TEAM
 
 
 class Directories:
     """Each server starts at its first use, and ends with `stack`."""
 
-    def __init__(self, cluster: Cluster, entries: dict[str, Entry], stack: ExitStack) -> None:
-        self.cluster, self.entries, self.stack = cluster, entries, stack
+    def __init__(self, cluster: Cluster, model: Model, stack: ExitStack) -> None:
+        self.cluster, self.model, self.entries, self.stack = cluster, model, model.entries, stack
+        self.ldap_group: str | None = None
+        self.ldap_members: list[str] = []
         self.in_ldap: dict[str, Entry] = {}
         self.intervals = count(3600)
 
     def settings(self, kind: str) -> dict:
         """Those of LDAP differ each time, which makes the node synchronise at once."""
         if kind == "oidc":
-            return {"oidc": {"issuer": self.issuer.url, "audiences": ["xmpp"]}}
+            return {"oidc": {"issuer": self.issuer.url, "audiences": ["xmpp"], "shared_groups": ["*"]}}
         if kind != "ldap":
             return {"hook": {"url": f"http://localhost:{self.hook.server_port}/{kind}", "secret": SECRET}}
 
         self.update_ldap()
         server = {"urls": [self.slapd.url], "tls": "off", "base": BASE, "bind_dn": SEARCHER, "bind_password": SECRET}
-        return {"ldap": server | {"id_attribute": "employeeNumber", "sync_seconds": next(self.intervals)}}
+        return {"ldap": server | {"id_attribute": "employeeNumber", "shared_groups": f"(cn={TEAM})", "sync_seconds": next(self.intervals)}}
 
     def token(self, name: str, secret: str) -> str:
         """The issuer's token for the right secret, or else the secret itself."""
-        return self.issuer.token(name, sub=secret) if self.entries.get(name) == Entry(secret) else secret
+        entry = self.entries.get(name)
+        return self.issuer.token(name, sub=secret, groups=_groups(entry)) if entry == Entry(secret) else secret
 
     def update_ldap(self) -> None:
+        self._update_people()
+        self._update_group()
+
+    def _update_group(self) -> None:
+        entry = f"dn: cn={TEAM},ou=groups,{BASE}\n"
+        members = ["bystander", *(name for name, it in self.entries.items() if it.group)]
+        if self.ldap_group != self.model.directory_group:
+            removal = f"{entry}changetype: delete\n\n" if self.ldap_group else ""
+            self.slapd.change(removal + group(TEAM, "member", *members))
+        elif members != self.ldap_members:
+            self.slapd.change(f"{entry}changetype: modify\nreplace: member\n" + "".join(f"member: {dn(it)}\n" for it in members))
+        self.ldap_group, self.ldap_members = self.model.directory_group, members
+
+    def _update_people(self) -> None:
         wanted = {name: it for name, it in self.entries.items() if it.status != "deleted"}
         if wanted == self.in_ldap:
             return
@@ -71,12 +90,16 @@ class Directories:
         return server
 
 
+def _groups(entry: Entry) -> list[str]:
+    return [TEAM] if entry.group else []
+
+
 class _Hook(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         asked = json.loads(self.rfile.read(int(self.headers["content-length"])))
         entry = self.server.entries.get(asked["user"])
         if entry == Entry(asked["password"]):
-            answer = {"result": "yes"} | ({"user_id": entry.person} if self.path == "/hook" else {})
+            answer = {"result": "yes", "groups": _groups(entry)} | ({"user_id": entry.person} if self.path == "/hook" else {})
         else:
             answer = {"result": "gone" if entry and entry.status != "open" else "no"}
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from .model import Model
+from .model_groups import shown
 from .state import NAMES, PUSH, SESSIONS, State
 
 
@@ -10,6 +11,7 @@ def facts(model: Model) -> Iterator[str]:
     state = model.state
     yield from (f"link {it} works" for it in state.links())
     yield from (f"{it} is the server's contact" for it in state.lists["contacts"])
+    yield from _of_groups(state)
     for token in state.application.tokens if state.application else ():
         yield from _of_application(state, token)
 
@@ -21,6 +23,13 @@ def facts(model: Model) -> Iterator[str]:
         if name in state.accounts:
             yield from _of_devices(state, name, can_resume=bool(secrets))
             yield from _of_push(state, name)
+
+
+def _of_groups(state: State) -> Iterator[str]:
+    yield from (f"{shown(key)} has {int(it.has_board)} rooms" for key, it in state.groups.items())
+    for name, account in state.accounts.items():
+        for group in state.groups_of(name):
+            yield from (f"{name} is in {shown(group)}: {it}" for it in account.groups.get(group, ["everyone"]))
 
 
 def _of_application(state: State, token: str) -> Iterator[str]:

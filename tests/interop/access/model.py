@@ -1,8 +1,9 @@
 """What each step does according to the manual. A step returns `REFUSED` if the server must refuse it."""
 
 from copy import deepcopy
+from dataclasses import replace
 
-from . import model_directory, model_import
+from . import model_directory, model_groups, model_import
 from .model_directory import Entry
 from .state import BEARER, EVERYBODY, EVERYTHING, NAMES, PUSH, RANKS, SESSIONS, Account, Application, Devices, Room, State, require
 
@@ -18,6 +19,7 @@ class Model:
         self.state.lists["inviters"] = {"ann"}
         self.backup: State | None = None
         self.entries = {name: Entry(f"person-{name}") for name in model_import.USERS}
+        self.directory_group = "first"
         self.exports = [model_import.FIRST]
         #: The secrets that people know for each name, oldest first.
         self.secrets: dict[str, list[str]] = {name: [] for name in NAMES}
@@ -29,10 +31,13 @@ class Model:
         method, *arguments = step.split()
         outcome = getattr(self, method)(*arguments)
 
+        model_groups.drop_empty(self.state)
+        for group in self.state.groups.values():
+            group.links &= set(self.state.invitations)
         if self.state.directory == "ldap":
             model_directory.synchronise(self.state, self.entries)
         for name, account in self.state.accounts.items():
-            self.state.rooms["board"].follow_group(name, account.is_in_group)
+            self.state.rooms["board"].follow_group(name, self.state.has_board_by_group(name))
             for devices in account.devices.values():
                 devices.rooms = {it for it in devices.rooms if self.state.rooms[it].may_stay(name)}
 
@@ -168,6 +173,7 @@ class Model:
             hall.affiliate(EVERYBODY, "outcast")
 
         self.state.directory, self.state.application, self.state.invitations = None, None, {}
+        self.state.groups = {}
         self.state.rooms["board"] = Room(settings={"members_only", "archived"})
 
     # Erasures
@@ -216,6 +222,63 @@ class Model:
         account = state.accounts.setdefault(name, Account(friendships={link}))
         account.replace_password(password)
         account.end(EVERYTHING)
+        for group in [key for key, it in state.groups.items() if link in it.links]:
+            model_groups.grant(state, account, group, "invitation")
+
+    # Groups
+
+    def set_group(self, group: str, name: str, change: str, by: str) -> str | None:
+        account = self._account(name)
+        held, fixed = account.groups.get(group, set()), model_groups.fixed_sources(self.state, account, group)
+        if change == "add":
+            model_groups.grant(self.state, account, group, by)
+        else:
+            require(held)
+            if by == "hand" and held == fixed:
+                return REFUSED
+            model_groups.revoke(account, group, held - fixed if by == "hand" else {by})
+        model_groups.define(self.state, group)
+
+    def give_board(self, group: str, change: str) -> None:
+        require(self._room("board").lists.get("senders", True))
+        model_groups.define(self.state, group).has_board = change == "add"
+
+    def set_everyone(self, group: str, answer: str) -> str | None:
+        if answer == "yes" and any(it.has_everyone for key, it in self.state.groups.items() if key != group):
+            return REFUSED
+        model_groups.define(self.state, group).has_everyone = answer == "yes"
+
+    def rename_group(self, group: str, new: str) -> str | None:
+        require(group in self.state.groups and new != group)
+        if new in self.state.groups:
+            return REFUSED
+
+        found = self.state.groups[group]
+        found.is_renamed = bool(found.id) and new != model_groups.TEAM
+        model_groups.rename(self.state, group, new)
+
+    def remove_group(self, group: str) -> str | None:
+        require(group in self.state.groups)
+        members = model_groups.members(self.state, group)
+        if any(model_groups.fixed_sources(self.state, it, group) for it in members):
+            return REFUSED
+
+        del self.state.groups[group]
+        for account in members:
+            del account.groups[group]
+
+    def invite_to_group(self, group: str, link: str) -> None:
+        self.invite("anybody", link)
+        model_groups.define(self.state, group).links.add(link)
+
+    def set_directory_group(self, name: str, change: str) -> None:
+        require(name in self.entries and bool(self.entries[name].group) != (change == "add"))
+        self.entries[name] = replace(self.entries[name], group=self.directory_group if change == "add" else None)
+
+    def recreate_directory_group(self, new_id: str) -> None:
+        """The new group has the name of the former one, and no members."""
+        self.directory_group = new_id
+        self.entries.update({name: replace(it, group=None) for name, it in self.entries.items()})
 
     # Directories
 
@@ -228,7 +291,7 @@ class Model:
 
     def set_entry(self, name: str, status: str) -> None:
         require(name in self.entries and self.entries[name].status not in (status, "deleted"))
-        self.entries[name] = Entry(self.entries[name].person, status)
+        self.entries[name] = replace(self.entries[name], status=status)
 
     def rename_entry(self, name: str, new: str) -> None:
         present = {key for key, it in self.entries.items() if it.status != "deleted"}
@@ -251,15 +314,17 @@ class Model:
 
     # Rooms
 
-    def affiliate(self, room: str, name: str, affiliation: str, _by: str) -> None:
+    def affiliate(self, room: str, name: str, affiliation: str, by: str) -> None:
         require(name not in self._room(room).lists.get("owners", ()))
         require(name != EVERYBODY or affiliation not in ("admin", "owner"))
-        self._room(room).affiliate(name, affiliation)
 
-    def set_group(self, name: str, change: str) -> None:
-        """Adds or removes a member of the group that has the board."""
-        board, account = self._room("board"), self._account(name)
-        board.has_group, account.is_in_group = True, change == "add"
+        # With an app, nobody makes the membership from a group permanent.
+        found = self._room(room)
+        is_by_group = room == "board" and self.state.has_board_by_group(name) and not found.is_for_announcements()
+        stays_marked = name in found.by_group or is_by_group and found.affiliations.get(name) != "member"
+        found.affiliate(name, affiliation)
+        if (by, affiliation) == ("app", "member") and stays_marked:
+            found.by_group.add(name)
 
     def toggle(self, room: str, setting: str, _by: str) -> None:
         self._room(room).settings ^= {setting}
@@ -284,6 +349,8 @@ class Model:
 
     def recreate_board_with_password(self) -> None:
         self.state.rooms["board"] = Room(settings={"password", "archived"}, lists=self._room("board").lists)
+        for group in self.state.groups.values():
+            group.has_board = False
         for account in self.state.accounts.values():
             for devices in account.devices.values():
                 devices.rooms.discard("board")

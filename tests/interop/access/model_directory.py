@@ -1,7 +1,8 @@
 """The model of logins and of a directory's answers."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
+from .model_groups import follow_directory
 from .state import Account, State
 
 KINDS = "ldap", "hook", "hook-without-ids", "oidc"
@@ -13,6 +14,8 @@ class Entry:
 
     person: str
     status: str = "open"
+    #: The ID of the directory's group, if the person is in it.
+    group: str | None = field(default=None, compare=False)
 
 
 def log_in(state: State, entries: dict[str, Entry], name: str, secret: str) -> bool:
@@ -23,12 +26,13 @@ def log_in(state: State, entries: dict[str, Entry], name: str, secret: str) -> b
         return False
 
     if entry.status == "open":
-        return secret == entry.person and admit(state, name, entry.person) and not state.accounts[name].reasons
+        return secret == entry.person and admit(state, name, entry) and not state.accounts[name].reasons
 
     # Only a hook reports a departure at a login.
     if account and state.directory.startswith("hook"):
         if account.owner:
             account.disable("directory")
+            follow_directory(state, account, None)
         else:
             account.open_to = "nobody"
     return False
@@ -39,8 +43,9 @@ def has_other_account(state: State, name: str, person: str) -> bool:
     return name not in owned and any("erasure" not in it.reasons for it in owned.values())
 
 
-def admit(state: State, name: str, person: str) -> bool:
+def admit(state: State, name: str, entry: Entry) -> bool:
     """Gives the person the account of this name, unless it may be somebody else's."""
+    person = entry.person
     if has_other_account(state, name, person):
         return False
     if name in state.freed and name not in state.accounts and any(name in it for it in state.service_lists()):
@@ -57,17 +62,19 @@ def admit(state: State, name: str, person: str) -> bool:
 
     if is_theirs:
         account.link("unknown" if state.directory == "hook-without-ids" else person)
+        follow_directory(state, account, entry.group)
     return is_theirs
 
 
 def synchronise(state: State, entries: dict[str, Entry]) -> None:
     for name, account in state.accounts.items():
         entry = entries.get(name, Entry("nobody", "deleted"))
-        if entry.status == "open" and admit(state, name, entry.person):
+        if entry.status == "open" and admit(state, name, entry):
             continue
 
         if account.owner:
             account.disable("directory")
+            follow_directory(state, account, None)
         elif entry.status != "open":
             is_first = account.open_to == "anybody"
             if is_first:

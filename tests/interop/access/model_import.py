@@ -1,5 +1,6 @@
 """The model of imports. An export maps keys such as `password/ann` to values."""
 
+from . import model_groups
 from .state import Account, Origin, State
 
 Export = dict[str, str]
@@ -8,13 +9,14 @@ USERS = "ann", "bob"
 FIRST: Export = {
     "password/ann": "first-of-ann", "account/ann": "enabled", "hall/ann": "member", "reader/ann": "yes",
     "password/bob": "first-of-bob", "account/bob": "enabled", "hall/bob": "none", "reader/bob": "no",
-    "members_only": "no",
+    "members_only": "no", "team/ann": "no", "team/bob": "no",
 }
 
 
 def merge(state: State, export: Export, is_confirmed: bool) -> None:
     for name in USERS:
         _account(state, name, export, is_confirmed)
+        _groups(state, name, export, is_confirmed)
         _affiliation(state, name, export[f"hall/{name}"], is_confirmed)
     _members_only(state, export["members_only"] == "yes", is_confirmed)
     _readers(state, {it for it in USERS if export[f"reader/{it}"] == "yes"}, is_confirmed)
@@ -55,6 +57,23 @@ def _account(state: State, name: str, export: Export, is_confirmed: bool) -> Non
     if follows and status != "deleted" and password != account.password and (is_confirmed or password not in origin.passwords):
         account.replace_password(password, is_imported=True)
         origin.passwords.add(password)
+
+
+def _groups(state: State, name: str, export: Export, is_confirmed: bool) -> None:
+    if not _is_theirs(state, name) or export[f"account/{name}"] == "deleted":
+        return
+
+    account = state.accounts[name]
+    origin = account.origin
+    here = {group for group, sources in account.groups.items() if "import" in sources}
+    source = {model_groups.TEAM} if export[f"team/{name}"] == "yes" else set()
+    origin.has_lost_group |= bool(origin.groups - (here & source))
+
+    if here == origin.groups:
+        if source - here and origin.has_lost_group and not is_confirmed:
+            return
+        model_groups.replace(state, account, "import", source)
+    origin.groups = source
 
 
 def _follows(state: State, key: str, here: object, source: object, is_held: bool) -> bool:

@@ -8,7 +8,7 @@ from http.client import HTTPConnection
 
 from raw_client.protocol import Silence, Unexpected
 
-from .app import APP_SERVER, HOST, NOTARY, PUBSUB, SERVICES, App, address, form
+from .app import APP_SERVER, HOST, NOTARY, PUBSUB, SERVICES, TENANT, App, address, form
 from .state import NAMES, ROOMS
 from .world import World
 
@@ -35,6 +35,7 @@ def facts(world: World) -> Iterator[str]:
                 yield from _of_new_session(app, name, text)
 
     yield from _of_applications(world)
+    yield from _of_groups(world)
 
     # The next step must find the phones asleep.
     world.sessions()
@@ -111,6 +112,16 @@ def _of_tokens_and_links(world: World) -> Iterator[str]:
         with closing(world.dial()) as app:
             if app.present(token):
                 yield f"link {key} works"
+
+
+def _of_groups(world: World) -> Iterator[str]:
+    # Release 0.4.0 lacks this request.
+    status, groups = world.node.exchange("list_groups", {})
+    for group in groups if status == 200 else ():
+        yield f"{group['name']} has {len(group['rooms'])} rooms"
+        for member in world.ask("show_group", name=group["name"], domain=TENANT)["members"]:
+            if (name := member["jid"].split("@")[0]) in NAMES:
+                yield from (f"{name} is in {group['name']}: {it}" for it in member.get("sources", ["everyone"]))
 
 
 def _of_applications(world: World) -> Iterator[str]:

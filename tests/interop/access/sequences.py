@@ -64,6 +64,21 @@ RENEWALS = {"add {name} {password}": 10, "enable {name}": 4, "connect {name} {ne
 APPLICATION = {"put_application {name} {scope} {token}": 3, "rotate_token {token}": 2, "retire_token": 3, "remove_application": 1}
 #: The same in every fourth sequence, because a closed domain hides all that happens in the hall.
 REACH = {"set_reach {reach} {name}": 2, "befriend {name} {other} {key}": 1}
+#: These come between the steps of every third sequence.
+GROUPS = {
+    "set_group {group} {name} add|remove|remove hand|manifest": 12,
+    "give_board {group} add|add|add|remove": 3,
+    "affiliate board {name} admin|member|member|none app": 2,
+    "set_everyone {group} yes|no": 1,
+    "rename_group {group} team|crew|staff": 2,
+    "remove_group {group}": 1,
+    "invite_to_group {group} {link}": 1,
+    "redeem {working} {any} {password}": 1,
+    "import_change team/{user} yes|no {answer}": 4,
+    "set_directory_group {name} add|add|remove": 6,
+    "recreate_directory_group {link}": 1,
+    "log_in {name}": 20,
+}
 
 
 def generate(seed: int, length: int) -> list[str]:
@@ -76,18 +91,32 @@ def generate(seed: int, length: int) -> list[str]:
     while len(steps) < length:
         is_anybody_inside = any(it.having(SESSIONS) for it in model.state.accounts.values())
         weights = usual | RENEWALS | ({} if is_anybody_inside else {"connect {name} {new_devices}": 25})
-        (pattern,) = dice.choices(list(weights), list(weights.values()))
-
-        variables = _variables(model, user, len(steps))
-        words = (dice.choice(it.split("|")) for it in pattern.split())
-        step = " ".join(it.format(**{name: dice.choice(values) for name, values in variables.items()}) for it in words)
+        step = _choose(weights, dice, _variables(model, user, len(steps)))
         with suppress(Inapplicable):
             model.take(step)
             steps.append(step)
 
     if seed % 4 == 2:
         steps = _with_reach(steps, dice)
-    return _with_application(steps, random.Random(seed), user)
+    steps = _with_application(steps, random.Random(seed), user)
+    return _with_groups(steps, random.Random(seed), user) if seed % 3 == 2 else steps
+
+
+def _choose(weights: dict[str, float], dice: random.Random, variables: dict[str, list[str]]) -> str:
+    (pattern,) = dice.choices(list(weights), list(weights.values()))
+    words = (dice.choice(it.split("|")) for it in pattern.split())
+    return " ".join(it.format(**{name: dice.choice(values) for name, values in variables.items()}) for it in words)
+
+
+def _with_groups(others: list[str], dice: random.Random, user: str) -> list[str]:
+    model, steps = Model(), []
+    for number, other in enumerate([f"affiliate board {user} none command", "give_board team add", *others], len(others)):
+        variables = _variables(model, user, number) | {"group": ["team", "team", "crew", *model.state.groups]}
+        for step in _choose(GROUPS, dice, variables), other:
+            with suppress(Inapplicable):
+                model.take(step)
+                steps.append(step)
+    return steps
 
 
 def _with_reach(others: list[str], dice: random.Random) -> list[str]:

@@ -5,6 +5,7 @@ import shutil
 from pathlib import Path
 
 from .app import HOST, HOST_PASSWORD, NOTARY, address
+from .model_groups import TEAM
 from .model_import import USERS, Export
 
 
@@ -30,6 +31,9 @@ def write(directory: Path, export: Export) -> None:
 
     readers = {address(it): "member" for it in USERS if export[f"reader/{it}"] == "yes"}
     store(HOST, "pep", {"private": {"name": "private", "config": {"access_model": "whitelist"}, "affiliations": readers}})
+
+    team = [address(it) for it in USERS if export[f"team/{it}"] == "yes"]
+    (directory / "groups").write_text("\n".join([f"[{TEAM}]", *team, ""]))
 
 
 def _lua(value: object) -> str:

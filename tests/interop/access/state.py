@@ -44,6 +44,21 @@ class Origin:
     was_disabled: bool
     passwords: set[str]
     is_changed_here: bool = False
+    groups: set[str] = field(default_factory=set)
+    has_lost_group: bool = False
+
+
+@dataclass
+class Group:
+    #: Without settings, it ends with its last member.
+    has_settings: bool = False
+    has_everyone: bool = False
+    has_board: bool = False
+    #: Its ID in the directory.
+    id: str | None = None
+    is_renamed: bool = False
+    #: The invitations that lead into it.
+    links: set[str] = field(default_factory=set)
 
 
 @dataclass
@@ -58,7 +73,8 @@ class Account:
     is_exempt: bool = False
     origin: Origin | None = None
     reset: str | None = None
-    is_in_group: bool = False
+    #: The sources of each membership, by the name of the group.
+    groups: dict[str, set[str]] = field(default_factory=dict)
     #: Two accounts that share one of these keys are mutual contacts.
     friendships: set[str] = field(default_factory=set)
     devices: dict[str, Devices] = field(default_factory=dict)
@@ -110,8 +126,7 @@ class Room:
     is_suspended: bool = False
     #: Whether it belongs to another domain while the users' domain is closed.
     is_unreachable: bool = False
-    has_group: bool = False
-    #: The members who are members only because of the group.
+    #: The members who are members only because of a group.
     by_group: set[str] = field(default_factory=set)
 
     def permits(self, kind: str, name: str) -> bool:
@@ -124,9 +139,12 @@ class Room:
         if affiliation == "none":
             del self.affiliations[name]
 
+    def is_for_announcements(self) -> bool:
+        return self.settings & {"moderated", "members_only"} == {"moderated"}
+
     def follow_group(self, name: str, is_in_group: bool) -> None:
-        is_for_announcements = self.settings & {"moderated", "members_only"} == {"moderated"}
-        is_due = is_in_group and self.has_group and not is_for_announcements
+        is_sender = {name, EVERYBODY} & self.lists.get("senders", {EVERYBODY}) or name in self.lists.get("owners", ())
+        is_due = is_in_group and is_sender and not self.is_for_announcements()
         if name in self.by_group and not is_due:
             self.affiliate(name, "none")
         elif is_due and name not in self.affiliations and self.affiliation(name) in ("none", "member"):
@@ -175,6 +193,7 @@ class State:
     rooms: dict[str, Room] = field(default_factory=dict)
     #: The `inviters`, the `contacts` of the server, the `readers` of a private PEP node, and the `helpers` in `reach_also`.
     lists: dict[str, set[str]] = field(default_factory=lambda: {it: set() for it in ("inviters", "contacts", "readers", "helpers")})
+    groups: dict[str, Group] = field(default_factory=dict)
     reach: str = "all"
     #: The name in each invitation of an administrator, or `anybody`.
     invitations: dict[str, str] = field(default_factory=dict)
@@ -188,6 +207,14 @@ class State:
 
     def service_lists(self) -> list[set[str]]:
         return [names for room in self.rooms.values() for names in room.lists.values()]
+
+    def groups_of(self, name: str) -> set[str]:
+        if not (account := self.accounts.get(name)):
+            return set()
+        return set(account.groups) | {key for key, it in self.groups.items() if it.has_everyone and not account.reasons}
+
+    def has_board_by_group(self, name: str) -> bool:
+        return any(self.groups[it].has_board for it in self.groups_of(name))
 
     def forget(self, name: str) -> None:
         if self.accounts.pop(name, None):
@@ -216,7 +243,7 @@ class State:
             return True
 
         first, second = (self.accounts.get(it, Account()) for it in (name, other))
-        return bool(first.friendships & second.friendships) or (first.is_in_group and second.is_in_group)
+        return bool(first.friendships & second.friendships or self.groups_of(name) & self.groups_of(other))
 
     def may_invite(self, name: str) -> bool:
         return not self.directory and bool({name, EVERYBODY} & self.lists["inviters"])

@@ -15,6 +15,7 @@ from .app import APP_SERVER, HOST, MUC, NOTARY, PUBSUB, SERVICES, TENANT, App, a
 from .deployment import Deployment, seconds
 from .directory import Directories
 from .model import REFUSED, Model
+from .model_groups import shown
 from .state import NAMES, ROOMS
 
 FIELDS = {"members_only": "membersonly", "moderated": "moderatedroom", "archived": "enablearchiving", "password": "passwordprotectedroom"}
@@ -38,7 +39,7 @@ class Held:
 class World(Deployment):
     def __init__(self, binaries: Path, model: Model, stack: ExitStack) -> None:
         super().__init__(binaries, stack)
-        self.model, self.directories = model, Directories(self.cluster, model.entries, stack)
+        self.model, self.directories = model, Directories(self.cluster, model, stack)
         self.held: dict[str, Held] = {}
         self.links: dict[str, str] = {}
         self.back_ends: dict[str, BackEnd] = {}
@@ -58,6 +59,7 @@ class World(Deployment):
             began = self.now()
             self.use_directory("ldap")
             self._await_synchronisation(began)
+        self._await_groups()
         return outcome
 
     def _await_synchronisation(self, began: float) -> None:
@@ -198,6 +200,34 @@ class World(Deployment):
         with closing(self.dial()) as app:
             return None if app.present(self.links[link]) and app.register(name, password) else REFUSED
 
+    # Groups
+
+    def _change_group(self, group: str, **fields: object) -> str | None:
+        return self._attempt("set_group", name=shown(group), domain=TENANT, **fields)
+
+    def set_group(self, group: str, name: str, change: str, by: str) -> str | None:
+        return self._change_group(group, manifest=by == "manifest", **{f"{change}_members": [name]})
+
+    def give_board(self, group: str, change: str) -> str | None:
+        return self._change_group(group, **{f"{change}_rooms": [address("board")]})
+
+    def set_everyone(self, group: str, answer: str) -> str | None:
+        return self._change_group(group, everyone=answer == "yes")
+
+    def rename_group(self, group: str, new: str) -> str | None:
+        return self._attempt("rename_group", name=shown(group), domain=TENANT, new_name=new)
+
+    def remove_group(self, group: str) -> str | None:
+        return self._attempt("remove_group", name=shown(group), domain=TENANT)
+
+    def invite_to_group(self, group: str, link: str) -> None:
+        self._keep_link(link, self.ask("invite_user", domain=TENANT, groups=[shown(group)])["uri"])
+
+    def _await_groups(self) -> None:
+        """A change of a room reaches its groups at the next tick. This request changes nothing, but waits for that."""
+        if group := next((key for key, it in self.model.state.groups.items() if it.has_board), None):
+            self._change_group(group)
+
     # Directories
 
     def use_directory(self, kind: str) -> None:
@@ -206,7 +236,7 @@ class World(Deployment):
     def set_entry(self, *_: str) -> None:
         """The directories serve the entries of the model, which have changed already."""
 
-    hire = rename_entry = set_entry
+    hire = rename_entry = set_directory_group = recreate_directory_group = set_entry
 
     def log_in(self, name: str) -> str | None:
         with closing(self.dial()) as app:
@@ -222,9 +252,6 @@ class World(Deployment):
             self.ask("set_room", name=address(room), affiliations={address(name): affiliation})
         else:
             self.host.set(f"<query xmlns='{MUC}#admin'><item jid='{address(name)}' affiliation='{affiliation}'/></query>", address(room))
-
-    def set_group(self, name: str, change: str) -> None:
-        self.ask("set_group", name="team", domain=TENANT, add_rooms=[address("board")], **{f"{change}_members": [name]})
 
     def toggle(self, room: str, setting: str, by: str) -> None:
         is_on = setting in self.model.state.rooms[room].settings
@@ -293,7 +320,8 @@ class World(Deployment):
     def _import(self, answer: str) -> None:
         node, folder = self.node, self.directory / "source"
         source.write(folder, self.model.exports[-1])
-        done = node.run(node.binaries / "xmpp", "--socket", node.socket, "data", "import", folder, *["--yes"] * (answer == "confirmed"))
+        arguments = folder, folder / "groups", *["--yes"] * (answer == "confirmed")
+        done = node.run(node.binaries / "xmpp", "--socket", node.socket, "data", "import", *arguments)
         assert done.returncode in (0, 1), done.stdout + done.stderr
 
     def back_up(self) -> None:

@@ -330,6 +330,7 @@ impl Head {
                     disabled: new.disabled || old.disabled,
                     groups: [old.groups, new.groups].concat(),
                     display_name: old.display_name.max(new.display_name),
+                    group_details: [old.group_details, new.group_details].concat(),
                 });
             }
             RecordData::Room(room) => self.room = Some(room),

@@ -47,6 +47,7 @@ pub use self::notes::{Named, Names, Note, Notes, Remarks};
 pub use self::peers::peers;
 pub use self::pie::Writer;
 use self::piece::Collector;
+pub use self::vcard::display_name;
 
 /// How to read a source.
 #[derive(Clone, Debug, Default)]

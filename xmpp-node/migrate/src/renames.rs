@@ -73,6 +73,9 @@ impl Renames {
             RecordData::Room(room) => {
                 self.keys(&mut room.affiliations);
                 self.keys(&mut room.nicks);
+                if let Some(details) = &mut room.group_details {
+                    details.members.iter_mut().for_each(address);
+                }
                 if let Some(reasons) = &mut room.ban_reasons {
                     self.keys(reasons);
                 }

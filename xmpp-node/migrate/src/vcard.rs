@@ -1,4 +1,5 @@
-//! Repairs a vCard (XEP-0054) that a node would refuse as a whole because of one field.
+//! Repairs a vCard (XEP-0054) that a node would refuse as a whole because of one field, and finds
+//! the name in one.
 
 use base64::Engine as _;
 use base64::alphabet::STANDARD;
@@ -10,6 +11,8 @@ use crate::xml::{Content, Element};
 
 /// The maximum size of a user's vCard without its photo.
 const FIELDS_BYTES: usize = 128 << 10;
+/// The maximum size of a display name from a vCard.
+const NAME_BYTES: usize = 255;
 const LENIENT: GeneralPurpose = GeneralPurpose::new(
     &STANDARD,
     GeneralPurposeConfig::new()
@@ -21,6 +24,28 @@ const INVALID_PHOTO: &str =
     "vCard photos that are not valid Base64 (the other fields are imported)";
 const LARGE_FIELD: &str = "vCard photos and fields that are too large (the other fields are imported): the maximum is 1 MiB per \
      vCard, or 128 KiB without its photo";
+
+/// The full name in a vCard, or else its nickname, on one line.
+#[must_use]
+pub fn display_name(card: &str) -> Option<String> {
+    let card = Element::parse(card).ok()?;
+    let parts = card.child("N").map(|it| {
+        ["GIVEN", "MIDDLE", "FAMILY"]
+            .map(|part| it.text_of(part))
+            .join(" ")
+    });
+
+    let is_gap =
+        |it: char| it.is_whitespace() || it.is_control() || matches!(it, '\u{fffe}' | '\u{ffff}');
+    [
+        card.text_of("FN"),
+        parts.unwrap_or_default(),
+        card.text_of("NICKNAME"),
+    ]
+    .iter()
+    .map(|name| Vec::from_iter(name.split(is_gap).filter(|it| !it.is_empty())).join(" "))
+    .find(|name| (1..=NAME_BYTES).contains(&name.len()))
+}
 
 /// Repairs or removes fields, and returns the reason for each one that was removed. A valid vCard
 /// keeps its text.
@@ -101,6 +126,23 @@ fn reencoded(mut photo: Element) -> Option<Element> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_display_name_is_the_best_name_that_fits() {
+        let long = format!("<FN>{}</FN><NICKNAME>an</NICKNAME>", "a".repeat(256));
+        for (fields, name) in [
+            ("<NICKNAME>an</NICKNAME><FN> Ann\n A. </FN>", Some("Ann A.")),
+            (
+                "<FN/><N><FAMILY>A.</FAMILY><GIVEN>Ann</GIVEN></N>",
+                Some("Ann A."),
+            ),
+            (long.as_str(), Some("an")),
+            ("<N/>", None),
+        ] {
+            let card = format!("<vCard xmlns='vcard-temp'>{fields}</vCard>");
+            assert_eq!(display_name(&card).as_deref(), name, "{fields}");
+        }
+    }
 
     #[test]
     fn an_odd_field_costs_only_that_field() {

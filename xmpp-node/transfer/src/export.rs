@@ -9,7 +9,7 @@ use xmpp_node_api::admin::{AffiliationName, RoomSettings, Secret};
 use xmpp_node_api::time::Timestamp;
 
 use crate::import::chunks;
-use crate::rooms;
+use crate::{groups, rooms};
 
 /// The most items of a node in one record. So many of the largest stanzas still fit into an answer,
 /// even if JSON doubles their length.
@@ -30,13 +30,17 @@ pub fn record_data(part: Part<Text>, texts: Vec<Option<String>>) -> Option<Recor
     let mut texts = texts.into_iter();
     match part {
         Part::Room(room) => Some(RecordData::Room(room_data(*room).into())),
-        Part::RoomWith(room, extras) => {
-            let mut room = room_data(*room);
-            room.settings.archived = extras.archived;
-            room.ban_reasons = Some(extras.ban_reasons).filter(|it| !it.is_empty());
+        Part::RoomWith(room, extras) => Some(RecordData::Room(room_with(*room, extras).into())),
+        Part::RoomOfGroups(room, extras, all) => {
+            let mut room = room_with(*room, extras);
+            room.group_details = Some(api::RoomGroupData {
+                groups: all.groups.into_iter().map(groups::exported).collect(),
+                members: all.members,
+                bookmark: all.bookmark,
+            });
             Some(RecordData::Room(room.into()))
         }
-        Part::Groups(_) => None,
+        Part::Groups(_) | Part::GroupsWith(_) => None,
         Part::Contacts(all) => {
             (!all.is_empty()).then(|| RecordData::Contacts(all.into_iter().map(contact).collect()))
         }
@@ -129,6 +133,13 @@ fn contact((jid, it): (String, transfer::Contact)) -> api::Contact {
         name: it.name,
         groups: it.groups,
     }
+}
+
+fn room_with(room: RoomData, extras: muc::RoomExtras) -> api::RoomData {
+    let mut room = room_data(room);
+    room.settings.archived = extras.archived;
+    room.ban_reasons = Some(extras.ban_reasons).filter(|it| !it.is_empty());
+    room
 }
 
 fn room_data(room: RoomData) -> api::RoomData {

@@ -1,6 +1,7 @@
 //! Turns the records of an import into commands. What cannot be taken is left out with its reason,
 //! and costs no other record anything.
 
+mod grouping;
 mod messages;
 mod repair;
 mod room;
@@ -11,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::shared_roster::Membership;
 use xmpp_core::modules::transfer::{Command, Contact, NewUser, Part, PepNode, Progress, Tally};
 use xmpp_core::modules::{archive, erasure, muc, pep};
 use xmpp_core::router::{self, Level, Router};
@@ -57,6 +57,7 @@ pub struct Converter {
     level: Level,
     archive: archive::Settings,
     parse: Box<xml::Parse>,
+    router: Router,
 }
 
 /// Notes what is left out of one record.
@@ -134,6 +135,7 @@ impl Converter {
             level: router.level(),
             archive: archive::settings(router),
             parse: Box::new(move |text| domains.parse_jid(text)),
+            router: router.clone(),
         }
     }
 
@@ -192,8 +194,9 @@ impl Converter {
             }
             (RecordData::Vcard(text), _) => Part::Vcard(xml::checked(&text)?),
             (RecordData::Room(room), Service::Rooms(defaults)) => {
-                let data = room::convert(&room, defaults, omissions)?;
-                Part::of_room(data, room::extras(&room, self.level, omissions))
+                let mut data = room::convert(&room, defaults, omissions)?;
+                let groups = grouping::of_room(&self.router, &room, &mut data, omissions);
+                Part::of_room(data, room::extras(&room, self.level, omissions), groups)
             }
             (RecordData::Room(_), Service::Users) => {
                 return Err(reasons::NOT_A_ROOM_SERVICE.fill(domain));
@@ -256,14 +259,13 @@ impl Converter {
             is_disabled: user.disabled,
             most: self.most_users,
         };
-        let membership = Membership::new(&user.display_name, user.groups);
-        let membership = membership.map_err(|reason| {
-            omissions.note(None, format!("{}: {reason}", reasons::GROUPS_SKIPPED))
+
+        let groups = grouping::of_user(owner.domain(), user, self.level, omissions);
+        let groups = groups.unwrap_or_else(|reason| {
+            omissions.note(None, format!("{}: {reason}", reasons::GROUPS_SKIPPED));
+            None
         });
-        let groups = membership
-            .ok()
-            .filter(|it| *it != Membership::default())
-            .map(|it| Command::Add(owner.clone(), Part::Groups(it)));
+        let groups = groups.map(|it| Command::Add(owner.clone(), it));
         Ok([Command::User(owner, new.into())]
             .into_iter()
             .chain(groups)

@@ -5,6 +5,7 @@
 //! and not those of streams or admin requests.
 
 pub mod export;
+pub mod groups;
 pub mod import;
 pub mod merge;
 pub mod rooms;

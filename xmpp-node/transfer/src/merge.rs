@@ -12,7 +12,7 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::muc::RoomExtras;
 use xmpp_core::modules::origins::{self, Command, Details, List, Plan, Topic, Verdict};
 use xmpp_core::modules::shared_roster::Membership;
-use xmpp_core::modules::transfer::{self, Part};
+use xmpp_core::modules::transfer::{self, Part, RoomGroups};
 use xmpp_core::router::{self, Level, Router};
 use xmpp_core::scram::{Credentials, Hash};
 use xmpp_node_api::admin::merge::Merge;
@@ -208,6 +208,13 @@ pub fn commands(
             let none = List::RoomExtras(RoomExtras::default());
             lists.entry(Topic::Archives).or_insert((record, none));
         }
+        if let Some(record) = lists.get(&Topic::Affiliations).map(|it| it.0)
+            && router.level() >= Level::GROUP_SOURCES
+            && RoomGroups::of(router, owner) != RoomGroups::default()
+        {
+            let none = List::RoomGroups(RoomGroups::default());
+            lists.entry(Topic::RoomGroups).or_insert((record, none));
+        }
 
         for (topic, (record, list)) in lists {
             let is_kept = request.keep.iter().any(|it| it == topic.name());
@@ -263,6 +270,13 @@ fn gather(outlines: &[Outline], steps: Vec<Step>) -> Vec<(Jid, Lists)> {
                     lists.insert(Topic::Archives, (record, List::RoomExtras(extras)));
                     (owner, Topic::Affiliations, List::Room(it))
                 }
+                Part::RoomOfGroups(it, extras, groups) => {
+                    let lists = all.entry(owner.clone()).or_default();
+                    lists.insert(Topic::Archives, (record, List::RoomExtras(extras)));
+                    lists.insert(Topic::RoomGroups, (record, List::RoomGroups(groups)));
+                    (owner, Topic::Affiliations, List::Room(it))
+                }
+                Part::GroupsWith(it) => (owner, Topic::Groups, List::GroupsWith(it)),
                 Part::Groups(it) => (owner, Topic::Groups, List::Groups(it)),
                 Part::Contacts(it) => (owner, Topic::Contacts, List::Contacts(it)),
                 Part::Blocked(it) => (owner, Topic::Blocked, List::Blocked(it)),

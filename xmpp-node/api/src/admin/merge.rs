@@ -83,13 +83,14 @@ pub struct Merged {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Differences {
     /// `users`, `accounts`, `passwords`, `shared_groups`, `contacts`, `blocked_addresses`,
-    /// `pep_nodes`, `rooms`, `room_settings`, `room_archives`, `affiliations`, `ban_reasons`
-    /// or `reserved_nicknames`; or `removed_users` and `reused_names` for names that were
-    /// freed in the cluster. `reused_rights` has the contacts and affiliations that were not
-    /// given to the new user of such a name, and `failed_changes` the changes that the cluster
-    /// has refused. `locked_users` has the changed users who stay disabled by their directory.
-    /// `vacant_rights` and `confusable_rights` are like `reused_rights`, for names that nobody has
-    /// now or can have.
+    /// `display_names`, `room_groups`, `pep_nodes`, `rooms`, `room_settings`, `room_archives`,
+    /// `affiliations`, `ban_reasons` or `reserved_nicknames`; or `removed_users` and
+    /// `reused_names` for names that were freed in the cluster. `reused_rights` has the
+    /// contacts and affiliations that were not given to the new user of such a name, and
+    /// `failed_changes` the changes that the cluster has refused. `locked_users` has the
+    /// changed users who stay disabled by their directory. `vacant_rights` and
+    /// `confusable_rights` are like `reused_rights`, for names that nobody has now or can
+    /// have.
     pub topic: String,
     /// What became of the entries.
     pub outcome: MergeOutcome,

@@ -132,6 +132,61 @@ pub struct UserData {
     /// The name shown to members of the user's groups.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub display_name: String,
+    /// More about the `groups`, and the domain's group of all users. Requires level 8.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub group_details: Vec<GroupData>,
+}
+
+/// A group of a user or a room.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct GroupData {
+    /// The group's name.
+    pub name: String,
+    /// For a room: the domain of the group's members.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub domain: String,
+    /// For a user: where the membership comes from; by default from the import.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub sources: Vec<super::MembershipSource>,
+    /// Whether it has all users of the domain.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub everyone: bool,
+    /// The group of a directory that it stands for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub directory: Option<GroupIdentity>,
+}
+
+/// How a directory knows a group.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct GroupIdentity {
+    /// The kind of directory.
+    pub source: super::MembershipSource,
+    /// The group's ID there.
+    pub id: String,
+    /// The group's name there.
+    pub label: String,
+    /// Whether an administrator has given it another name.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub renamed: bool,
+}
+
+/// What groups have to do with a room.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct RoomGroupData {
+    /// The groups that have the room.
+    pub groups: Vec<GroupData>,
+    /// The addresses among the affiliations that are members only because of a group.
+    pub members: Vec<String>,
+    /// Whether all local members get a bookmark, if that was set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bookmark: Option<bool>,
 }
 
 /// The SCRAM keys derived from a password (RFC 5802, 3).
@@ -166,6 +221,10 @@ pub struct RoomData {
     #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ban_reasons: Option<BTreeMap<String, String>>,
+    /// The room's groups. Requires level 8.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group_details: Option<RoomGroupData>,
 }
 
 /// A roster item, a subscription request, or both (RFC 6121, 2.1.2).

@@ -21,7 +21,7 @@ use xmpp_node_client::admin::AdminClient;
 
 use super::renames::Spellings;
 use super::report::{Totals, kind_of};
-use super::skipped::{Skipped, remove_room_extras};
+use super::skipped::{Skipped, remove_group_details, remove_room_extras};
 use super::wording;
 use crate::Failure;
 
@@ -229,6 +229,12 @@ impl Maker {
         if self.job.level < Level::ROOM_ARCHIVE_SWITCH {
             remove_room_extras(&mut record, left_out);
         }
+        if self.job.level < Level::GROUP_SOURCES {
+            remove_group_details(&mut record, left_out);
+        } else if let Some((first, _)) = self.head.first_mut() {
+            // Earlier levels would take a name without groups for the removal of the groups.
+            complete_name(first, &record);
+        }
         self.totals.found.count(&record.data);
         self.totals
             .other_servers
@@ -309,6 +315,16 @@ impl Maker {
     fn send(&mut self) {
         // If the receiver is gone, it has failed, and tells why.
         let _ = self.sender.blocking_send(std::mem::take(&mut self.batch));
+    }
+}
+
+/// Gives a user without a display name that of its vCard, if `later` is that.
+fn complete_name(first: &mut Record, later: &Record) {
+    if let (RecordData::User(user), RecordData::Vcard(card)) = (&mut first.data, &later.data)
+        && first.owner == later.owner
+        && user.display_name.is_empty()
+    {
+        user.display_name = xmpp_migrate::display_name(card).unwrap_or_default();
     }
 }
 

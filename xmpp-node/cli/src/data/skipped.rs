@@ -46,6 +46,22 @@ impl Skipped {
     }
 }
 
+/// Removes what a cluster below level 8 cannot store about groups.
+pub(super) fn remove_group_details(record: &mut Record, left_out: &mut Notes) {
+    let had_any = match &mut record.data {
+        RecordData::User(user) => !std::mem::take(&mut user.group_details).is_empty(),
+        RecordData::Room(room) => room.group_details.take().is_some(),
+        _ => false,
+    };
+
+    if had_any {
+        left_out.add(
+            "the sources, IDs and rooms of groups, and the group of all users, which require cluster level 8",
+            &record.owner,
+        );
+    }
+}
+
 /// Removes the fields of a room for which a node of an earlier release would reject the request.
 pub(super) fn remove_room_extras(record: &mut Record, left_out: &mut Notes) {
     let RecordData::Room(room) = &mut record.data else {

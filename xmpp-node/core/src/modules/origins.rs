@@ -13,6 +13,7 @@
 //! |---|---|
 //! | `baseline` | the fingerprints, and the three-way comparison |
 //! | `entries` | the lists of users and rooms as comparable entries |
+//! | `grouping` | the entries and changes of groups |
 //! | `rights` | what each entry grants and denies |
 //! | `history` | what imports have withdrawn, and which changes would give it back |
 //! | `plan` | what a command would change; nodes report it |
@@ -23,6 +24,7 @@
 
 mod baseline;
 mod entries;
+mod grouping;
 mod history;
 mod merge;
 mod plan;
@@ -38,7 +40,7 @@ pub use self::plan::{Plan, plan};
 use super::accounts::DisabledBy;
 use super::muc::{self, RoomEvent, RoomExtras};
 use super::shared_roster::Membership;
-use super::transfer::{self, Contact, NewUser, PepNode, RoomData};
+use super::transfer::{self, Contact, NewUser, PepNode, RoomData, RoomGroups, UserGroups};
 use super::{accounts, erasure, incarnation};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Message, MessageId, Module, Stored};
@@ -118,6 +120,10 @@ pub enum List {
     Nodes(Vec<PepNode>),
     /// The archive switch, which is on unless it is given, and the ban reasons of a room.
     RoomExtras(RoomExtras),
+    /// Groups with the sources of their memberships.
+    GroupsWith(UserGroups),
+    /// The groups that have a room.
+    RoomGroups(RoomGroups),
 }
 
 /// Where a user or a room has come from.
@@ -206,6 +212,12 @@ impl Module for Origins {
                 cx.change_state(THIS, |it| it.0.to_mut().remove(room.as_str()));
             }
             _ => {}
+        }
+    }
+
+    fn level_raised(cx: &mut Effects<'_>) {
+        if cx.level() == Level::GROUP_SOURCES {
+            grouping::split_baselines(cx);
         }
     }
 

@@ -10,6 +10,7 @@
 //! The command line reads and sorts the files, so no node parses a foreign format. Records are
 //! idempotent, so an interrupted import needs no checkpoint.
 
+mod grouping;
 mod part;
 mod rules;
 mod stored;
@@ -17,6 +18,7 @@ mod waiting;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::grouping::{Group, RoomGroups, UserGroups};
 pub use self::part::Part;
 pub use self::rules::{node_rules, room_extras};
 pub use self::stored::{StoredRows, drop_waiting, stored};
@@ -31,9 +33,9 @@ use super::shared_roster::Membership;
 use super::store::Collection;
 use super::{accounts, archive, blocking, offline, pep, roster, shared_roster};
 use crate::jid::{BareJid, Jid};
-use crate::module::{Event, Module, Stored};
+use crate::module::{Event, Fact, Module, Stored};
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Item, Level, Router,
+    Added, LargeMap, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Item, Level, Router,
     Shared,
 };
 use crate::scram::Hash;
@@ -91,7 +93,12 @@ impl ChecksumInput for Progress {
 /// The rooms that were imported. Any other room of the same name may be a stranger's, who must not
 /// get the archive.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Rooms(Shared<ChecksummedMap<String, Progress>>);
+pub(crate) struct Rooms(
+    Shared<ChecksummedMap<String, Progress>>,
+    /// The users whose nicks were reserved before their groups made them members. That may never
+    /// happen, and `muc` finds only the nicks of members.
+    Added<{ Level::GROUP_SOURCES.0 }, LargeMap<String, ()>>,
+);
 
 /// What a user has of imports.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,7 +118,7 @@ impl Stored for Rooms {
     }
 
     fn checksum(&self) -> u64 {
-        self.0.checksum()
+        self.0.checksum() ^ self.1.checksum()
     }
 }
 
@@ -155,15 +162,29 @@ impl Module for Transfer {
         }
     }
 
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!(fact, Fact::Untouched(user) if is_untouched(router, user))
+    }
+
     /// In the source of an import, the new name may be somebody else's.
-    fn user_renamed(cx: &mut Effects<'_>, _: BareJid<'_>, new: BareJid<'_>) {
+    fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
         touch(cx, new);
+        release_nicks(cx, old);
+    }
+
+    fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, _: Imports) {
+        release_nicks(cx, user);
     }
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
             Command::User(user, new) => {
                 add_user(cx, user.entity().ok_or(ConfigureError::Unknown)?, &new)
+            }
+            Command::Add(_, Part::GroupsWith(_) | Part::RoomOfGroups(..))
+                if cx.level() < Level::GROUP_SOURCES =>
+            {
+                Err(ConfigureError::LevelTooLow)
             }
             Command::Add(owner, part) if cx.is_local(owner.domain()) => {
                 let user = accounts::registered(cx, &owner)?;
@@ -235,7 +256,10 @@ pub fn archive_of(router: &Router, owner: BareJid<'_>) -> Option<Collection> {
 pub fn export(router: &Router, owner: BareJid<'_>, rows: &StoredRows) -> Option<Vec<Part<Text>>> {
     let mut waiting = None;
     let mut parts = match muc::transfer::export(router, owner) {
-        Some(room) => vec![Part::of_room(room, room_extras(router, owner))],
+        Some(room) => {
+            let groups = RoomGroups::of(router, owner);
+            vec![Part::of_room(room, room_extras(router, owner), groups)]
+        }
         None => {
             let user = router.account(owner).filter(|it| !it.is_temporary())?;
             let stored = rows.of(user.offline_backlog().query());
@@ -277,6 +301,19 @@ pub fn export(router: &Router, owner: BareJid<'_>, rows: &StoredRows) -> Option<
     // Pages are counted from the start, so what a log-in takes away comes last.
     parts.extend(waiting);
     Some(parts)
+}
+
+fn release_nicks(cx: &mut Effects<'_>, user: BareJid<'_>) {
+    if !cx.state(THIS).1.contains_key(user.as_str()) {
+        return;
+    }
+
+    let level = cx.level();
+    cx.change_state(THIS, |it| it.1.get_mut(level)?.remove(user.as_str()));
+    let rooms = cx.state(THIS).0.clone();
+    for room in rooms.keys().filter_map(|it| BareJid::of(it)) {
+        muc::transfer::release_nick(cx, room, user.as_str());
+    }
 }
 
 fn set_untouched(cx: &mut Effects<'_>, user: BareJid<'_>) {
@@ -336,15 +373,21 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
     let replaces = is_untouched(cx, user);
     let full = |_| ConfigureError::Full;
     let element = |text| parsed(text).ok_or(ConfigureError::Unknown);
+
+    let here = shared_roster::membership(cx, user.as_str()).cloned().unwrap_or_default();
+    let takes_groups = replaces && !is_of_directory(cx, user) || here == Membership::default();
+    // A directory gives each of its users a display name.
+    let has_only_name = here.groups.is_empty()
+        && is_of_directory(cx, user)
+        && cx.level() >= Level::GROUP_SOURCES;
+    let name = here.name;
+
     match part {
-        Part::Groups(new)
-            if replaces && !is_of_directory(cx, user)
-                || shared_roster::membership(cx, user.as_str())
-                    .is_none_or(|it| *it == Membership::default()) =>
-        {
-            shared_roster::import(cx, user, new)
-        }
-        Part::Groups(_) => Ok(()),
+        Part::Groups(new) if takes_groups => shared_roster::import(cx, user, new),
+        Part::Groups(new) if has_only_name => shared_roster::import(cx, user, Membership { name, ..new }),
+        Part::GroupsWith(new) if takes_groups => new.add(cx, user),
+        Part::GroupsWith(new) if has_only_name => UserGroups { name, ..new }.add(cx, user),
+        Part::Groups(_) | Part::GroupsWith(_) => Ok(()),
         Part::Contacts(contacts) => roster::import(cx, user, contacts, replaces),
         Part::Blocked(jids) => blocking::import(cx, user, jids).map_err(full),
         Part::Private(ref text) => {
@@ -358,7 +401,7 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
             archive::transfer::import_preferences(cx, user, &element(text)?, replaces).map_err(full)
         }
         Part::Waiting(messages) => add_waiting(cx, user, &messages),
-        Part::Room(_) | Part::RoomWith(..) | Part::Vcard(_) | Part::Node(_) => {
+        Part::Room(_) | Part::RoomWith(..) | Part::RoomOfGroups(..) | Part::Vcard(_) | Part::Node(_) => {
             Err(ConfigureError::Unknown)
         }
     }
@@ -371,8 +414,17 @@ pub(super) fn add_to_room(
 ) -> Result<(), ConfigureError> {
     match (progress(cx, room), part) {
         (Err(ConfigureError::Unknown), Part::Room(new)) => {
+            let early = new.nicks.keys().filter(|it| !new.affiliations.contains_key(*it));
+            let early: Vec<String> = early.cloned().collect();
             muc::transfer::import(cx, room, *new)?;
+
+            let level = cx.level();
             cx.change_state(THIS, |it| {
+                if let Some(all) = it.1.get_mut(level) {
+                    for user in early {
+                        all.insert(user, ());
+                    }
+                }
                 it.0.to_mut().insert(room.to_string(), Progress::default())
             });
             Ok(())
@@ -382,8 +434,12 @@ pub(super) fn add_to_room(
             muc::set_extras(cx, room, &extras);
             Ok(())
         }
+        (Err(ConfigureError::Unknown), Part::RoomOfGroups(new, extras, groups)) => {
+            add_to_room(cx, room, Part::RoomWith(new, extras))?;
+            groups.add(cx, room)
+        }
         (Err(error), _) => Err(error),
-        (Ok(_), Part::Room(_) | Part::RoomWith(..)) => Ok(()),
+        (Ok(_), part) if part.is_room() => Ok(()),
         (Ok(_), Part::Vcard(text)) if pep::is_on(cx) => pep::transfer::import_room_vcard(
             cx,
             room,

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use xmpp_node_api::admin::transfer::{Contact, PepNode, RecordData, UserData};
+use xmpp_node_api::admin::transfer::{Contact, PepNode, RecordData, RoomData, UserData};
 
 use super::{DRAFT, EXTENSION, PIE, PRIVACY, PRIVATE, PUBSUB_OWNER, ROSTER, Reader, SCRAM};
 use crate::input::utf8;
@@ -91,22 +91,24 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
         ("prefs", MAM) => out.data(owner, RecordData::ArchivePreferences(part.xml())),
         ("account", EXTENSION) => {
             let disabled = part.attribute("disabled") == Some("true");
-            let groups = part.named("group").map(Element::text).collect();
-            let display_name = part.attribute("name").unwrap_or_default().to_owned();
-            out.add(
-                owner,
-                Piece::user(UserData {
-                    disabled,
-                    groups,
-                    display_name,
-                    ..UserData::default()
-                }),
-            )
+            let mut user = UserData {
+                disabled,
+                display_name: part.attribute("name").unwrap_or_default().to_owned(),
+                ..UserData::default()
+            };
+
+            // Damaged details cost the groups, but must not enable the user.
+            let read = group_details(&part).map(|details| {
+                user.groups = part.named("group").map(Element::text).collect();
+                user.group_details = details;
+            });
+            out.add(owner, Piece::user(user)).and(read)
         }
         ("config", EXTENSION) => {
-            let room = serde_json::from_str(&part.text()).map_err(
+            let mut room: Box<RoomData> = serde_json::from_str(&part.text()).map_err(
                 |_| "a room's <config/> element is damaged or was written by a newer release",
             )?;
+            room.group_details = group_details(&part)?;
             out.data(owner, RecordData::Room(room))
         }
         _ => {
@@ -114,6 +116,15 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
             Ok(())
         }
     }
+}
+
+fn group_details<T: serde::de::DeserializeOwned + Default>(parent: &Element) -> Result<T, Error> {
+    let Some(details) = parent.child("group-details") else {
+        return Ok(T::default());
+    };
+    serde_json::from_str(&details.text()).map_err(|_| {
+        "a <group-details/> element is damaged or was written by a newer release".into()
+    })
 }
 
 pub(super) fn unknown(owner: &str, element: &Element, out: &mut Collector) {

@@ -88,15 +88,17 @@ impl<W: Write> Writer<W> {
         match data {
             RecordData::User(user) => {
                 self.begin(&owner, Element::new("user", PIE), "</user>")?;
-                account(&user)
+                account(&user)?
                     .iter()
                     .try_for_each(|it| self.line(&it.xml()))
             }
-            RecordData::Room(room) => {
+            RecordData::Room(mut room) => {
+                let details = room.group_details.take();
                 self.begin(&owner, Element::new("room", EXTENSION), "</room>")?;
                 self.line(
                     &Element::new("config", EXTENSION)
                         .with_text(&serde_json::to_string(&room)?)
+                        .with(details.as_ref().map(group_details).transpose()?)
                         .xml(),
                 )
             }
@@ -299,7 +301,12 @@ fn with_photo(card: Option<String>, nodes: &[PepNode]) -> Option<String> {
         .or(card)
 }
 
-fn account(user: &UserData) -> Vec<Element> {
+/// Earlier releases ignore this element, but would reject an unknown field of a room.
+fn group_details(details: &impl serde::Serialize) -> io::Result<Element> {
+    Ok(Element::new("group-details", EXTENSION).with_text(&serde_json::to_string(details)?))
+}
+
+fn account(user: &UserData) -> io::Result<Vec<Element>> {
     let keys = |mechanism, keys: &ScramKeys| {
         let iterations = keys.iterations.to_string();
         let texts = [
@@ -321,17 +328,18 @@ fn account(user: &UserData) -> Vec<Element> {
                 .iter()
                 .map(|it| Element::new("group", EXTENSION).with_text(it)),
         );
+    let details = Some(&user.group_details).filter(|it| !it.is_empty());
+    let more = more.with(details.map(group_details).transpose()?);
+
     let more = Some(more).filter(|it| !it.attributes.is_empty() || !it.content.is_empty());
     let sha_1 = user.scram_sha_1.as_ref();
     let sha_256 = user.scram_sha_256.as_ref();
-    [
+    let all = [
         sha_1.map(|it| keys("SCRAM-SHA-1", it)),
         sha_256.map(|it| keys("SCRAM-SHA-256", it)),
         more,
-    ]
-    .into_iter()
-    .flatten()
-    .collect()
+    ];
+    Ok(all.into_iter().flatten().collect())
 }
 
 fn item(contact: &Contact) -> Element {

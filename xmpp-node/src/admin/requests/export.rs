@@ -160,6 +160,7 @@ impl Node {
             disabled: account.disabled.is_some(),
             groups: membership.groups,
             display_name: membership.name,
+            group_details: xmpp_transfer::groups::details(router, user),
         })
     }
 

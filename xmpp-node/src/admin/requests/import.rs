@@ -326,7 +326,7 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
     }
 
     match command {
-        Command::User(..) | Command::Add(_, Part::Room(_) | Part::RoomWith(..))
+        Command::User(..) | Command::Add(_, Part::Room(_) | Part::RoomWith(..) | Part::RoomOfGroups(..))
             if progress.is_ok() && !transfer::is_untouched(router, owner) =>
         {
             done.kept.push(*record)
@@ -354,11 +354,11 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
 // ` and `not all `.
 const fn bounds(part: &Part) -> &'static str {
     match part {
-        Part::Room(_) | Part::RoomWith(..) => {
+        Part::Room(_) | Part::RoomWith(..) | Part::RoomOfGroups(..) => {
             "the cluster has the maximum number of rooms, or the muc storage budget is exhausted \
              (see `xmpp cluster limits`)"
         }
-        Part::Groups(_) => wire_text::import::GROUPS_FULL,
+        Part::Groups(_) | Part::GroupsWith(_) => wire_text::import::GROUPS_FULL,
         Part::Contacts(_) => wire_text::import::ROSTER_FULL,
         Part::Blocked(_) => {
             "the user's block list has the maximum of 1000 addresses, or the blocking storage \

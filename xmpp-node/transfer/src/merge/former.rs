@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::muc::Affiliation;
 use xmpp_core::modules::origins::{self, Change, Command, List, Topic, Verdict};
-use xmpp_core::modules::transfer::{self, Part, PepNode};
+use xmpp_core::modules::transfer::{self, PepNode};
 use xmpp_core::router::{ConfigureError, Router};
 use xmpp_node_api::admin::merge::{Merge, MergeOutcome, Merged};
 
@@ -26,7 +26,7 @@ pub fn take_returning(router: &Router, request: &Merge, steps: &mut Vec<Step>, d
     for (record, command) in steps.iter().filter(|_| request.keep_withdrawn) {
         let (owner, topic) = match command {
             transfer::Command::User(user, _) => (user, Topic::Users),
-            transfer::Command::Add(room, Part::Room(_) | Part::RoomWith(..)) => {
+            transfer::Command::Add(room, part) if part.is_room() => {
                 (room, Topic::Rooms)
             }
             _ => continue,

@@ -1,5 +1,6 @@
 //! What a further import of the same source follows, and what it leaves alone.
 
+mod grouping;
 mod withdrawn;
 
 use super::*;

@@ -7,12 +7,13 @@ use serde::{Deserialize, Serialize};
 use super::commands::{RoomChange, put_room};
 use super::history::{HISTORY, HistoryEntry};
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Room, RoomSettings, THIS, change_room, find_room,
+    Affiliation, Room, RoomSettings, THIS, change_room, find_room,
 };
 use crate::jid::BareJid;
+use crate::module::Event;
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::ns;
-use crate::router::{ConfigureError, Effects, Router};
+use crate::router::{ConfigureError, Effects, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
@@ -42,8 +43,7 @@ impl RoomData {
     }
 
     pub(in crate::modules) fn fault(&self) -> Option<&'static str> {
-        let affiliations = self.room().affiliations;
-        if affiliations.len() > AFFILIATIONS || affiliations.bytes() > AFFILIATION_BYTES {
+        if self.room().has_too_many_affiliations(Level::NEWEST) {
             return Some(crate::wire_text::TOO_MANY_AFFILIATIONS);
         }
         (self.subject.len() > PRESENCE_BYTES).then_some(crate::wire_text::SUBJECT_TOO_LARGE)
@@ -80,13 +80,16 @@ pub(in crate::modules) fn import(
         stamp: cx.now(),
         position: cx.reserve(1),
     });
+
+    // The members from groups get their affiliations later.
+    let awaits_groups = cx.level() >= Level::GROUP_SOURCES;
     change_room(cx, room, |room| {
         room.subject = subject;
         for (jid, nick) in &new.nicks {
             if room
                 .affiliations
                 .get(jid)
-                .is_some_and(|it| *it >= Affiliation::Member)
+                .map_or(awaits_groups, |it| *it >= Affiliation::Member)
             {
                 room.reserve(nick, jid);
             }
@@ -131,6 +134,27 @@ pub(in crate::modules) fn update(
     done
 }
 
+/// Releases the nick that an import has reserved for somebody who has not become a member.
+pub(in crate::modules) fn release_nick(cx: &mut Effects<'_>, room: BareJid<'_>, address: &str) {
+    let is_left_over = find_room(cx, room).is_some_and(|it| {
+        !it.affiliations.contains_key(address) && it.reserved_nicks.values().any(|it| it == address)
+    });
+    if is_left_over {
+        change_room(cx, room, |room| room.reserve("", address));
+    }
+}
+
+/// Replaces [`Room::bookmark`].
+pub(in crate::modules) fn set_bookmark(cx: &mut Effects<'_>, room: BareJid<'_>, new: Option<bool>) {
+    let level = cx.level();
+    change_room(cx, room, |room| {
+        if let Some(stored) = room.extras.bookmark.get_mut(level) {
+            *stored = new;
+        }
+    });
+    cx.emit(Event::RoomAdministered(room, &[]));
+}
+
 /// Lets newcomers see the last of these messages, each of which has its time, as far as the history
 /// has no later ones.
 pub(in crate::modules) fn import_history(
@@ -157,6 +181,16 @@ pub(in crate::modules) fn import_history(
             change_room(cx, room, |room| room.history.push(said));
         }
     }
+}
+
+/// A room as an import compares it: without the memberships that groups have given.
+pub(in crate::modules) fn compared(router: &Router, name: BareJid<'_>) -> Option<RoomData> {
+    let room = find_room(router, name)?;
+    let mut data = export(router, name)?;
+    if router.level() >= Level::GROUP_SOURCES {
+        data.affiliations.retain(|jid, _| !room.is_group_member(jid));
+    }
+    Some(data)
 }
 
 pub(in crate::modules) fn export(router: &Router, room: BareJid<'_>) -> Option<RoomData> {

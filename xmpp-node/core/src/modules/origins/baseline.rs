@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::router::checksum;
 
-/// A kind of entry. Its number is part of stored fingerprints.
+/// A kind of entry. Its number is part of stored fingerprints, which have space for 16 kinds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Topic {
     /// Whether a user is disabled.
@@ -36,6 +36,12 @@ pub enum Topic {
     Archives,
     /// The reasons of the bans in a room.
     BanReasons,
+    /// The memberships in groups that have another source than an import.
+    Memberships,
+    /// The display name of a user.
+    DisplayNames,
+    /// The groups that have a room.
+    RoomGroups,
 }
 
 impl Topic {
@@ -44,7 +50,9 @@ impl Topic {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Accounts => "accounts",
-            Self::Groups => "shared_groups",
+            Self::Groups | Self::Memberships => "shared_groups",
+            Self::DisplayNames => "display_names",
+            Self::RoomGroups => "room_groups",
             Self::Contacts => "contacts",
             Self::Blocked => "blocked_addresses",
             Self::Nodes => "pep_nodes",

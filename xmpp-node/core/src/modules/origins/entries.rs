@@ -1,13 +1,13 @@
 //! The lists of users and rooms as entries that can be compared. Has no side effects.
 
 use super::baseline::{Entries, Entry, Topic};
-use super::{List, is_disabled};
+use super::{List, grouping, is_disabled};
 use crate::jid::BareJid;
 use crate::modules::muc::{self, RoomExtras, RoomSettings};
 use crate::modules::shared_roster::{self, Membership};
-use crate::modules::transfer::{self, Contact, RoomData};
+use crate::modules::transfer::{self, Contact, RoomData, RoomGroups, UserGroups};
 use crate::modules::{blocking, pep, roster};
-use crate::router::{Router, checksum, checksum_numbers};
+use crate::router::{Level, Router, checksum, checksum_numbers};
 
 pub(super) const SUBJECT: &str = "subject";
 
@@ -38,14 +38,18 @@ pub(super) const SETTINGS: [(&str, bool, CopyField); 14] = [
 pub(super) fn here(router: &Router, owner: BareJid<'_>, topic: Topic) -> Entries {
     match topic {
         Topic::Accounts => account(is_disabled(router, owner)),
-        Topic::Groups => shared_roster::membership(router, owner.as_str())
+        Topic::Groups if router.level() < Level::GROUP_SOURCES => shared_roster::membership(router, owner.as_str())
             .map(groups)
             .unwrap_or_default(),
+        Topic::Groups | Topic::Memberships | Topic::DisplayNames => {
+            grouping::user_entries(&UserGroups::of(router, owner), topic)
+        }
+        Topic::RoomGroups => grouping::room_entries(router, &RoomGroups::of(router, owner)),
         Topic::Contacts => contacts(router, owner, &roster::export(router, owner)),
         Topic::Blocked => blocked(blocking::list_of(router, owner).entries()),
         Topic::Nodes => nodes(pep::transfer::access_rules(router, owner)),
         Topic::Settings | Topic::Affiliations | Topic::Nicks => {
-            let data = muc::transfer::export(router, owner);
+            let data = muc::transfer::compared(router, owner);
             data.map(|it| room(router, owner, &it, topic))
                 .unwrap_or_default()
         }
@@ -56,7 +60,15 @@ pub(super) fn here(router: &Router, owner: BareJid<'_>, topic: Topic) -> Entries
 
 /// The entries of a source's list, by their topics.
 pub(super) fn of_list(router: &Router, owner: BareJid<'_>, list: &List) -> Vec<(Topic, Entries)> {
+    if let Some(user) = grouping::of_list(router, owner, list) {
+        return grouping::USER_TOPICS
+            .map(|it| (it, grouping::user_entries(&user, it)))
+            .into();
+    }
+
     let one = match list {
+        List::GroupsWith(_) => return Vec::new(),
+        List::RoomGroups(all) => (Topic::RoomGroups, grouping::room_entries(router, all)),
         List::Room(data) => return of_room(router, owner, data),
         List::RoomExtras(all) => return of_extras(all),
         List::Account(user, _) => (Topic::Accounts, account(user.is_disabled)),
@@ -105,11 +117,11 @@ pub(super) fn account(is_disabled: bool) -> Entries {
 }
 
 /// An entry whose word is its whole value.
-fn right(word: &'static str) -> Entry {
+pub(super) fn right(word: &'static str) -> Entry {
     entry(checksum(word), true, word)
 }
 
-const fn entry(value: u64, is_right: bool, word: &'static str) -> Entry {
+pub(super) const fn entry(value: u64, is_right: bool, word: &'static str) -> Entry {
     Entry {
         value,
         rights: if is_right { value } else { 0 },
@@ -122,7 +134,7 @@ fn sum(texts: &[String]) -> u64 {
     texts.iter().map(checksum).fold(0, u64::wrapping_add)
 }
 
-fn groups(membership: &Membership) -> Entries {
+pub(super) fn groups(membership: &Membership) -> Entries {
     let rights = sum(&membership.groups);
     let entry = Entry {
         value: checksum_numbers([rights, checksum(&membership.name)]),

@@ -12,6 +12,7 @@ use super::baseline::{Change, Topic, Verdict, slot};
 use super::rights::{self, Rights, Table};
 use super::{Details, Merge, THIS, origin, put_origin};
 use crate::jid::BareJid;
+use crate::modules::transfer::Group;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Router, Shared, checksum,
     checksum_numbers,
@@ -60,7 +61,8 @@ impl ChecksumInput for History {
 pub(super) struct Sources {
     /// The time of the newest export of each.
     written: Shared<ChecksummedMap<String, u64>>,
-    /// A fingerprint of each imported room that was destroyed, with its source.
+    /// A fingerprint of each imported room that was destroyed, with its source, and of each group
+    /// of all users that an import has brought.
     destroyed: Shared<ChecksummedMap<u64, ()>>,
 }
 
@@ -120,6 +122,23 @@ pub(super) fn room_ended(cx: &mut Effects<'_>, room: BareJid<'_>) {
         if let (Some(origin), Some(sources)) = (state.0.get(room.as_str()), state.1.get_mut(level))
         {
             let key = checksum(&(origin.source.as_str(), room.as_str()));
+            sources.destroyed.to_mut().insert(key, ());
+        }
+    });
+}
+
+/// Whether an import has brought this group of all users before. Each user's record has it, so a
+/// new user would otherwise undo its removal.
+pub(super) fn had_everyone(router: &Router, group: &Group) -> bool {
+    let known = &router.state(THIS).1.destroyed;
+    known.contains_key(&checksum(&(group.domain.as_str(), group.name.as_str())))
+}
+
+pub(super) fn record_everyone(cx: &mut Effects<'_>, group: &Group) {
+    let level = cx.level();
+    let key = checksum(&(group.domain.as_str(), group.name.as_str()));
+    cx.change_state(THIS, |state| {
+        if let Some(sources) = state.1.get_mut(level) {
             sources.destroyed.to_mut().insert(key, ());
         }
     });

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::baseline::{Change, Topic, Verdict};
 use super::entries::{self, SETTINGS, SUBJECT};
 use super::plan::{Comparison, adopted, retirement};
-use super::{Details, List, Merge, Origin, history, origin, put_origin};
+use super::{Details, List, Merge, Origin, grouping, history, origin, put_origin};
 use crate::jid::{BareJid, Jid};
 use crate::modules::transfer::{self, Contact, NewUser, Part, RoomData};
 use crate::modules::{accounts, blocking, muc, pep, roster, shared_roster};
@@ -17,10 +17,16 @@ pub(super) fn merge(
     details: Details,
 ) -> Result<(), ConfigureError> {
     let owner = merge.owner.entity().ok_or(ConfigureError::Unknown)?;
-    if matches!(merge.list, List::Room(_) | List::RoomExtras(_)) == cx.is_local(owner.domain()) {
+    let is_of_room = matches!(merge.list, List::Room(_) | List::RoomExtras(_) | List::RoomGroups(_));
+    if is_of_room == cx.is_local(owner.domain()) {
         return Err(ConfigureError::Unknown);
     }
-    if matches!(merge.list, List::RoomExtras(_)) && cx.level() < Level::ROOM_ARCHIVE_SWITCH {
+    let is_too_new = match merge.list {
+        List::RoomExtras(_) => cx.level() < Level::ROOM_ARCHIVE_SWITCH,
+        List::GroupsWith(_) | List::RoomGroups(_) => cx.level() < Level::GROUP_SOURCES,
+        _ => false,
+    };
+    if is_too_new {
         return Err(ConfigureError::LevelTooLow);
     }
 
@@ -42,6 +48,12 @@ pub(super) fn merge(
         .iter()
         .filter(|it| it.verdict == Verdict::Follows);
     let done = apply(cx, owner, &merge.list, &following.collect::<Vec<_>>());
+    if let List::GroupsWith(user) = &merge.list
+        && let Some(group) = user.everyone().filter(|it| !it.may_get_everyone(cx))
+    {
+        history::record_everyone(cx, group);
+    }
+
     let Some(mut origin) = origin else {
         return done;
     };
@@ -92,6 +104,8 @@ fn create(cx: &mut Effects<'_>, owner: BareJid<'_>, merge: &Merge) -> Result<(),
         List::Account(user, _) => transfer::add_user(cx, owner, user)?,
         List::Room(room) => transfer::add_to_room(cx, owner, Part::Room(room.clone()))?,
         List::Groups(_)
+        | List::GroupsWith(_)
+        | List::RoomGroups(_)
         | List::Contacts(_)
         | List::Blocked(_)
         | List::Nodes(_)
@@ -131,7 +145,14 @@ fn apply(
             change_extras(cx, owner, all, changes);
             Ok(())
         }
-        List::Groups(groups) => shared_roster::import(cx, owner, groups.clone()),
+        List::Groups(groups) if cx.level() < Level::GROUP_SOURCES => {
+            shared_roster::import(cx, owner, groups.clone())
+        }
+        List::Groups(_) | List::GroupsWith(_) => {
+            let source = grouping::of_list(cx, owner, list).ok_or(ConfigureError::Unknown)?;
+            grouping::change_user(cx, owner, &source, changes)
+        }
+        List::RoomGroups(all) => grouping::change_room(cx, owner, all, changes),
         List::Contacts(all) => {
             let kept = all.iter().filter(|it| it.1.is_kept());
             let all: BTreeMap<&str, &Contact> = kept.map(|(jid, it)| (jid.as_str(), it)).collect();

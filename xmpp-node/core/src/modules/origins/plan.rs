@@ -3,7 +3,7 @@
 use super::baseline::{Baseline, Change, Entries, Topic, Verdict};
 use super::history::Review;
 use super::{
-    Command, Details, List, Merge, Origin, entries, is_being_erased, is_disabled, is_disabled_by,
+    Command, Details, List, Merge, Origin, entries, grouping, is_being_erased, is_disabled, is_disabled_by,
     is_unrecorded, origin,
 };
 use crate::jid::BareJid;
@@ -85,8 +85,15 @@ impl Comparison {
                 .filter(|it| origin.is_some() || it.source.is_some());
             plan.changes
                 .extend(changes.filter_map(|it| adjusted(router, owner, it)));
-            plan.sizes.push((*topic, here.len()));
+
+            // Memberships that were given here say nothing about how complete a source is.
+            let counted = here.iter().filter(|(key, it)| {
+                *topic != Topic::Memberships || baseline.had(*topic, key, Some(*it))
+            });
+            plan.sizes.push((*topic, counted.count()));
         }
+        grouping::adjust(router, owner, &merge.list, &mut plan.changes);
+
         if matches!(merge.list, List::Account(_, true)) && !transfer::is_of_directory(router, owner)
         {
             let follows = origin.as_ref().is_some_and(|it| !it.is_local);
@@ -132,7 +139,7 @@ fn adjusted(router: &Router, owner: BareJid<'_>, change: Change) -> Option<Chang
         }
         // A reason ends with its ban.
         (Topic::BanReasons, _, None) => return None,
-        (Topic::Groups, Some(_), _) if transfer::is_of_directory(router, owner) => return None,
+        (Topic::Groups, Some(_), _) if router.level() < Level::GROUP_SOURCES && transfer::is_of_directory(router, owner) => return None,
         // `transfer` adds a missing node with its items, and replaces the nodes of a user who has
         // never logged in.
         (Topic::Nodes, None, _) => return None,
@@ -150,7 +157,7 @@ fn adjusted(router: &Router, owner: BareJid<'_>, change: Change) -> Option<Chang
 fn assumed(source: &[(Topic, Entries)]) -> Baseline {
     let mut baseline = Baseline::default();
     for (topic, entries) in source {
-        if !matches!(topic, Topic::Groups | Topic::Contacts | Topic::Blocked) {
+        if !matches!(topic, Topic::Contacts | Topic::Blocked) && !grouping::USER_TOPICS.contains(topic) {
             baseline.extend(*topic, entries);
         }
     }
@@ -168,7 +175,9 @@ pub(super) fn adopted(
     let is_untouched = transfer::is_untouched(router, owner);
     let mut baseline = assumed(if is_untouched { &[] } else { source });
     if is_untouched {
-        for topic in [Topic::Groups, Topic::Contacts, Topic::Blocked, Topic::Nodes] {
+        let lists = [Topic::Groups, Topic::Contacts, Topic::Blocked, Topic::Nodes];
+        let names = (router.level() >= Level::GROUP_SOURCES).then_some(Topic::DisplayNames);
+        for topic in lists.into_iter().chain(names) {
             let mut entries = entries::here(router, owner, topic);
             // The photo of a vCard creates these nodes, although the source may not have them.
             entries.retain(|key, _| !key.starts_with("urn:xmpp:avatar:"));
@@ -190,9 +199,12 @@ pub(super) fn retirement(router: &Router, owner: BareJid<'_>) -> Option<Change> 
     let is_unchanged = |test: &dyn Fn(&Baseline) -> bool| {
         origin.is_some_and(|it| !it.is_local && test(&it.baseline))
     };
-    if let Some(room) = muc::transfer::export(router, owner) {
+    if let Some(room) = muc::transfer::compared(router, owner) {
         let mut present = entries::of_room(router, owner, &room);
         present.extend(entries::of_extras(&transfer::room_extras(router, owner)));
+        if router.level() >= Level::GROUP_SOURCES {
+            present.push((Topic::RoomGroups, entries::here(router, owner, Topic::RoomGroups)));
+        }
         let present = assumed(&present);
         return Some(single(
             Topic::Rooms,

@@ -5,12 +5,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::baseline::Topic;
-use super::{List, is_disabled};
+use super::{List, grouping, is_disabled};
 use crate::jid::BareJid;
 use crate::modules::muc::{self, Affiliation, Role, RoomSettings};
-use crate::modules::transfer::{self, Contact, NewUser, PepNode};
+use crate::modules::transfer::{self, Contact, NewUser, PepNode, RoomGroups, UserGroups};
 use crate::modules::{blocking, pep, roster, shared_roster};
-use crate::router::Router;
+use crate::router::{Level, Router};
 
 /// The effect of one entry on access.
 #[derive(Debug, Default)]
@@ -73,15 +73,17 @@ pub(super) fn here(router: &Router, owner: BareJid<'_>, like: &List) -> Table {
             List::Account(user, false)
         }
         List::Room(_) => List::Room(
-            muc::transfer::export(router, owner)
+            muc::transfer::compared(router, owner)
                 .unwrap_or_default()
                 .into(),
         ),
         List::RoomExtras(_) => List::RoomExtras(transfer::room_extras(router, owner)),
-        List::Groups(_) => {
+        List::Groups(_) if router.level() < Level::GROUP_SOURCES => {
             let groups = shared_roster::membership(router, owner.as_str());
             List::Groups(groups.cloned().unwrap_or_default())
         }
+        List::Groups(_) | List::GroupsWith(_) => List::GroupsWith(UserGroups::of(router, owner)),
+        List::RoomGroups(_) => List::RoomGroups(RoomGroups::of(router, owner)),
         List::Contacts(_) => List::Contacts(roster::export(router, owner)),
         List::Blocked(_) => List::Blocked(
             blocking::list_of(router, owner)
@@ -117,6 +119,20 @@ pub(super) fn of_list(router: &Router, owner: BareJid<'_>, list: &List) -> Table
             Rights::denying(it.archived == Some(false)),
         ),
         List::Groups(it) => add(Topic::Groups, "", Rights::default().with_groups(&it.groups)),
+        List::GroupsWith(it) => {
+            let user = it.localised(router);
+            let imported = grouping::imported(&user);
+            add(Topic::Groups, "", Rights::default().with_groups(&imported));
+            for key in grouping::user_entries(&user, Topic::Memberships).keys() {
+                add(Topic::Memberships, key, of_affiliation(Affiliation::Member));
+            }
+        }
+        List::RoomGroups(it) => {
+            let all = grouping::room_entries(router, it);
+            for (key, _) in all.iter().filter(|it| it.1.rights != 0) {
+                add(Topic::RoomGroups, key, of_affiliation(Affiliation::Member));
+            }
+        }
         List::Contacts(all) => {
             let groups_grant = pep::transfer::admits_groups(router, owner);
             for (jid, it) in all.iter().filter(|it| it.1.is_kept()) {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::waiting::had_waiting;
-use super::{Contact, Message, PepNode, RoomData};
+use super::{Contact, Message, PepNode, RoomData, RoomGroups, UserGroups};
 use crate::jid::BareJid;
 use crate::modules::pep::{bookmarks, private_storage};
 use crate::modules::shared_roster::Membership;
@@ -38,16 +38,29 @@ pub enum Part<T = String> {
     ArchivePreferences(String),
     /// A room whose archive is off, or whose bans have reasons.
     RoomWith(Box<RoomData>, muc::RoomExtras),
+    /// Groups with the sources of their memberships.
+    GroupsWith(UserGroups),
+    /// A room that belongs to groups, or gives bookmarks.
+    RoomOfGroups(Box<RoomData>, muc::RoomExtras, RoomGroups),
 }
 
 impl<T> Part<T> {
-    /// A room, in the form that every level knows if it has no extras.
+    /// A room, in the form that every level knows if it has no extras and no groups.
     #[must_use]
-    pub fn of_room(room: RoomData, extras: muc::RoomExtras) -> Self {
+    pub fn of_room(room: RoomData, extras: muc::RoomExtras, groups: RoomGroups) -> Self {
+        if groups != RoomGroups::default() {
+            return Self::RoomOfGroups(room.into(), extras, groups);
+        }
         match extras == muc::RoomExtras::default() {
             true => Self::Room(room.into()),
             false => Self::RoomWith(room.into(), extras),
         }
+    }
+
+    /// Whether it is a room itself, in any form.
+    #[must_use]
+    pub const fn is_room(&self) -> bool {
+        matches!(self, Self::Room(_) | Self::RoomWith(..) | Self::RoomOfGroups(..))
     }
 }
 
@@ -65,12 +78,12 @@ impl Part {
     #[must_use]
     pub fn fault(&self) -> Option<&'static str> {
         match self {
-            Self::Room(room) | Self::RoomWith(room, _) => room.fault(),
+            Self::Room(room) | Self::RoomWith(room, _) | Self::RoomOfGroups(room, ..) => room.fault(),
             Self::Private(text) => private_storage::import_fault(&parsed(text)?),
             Self::Vcard(text) => pep::transfer::vcard_fault(&parsed(text)?),
             Self::Node(node) => node.fault(),
             Self::ArchivePreferences(text) => archive::transfer::preferences_fault(&parsed(text)?),
-            Self::Groups(_) | Self::Contacts(_) | Self::Blocked(_) | Self::Waiting(_) => None,
+            Self::Groups(_) | Self::GroupsWith(_) | Self::Contacts(_) | Self::Blocked(_) | Self::Waiting(_) => None,
         }
     }
 
@@ -90,7 +103,7 @@ impl Part {
     pub fn cost(&self, router: &Router, owner: BareJid<'_>) -> (&'static str, u64, u64) {
         let entry = |text: &str| text.len() as u64 + OVERHEAD;
         match self {
-            Self::Room(_) | Self::RoomWith(..) if muc::find_room(router, owner).is_some() => {
+            _ if self.is_room() && muc::find_room(router, owner).is_some() => {
                 ("muc", 0, 0)
             }
             Self::Groups(it) if shared_roster::membership(router, owner.as_str()) == Some(it) => {
@@ -108,7 +121,7 @@ impl Part {
                 ("archive", 0, 0)
             }
             Self::Room(room) => ("muc", room.cost(), 0),
-            Self::RoomWith(room, extras) => {
+            Self::RoomWith(room, extras) | Self::RoomOfGroups(room, extras, _) => {
                 let reasons = extras
                     .ban_reasons
                     .iter()
@@ -120,6 +133,7 @@ impl Part {
                 it.groups.iter().chain([&it.name]).map(|it| entry(it)).sum(),
                 0,
             ),
+            Self::GroupsWith(it) => Self::Groups(it.membership()).cost(router, owner),
             Self::Contacts(contacts) => {
                 let new = contacts
                     .iter()

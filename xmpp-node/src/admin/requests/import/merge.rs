@@ -24,6 +24,9 @@ use super::{Kind, Window, bounds, estimate};
 use crate::auth::passwords;
 use crate::node::Node;
 
+const GROUP_FULL: &str = "only a group is left out: it has the maximum number of rooms, or the \
+     cluster has the maximum number of groups";
+
 impl Node {
     pub(in crate::admin::requests) async fn merge_import(
         &self,
@@ -80,7 +83,7 @@ impl Node {
         });
         let rooms = steps
             .iter()
-            .filter(|it| matches!(it.1, Command::Add(_, Part::Room(_) | Part::RoomWith(..))));
+            .filter(|it| matches!(&it.1, Command::Add(_, part) if part.is_room()));
         let rooms: BTreeSet<usize> = rooms.map(|it| it.0).collect();
         done.imported.kept.retain(|it| !rooms.contains(it));
         let left_out = &mut done.imported.left_out;
@@ -207,6 +210,8 @@ fn kind_of(command: &origins::Command) -> Kind {
         List::Account(..) => return Kind::User,
         List::Room(_) | List::RoomExtras(_) => Part::Room(Box::default()),
         List::Groups(it) => Part::Groups(it.clone()),
+        List::GroupsWith(it) => Part::GroupsWith(it.clone()),
+        List::RoomGroups(_) => return Kind::Part(GROUP_FULL),
         List::Contacts(_) => Part::Contacts(Vec::new()),
         List::Blocked(_) => Part::Blocked(Vec::new()),
         List::Nodes(_) => Part::Node(PepNode::default()),

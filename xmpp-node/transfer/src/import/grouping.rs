@@ -1,0 +1,84 @@
+//! Checks and converts the groups of a user or a room.
+
+use xmpp_core::modules::muc::Affiliation;
+use xmpp_core::modules::shared_roster::{Membership, Sources};
+use xmpp_core::modules::transfer::{Part, RoomData, RoomGroups, UserGroups};
+use xmpp_core::router::{Level, Router};
+use xmpp_node_api::admin::transfer as api;
+use xmpp_node_api::wire_text::import as reasons;
+
+use super::Omissions;
+use crate::groups;
+
+const TOO_NEW: &str = "only the sources, IDs and rooms of groups are left out: they require cluster level 8";
+const NO_DOMAIN: &str = "only a group is left out, whose domain the cluster does not serve: its members keep the room";
+
+/// `None` if the user has neither groups nor a display name.
+pub(super) fn of_user(
+    domain: &str,
+    user: api::UserData,
+    level: Level,
+    omissions: &mut Omissions<'_>,
+) -> Result<Option<Part>, &'static str> {
+    let membership = Membership::new(&user.display_name, user.groups)?;
+    if user.group_details.is_empty() || is_too_new(level, omissions) {
+        return Ok((membership != Membership::default()).then_some(Part::Groups(membership)));
+    }
+
+    let mut all = UserGroups::imported(domain, &membership);
+    let mut everyone = None;
+    for given in &user.group_details {
+        let group = groups::imported(domain, given)?;
+        let sources = given.sources.iter().copied().map(groups::imported_source);
+
+        match all.groups.iter_mut().find(|it| it.0.name == group.name) {
+            Some(listed) if given.sources.is_empty() => listed.0 = group,
+            Some(listed) => *listed = (group, sources.collect()),
+            None if group.has_everyone => everyone = Some((group, Sources::new())),
+            None => {}
+        }
+    }
+
+    all.groups.extend(everyone);
+    Ok(Some(Part::GroupsWith(all)))
+}
+
+/// Also takes the memberships out of `room` that the groups will give again.
+pub(super) fn of_room(
+    router: &Router,
+    given: &api::RoomData,
+    room: &mut RoomData,
+    omissions: &mut Omissions<'_>,
+) -> RoomGroups {
+    let mut all = RoomGroups::default();
+    let given = given.group_details.as_ref();
+    let Some(given) = given.filter(|_| !is_too_new(router.level(), omissions)) else {
+        return all;
+    };
+
+    all.bookmark = given.bookmark;
+    for group in &given.groups {
+        match groups::imported(&group.domain, group) {
+            Ok(group) if router.is_local(&group.domain) => all.groups.push(group),
+            Ok(_) => omissions.note(None, NO_DOMAIN.to_owned()),
+            Err(reason) => omissions.note(None, format!("{}: {reason}", reasons::GROUPS_SKIPPED)),
+        }
+    }
+
+    for member in given.members.iter().filter_map(|it| router.parse_jid(it).ok()) {
+        if router.is_local(member.domain())
+            && room.affiliations.get(member.as_str()) == Some(&Affiliation::Member)
+        {
+            room.affiliations.remove(member.as_str());
+        }
+    }
+    all
+}
+
+fn is_too_new(level: Level, omissions: &mut Omissions<'_>) -> bool {
+    let is_too_new = level < Level::GROUP_SOURCES;
+    if is_too_new {
+        omissions.note(None, TOO_NEW.to_owned());
+    }
+    is_too_new
+}
