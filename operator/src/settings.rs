@@ -11,6 +11,7 @@ pub mod grants;
 pub(crate) mod groups;
 pub mod limits;
 pub(crate) mod records;
+pub(crate) mod similar_groups;
 pub mod timeline;
 pub mod users;
 pub(crate) mod web;

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from playwright.async_api import expect
 
-from admin_api import PASSWORD
+from admin_api import PASSWORD, call
 from directories import BASE, SEARCHER, SECRET, Slapd, group, online, person, roster
 from harness import Authority, Harness, Node, Stream, eventually
 from test_web_admin import MARKUP, faulty, follow, reported, send, site
@@ -58,6 +58,39 @@ async def test_commands_give_and_take_contacts_and_rooms(harness: Harness) -> No
         assert (await roster(stream), await bookmarks(stream), members(node, "sales")) == ({}, ["board"], [])
 
 
+async def test_commands_name_similar_groups_and_who_keeps_or_loses_a_room(harness: Harness) -> None:
+    async with harness.node() as node:
+        ann, bob, cyd = [node.user(it, PASSWORD) for it in ("ann", "bob", "cyd")]
+        deals, hall = [f"{it}@conference.{node.domain}" for it in ("deals", "hall")]
+        node.printed("room serve")
+        node.printed(f"room add deals --private --room-admin {ann}")
+        node.printed("room add hall")
+        node.printed("group add Sales --room deals --member ann --member bob --member cyd")
+        assert f"Room    : {deals}: group Sales (by hand), admin\nOpen    : {hall}\n" in node.printed("user show ann")
+
+        for line, *expected in (
+            ("group set Sales --remove-member Ann --remove-member bob", f"{ann} can still read {deals}: admin", f": {bob} can no longer"),
+            ("user set cyd --group sales", 'from "Sales"', "removed from the group Sales", f"{cyd} can no longer read {deals}"),
+            ("user set bob --group sales",),
+            ("user invite --group SALES", 'from "Sales"'),
+            ("group add All --everyone --room deals",),
+            ("group add all", 'from "All"'),
+            ("group rename all Staff",),
+            ("group rename Staff STAFF",),
+            ("group rename STAFF aLL", 'from "All"'),
+            (f"room set deals --unaffiliate {ann}", f"{ann} can still read {deals}: group All (all users)"),
+            (f"room set hall --outcast {cyd}", f"{cyd} can no longer read {hall}"),
+            ("room set hall --members-only", f"{ann}, {bob} can no longer read {hall}"),
+            ("announce Hi --online --group ALL", "there is no group", "did you mean All"),
+            ("announce Hi --online --domain typo.test", "there is no domain"),
+        ):
+            said = node.run(node.binaries / "xmpp", "--socket", node.socket, *line.split()).stderr
+            assert all(it in said for it in expected) and bool(said) == bool(expected), (line, said)
+
+        assert node.xmpp("announce", "Hi", "--group", "All", "--dry-run") == [ann, bob, cyd]
+        assert [it["room"] for it in node.xmpp("user", "show", "cyd")["rooms"]] == [deals]
+
+
 @pytest.mark.judge("Chromium")
 async def test_the_pages_create_a_private_room_and_its_group(harness: Harness) -> None:
     async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
@@ -91,9 +124,23 @@ async def test_the_pages_create_a_private_room_and_its_group(harness: Harness) -
         await expect(page.locator("#members tbody tr")).to_have_count(2)
 
         await follow(page, "Invite a new user")
-        await send(page, "Create the link", {"Name or address": "cat", "Display name": "Cat"})
+        await send(page, "Create the link", {"Name or address": "cat", "Display name": "Cat", "Other groups": MARKUP.upper()})
+        await faulty(page, "Other groups", "only in case")
+        await at.shot("invite-similar-group")
+        await send(page, "Create the link", {"Other groups": ""})
         await follow(page, "All invitations")
         await expect(page.locator("main")).to_contain_text(f"Groups: {MARKUP}")
+
+        node.printed(f"room set sales --owner {ann}")
+        await follow(page, "Groups")
+        await follow(page, MARKUP)
+        await follow(page, "Rename")
+        await send(page, "Rename", {"New name": "Staff"})
+        await follow(page, "Remove the group")
+        await expect(page.locator("main tbody tr")).to_contain_text(["owner"])
+        await at.shot("group-remove")
+        await follow(page, ann)
+        await expect(page.locator("#rooms")).to_contain_text("group Staff (all users), owner")
 
 
 @pytest.mark.judge("OpenLDAP")
@@ -117,7 +164,17 @@ async def test_the_rooms_of_a_group_follow_the_directory(harness: Harness, tmp_p
             ann = await online(node, "ann")
             assert ((await roster(ann))["cat"], await bookmarks(ann)) == (("Cat C", ["All"]), ["team"])
             with pytest.raises(ValueError, match="the directory sets the groups"):
-                node.printed("group set team-a --add-member cat")
+                node.printed("group set team-a --remove-member bob")
+
+            # Each source ends only its own membership, and an administrator all but the directory's.
+            for change, sources in [
+                ({"add_members": ["bob", "cat"]}, [["hand", "ldap"], ["hand"]]),
+                ({"add_members": ["cat"], "manifest": True}, [["hand", "ldap"], ["hand", "manifest"]]),
+                ({"remove_members": ["bob", "cat"], "manifest": True}, [["hand", "ldap"], ["hand"]]),
+                ({"remove_members": ["bob", "cat"]}, [["ldap"]]),
+            ]:
+                call(node, "set_group", name="team-a", **change)
+                assert [it["sources"] for it in node.xmpp("group", "show", "team-a")["members"][1:]] == sources
 
             slapd.member("delete", "ann", "team-a")
             await eventually(lambda: members(node, "team") == ["bob"], "Ann loses the room")

@@ -235,6 +235,7 @@ async def test_the_server_refuses_read_only_accounts_and_forged_forms(harness: H
             "/group/add": {"name": "Sales", "add_rooms": "hall"},
             "/group/take": {"name": "Sales", "remove_members": ann},
             "/group/everyone": {"name": "Sales", "everyone": "on"},
+            "/group/rename": {"name": "Sales", "new_name": "Other"},
             "/group/remove": {"name": "Sales"},
             "/rooms/add": {"name": "other"},
             "/room/settings": {"name": ROOM, "settings.max_occupants": "1", "settings.private_messages": "none"},

@@ -7,6 +7,8 @@
 //! the leader's address. All requests may be repeated safely.
 
 mod abuse;
+#[cfg(feature = "internal")]
+mod access;
 mod acme;
 #[cfg(feature = "v0_5")]
 mod applications;
@@ -39,12 +41,16 @@ mod names;
 #[cfg(feature = "internal")]
 mod operator_records;
 #[cfg(feature = "internal")]
+mod preflight;
+#[cfg(feature = "internal")]
 mod restored;
 mod rooms;
 #[cfg(feature = "v0_5")]
 mod roster;
 mod search;
 mod secret;
+#[cfg(feature = "internal")]
+mod self_service;
 #[cfg(feature = "v0_5")]
 mod sending;
 mod settings;
@@ -61,6 +67,8 @@ use serde::{Deserialize, Serialize};
 pub use self::abuse::{
     Consumer, MessagePage, MessageSearch, MessageSummary, TopConsumers, Unit, UploadedFile,
 };
+#[cfg(feature = "internal")]
+pub use self::access::{AccessGroup, AccessPage, AccessReason, RoomAccess};
 pub use self::acme::{Acme, AcmeFailure, AcmeName, AcmeState, AcmeStatus};
 #[cfg(feature = "v0_5")]
 pub use self::applications::*;
@@ -96,6 +104,8 @@ pub use self::names::{NameKind, NameVisitor};
 #[cfg(feature = "internal")]
 pub use self::operator_records::OperatorRecords;
 #[cfg(feature = "internal")]
+pub use self::preflight::{DomainRemoval, UserCheck};
+#[cfg(feature = "internal")]
 pub use self::restored::{ApplicationSecrets, MAX_KEPT_TOKENS, RestoredSecrets};
 #[cfg(feature = "v0_5")]
 pub use self::rooms::RoomGroup;
@@ -107,6 +117,8 @@ pub use self::rooms::{
 pub use self::roster::{Roster, RosterChange, RosterItem};
 pub use self::search::{DEFAULT_PAGE, MAX_PAGE, Only, RoomPage, Search, UserPage};
 pub use self::secret::{Redacted, Secret};
+#[cfg(feature = "internal")]
+pub use self::self_service::{SelfService, USER_RECORD, is_manifest_user};
 #[cfg(feature = "v0_5")]
 pub use self::sending::{NewMessage, SentMessage};
 pub use self::settings::Settings;
@@ -165,6 +177,12 @@ declare::responses! {
     /// The credentials of a restored cluster.
     #[cfg(feature = "internal")]
     RestoredSecrets(RestoredSecrets),
+    /// Whether users could be added.
+    #[cfg(feature = "internal")]
+    UserCheck(UserCheck),
+    /// What the removal of a domain takes from others.
+    #[cfg(feature = "internal")]
+    DomainRemoval(DomainRemoval),
     /// All chat rooms.
     Rooms(Rooms),
     /// One chat room.
@@ -175,6 +193,9 @@ declare::responses! {
     /// One group.
     #[cfg(feature = "v0_5")]
     Group(Box<GroupDetails>),
+    /// A page of who can read which room.
+    #[cfg(feature = "internal")]
+    AccessPage(AccessPage),
     /// Limits and budgets.
     Limits(ClusterLimits),
     /// The contact addresses.

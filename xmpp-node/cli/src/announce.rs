@@ -12,10 +12,12 @@ use serde::Serialize;
 use xmpp_node_api::admin::{NewMessage, Only, Search, UserDetails, call};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::{AdminClient, ClientError};
+use xmpp_node_client::nearest::instead;
 use xmpp_node_client::progress::say;
 
+use crate::access::domain_of;
 use crate::terminal::inline;
-use crate::{Answer, Failure, Output, app, confirm, prompt, typed_name, user};
+use crate::{Answer, Failure, Output, app, confirm, group, prompt, typed_name, user};
 
 #[derive(Debug, Args)]
 pub(super) struct AnnounceCommand {
@@ -96,8 +98,8 @@ impl AnnounceCommand {
             let mut of_jitsi = jitsi
                 .iter()
                 .flat_map(|it| [&it.focus, &it.videobridge_user]);
-            let has_login = user.directory || !user.keys.is_empty();
-            (!has_login && senders.any(|it| *it == user.jid)) || of_jitsi.any(|it| *it == user.jid)
+            (!has_login(user) && senders.any(|it| *it == user.jid))
+                || of_jitsi.any(|it| *it == user.jid)
         };
 
         let search = Search {
@@ -107,7 +109,20 @@ impl AnnounceCommand {
         };
         let mut users = user::find(client, search).await?;
         users.retain(|it| it.disabled.is_none() && !is_program(it));
-        users.retain(|it| self.group.iter().all(|group| it.groups.contains(group)));
+        if let Some(name) = &self.group {
+            let groups = group::names::require(client, name, self.domain.as_deref()).await?;
+            // A user's list lacks the group of all users.
+            let is_automatic = |user: &UserDetails| {
+                has_login(user)
+                    && groups
+                        .iter()
+                        .any(|it| it.everyone && it.domain == domain_of(&user.jid))
+            };
+            users.retain(|it| it.groups.contains(name) || is_automatic(it));
+        }
+        if let Some(domain) = self.domain.as_ref().filter(|_| users.is_empty()) {
+            require_domain(client, domain).await?;
+        }
 
         // That nobody is online is no mistake.
         if users.is_empty() && !self.online {
@@ -116,6 +131,23 @@ impl AnnounceCommand {
         }
         Ok(users.into_iter().map(|it| it.jid).collect())
     }
+}
+
+const fn has_login(user: &UserDetails) -> bool {
+    user.directory || !user.keys.is_empty()
+}
+
+async fn require_domain(client: &AdminClient, name: &str) -> Result<(), Failure> {
+    let domains = client.request(call::ListDomains {}).await?;
+    if domains.iter().any(|it| it.name == name) {
+        return Ok(());
+    }
+
+    let known = domains.iter().map(|it| it.name.as_str());
+    Err(Failure::refused(
+        format!("--domain: there is no domain {}", inline(name)),
+        instead(name, known, "xmpp domain list"),
+    ))
 }
 
 async fn send(

@@ -1,13 +1,20 @@
 //! `xmpp group`: groups of users, and their rooms.
 
+mod effects;
+pub(crate) mod names;
+
 use std::fmt::Write as _;
+use std::slice;
 
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{
-    ErrorCode, Group, GroupChange, GroupDetails, Request, UserInvitation, call,
+    ErrorCode, Group, GroupChange, GroupDetails, GroupMember, Request, UserInvitation, call,
 };
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
+use self::effects::Removal;
+use self::names::Existing;
+use super::access::abridged;
 use super::terminal::inline;
 use super::{Answer, Failure, Output, disjoint, done, prompt, typed_name};
 
@@ -22,7 +29,7 @@ pub(super) enum GroupCommand {
     Add {
         #[command(flatten)]
         named: Named,
-        /// Include all present and future users of the domain, up to 1000.
+        /// Include all present and future users of the domain. Up to 1000 share contacts.
         #[arg(long)]
         everyone: bool,
         /// Member of the group. Can be repeated.
@@ -38,13 +45,14 @@ pub(super) enum GroupCommand {
     Set {
         #[command(flatten)]
         named: Named,
-        /// Include all present and future users of the domain, up to 1000.
+        /// Include all present and future users of the domain. Up to 1000 share contacts.
         #[arg(long, group = "change", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
         everyone: Option<bool>,
         /// Add a member. This option and the following ones can be repeated.
         #[arg(long, alias = "member", group = "change", value_name = "USER")]
         add_member: Vec<String>,
-        /// Remove a member, who loses the group's contacts and rooms.
+        /// Remove a member, who loses the group's contacts and rooms. A warning names the rooms
+        /// that stay for another reason.
         #[arg(long, group = "change", value_name = "USER")]
         remove_member: Vec<String>,
         /// Add an existing room.
@@ -53,6 +61,13 @@ pub(super) enum GroupCommand {
         /// Take a room from the group. The room and its history remain.
         #[arg(long, group = "change", value_name = "ROOM")]
         remove_room: Vec<String>,
+    },
+    /// Rename a group. It keeps its members, rooms and invitations.
+    Rename {
+        #[command(flatten)]
+        named: Named,
+        /// New name of the group.
+        new_name: String,
     },
     /// Remove a group. Its users and rooms remain.
     Remove {
@@ -79,16 +94,20 @@ impl GroupCommand {
         client: &AdminClient,
         output: Output,
     ) -> Result<Answer, Failure> {
-        let (verb, change) = match self {
+        let (change, before) = match self {
             Self::List => {
                 let all = client.request(call::ListGroups {}).await?;
                 return Answer::of(output, &all, || render_all(&all));
             }
             Self::Show(named) => {
                 let details = named.show(client).await?;
+                crate::full_groups::warn_for_group(client, &details.group).await;
                 return Answer::of(output, &details, || render(&details));
             }
             Self::Remove { named, yes } => return named.remove(client, output, yes).await,
+            Self::Rename { named, new_name } => {
+                return named.rename(client, output, new_name).await;
+            }
             Self::Add {
                 named,
                 everyone,
@@ -104,7 +123,7 @@ impl GroupCommand {
                     add_rooms: room,
                     ..GroupChange::default()
                 };
-                ("added", change)
+                (change, None)
             }
             Self::Set {
                 named,
@@ -120,7 +139,7 @@ impl GroupCommand {
                     &remove_member,
                 )?;
                 disjoint("--add-room and --remove-room", &add_room, &remove_room)?;
-                named.show(client).await?;
+                let before = named.show(client).await?;
                 let change = GroupChange {
                     name: named.name,
                     domain: named.domain,
@@ -129,24 +148,49 @@ impl GroupCommand {
                     remove_members: remove_member,
                     add_rooms: add_room,
                     remove_rooms: remove_room,
+                    ..GroupChange::default()
                 };
-                ("updated", change)
+                (change, Some(*before))
             }
         };
 
-        let text = format!("{verb} group {}", inline(&change.name));
-        let named = Named {
-            name: change.name.clone(),
-            domain: change.domain.clone(),
-        };
-        let response = client.call(&Request::SetGroup(change.into())).await?;
-        let warnings = named
-            .show(client)
-            .await
-            .map(|it| warnings(&it))
-            .unwrap_or_default();
-        Answer::of(output, &response, || format!("Success: {text}\n{warnings}"))
+        put(client, output, change, before).await
     }
+}
+
+/// Creates a group, or changes the one that was there `before`.
+async fn put(
+    client: &AdminClient,
+    output: Output,
+    change: GroupChange,
+    before: Option<GroupDetails>,
+) -> Result<Answer, Failure> {
+    let named = Named {
+        name: change.name.clone(),
+        domain: change.domain.clone(),
+    };
+    let existing = Existing::read(client).await;
+    let (verb, removal) = match before {
+        Some(group) => (
+            "updated",
+            Some(Removal::of_change(client, group, &change).await),
+        ),
+        None => ("added", None),
+    };
+
+    let response = client.call(&Request::SetGroup(change.into())).await?;
+
+    let mut text = format!("Success: {verb} group {}\n", inline(&named.name));
+    if let Ok(now) = named.show(client).await {
+        let fix = "remove the new group, and change the other with `xmpp group set`";
+        existing.warn_of_twins(&now.group.domain, slice::from_ref(&named.name), fix);
+        if let Some(removal) = removal {
+            removal.report(client, &now).await;
+        }
+        text += &warnings(&now);
+        crate::full_groups::warn_for_group(client, &now.group).await;
+    }
+    Answer::of(output, &response, || text)
 }
 
 impl Named {
@@ -167,6 +211,40 @@ impl Named {
         }
     }
 
+    async fn rename(
+        self,
+        client: &AdminClient,
+        output: Output,
+        new_name: String,
+    ) -> Result<Answer, Failure> {
+        let group = self.show(client).await?.group;
+        let others = Existing::read(client).await.without(&self.name);
+
+        let text = format!(
+            "renamed group {} to {}",
+            inline(&self.name),
+            inline(&new_name)
+        );
+        let request = Request::RenameGroup {
+            name: self.name,
+            domain: self.domain,
+            new_name: new_name.clone(),
+        };
+        let answer = match done(client, output, &request, &text).await {
+            Err(failure) if crate::user::is_unknown(&failure) => {
+                let fix = "upgrade the cluster to release 0.6.0 or later";
+                return Err(Failure::refused(
+                    "the node's release cannot rename groups",
+                    fix,
+                ));
+            }
+            other => other?,
+        };
+
+        others.warn_of_twins(&group.domain, &[new_name], "rename the group again");
+        Ok(answer)
+    }
+
     /// Prints what the group had, so that a mistake can be reverted.
     async fn remove(
         self,
@@ -177,7 +255,9 @@ impl Named {
         let details = self.show(client).await?;
         let shown = inline(&self.name);
         if !yes && !details.members.is_empty() {
-            let warning = format!("The members of {shown} will lose its contacts and rooms");
+            let members = abridged(details.members.iter().map(|it| it.jid.as_str()));
+            let warning =
+                format!("The members of {shown} will lose its contacts and rooms: {members}");
             prompt::confirmed(&warning, "remove", "--yes")?;
         }
 
@@ -186,18 +266,27 @@ impl Named {
             "removed group {shown}, which was as follows\n{}",
             render(&details)
         );
-        done(
-            client,
-            output,
-            &Request::RemoveGroup { name, domain },
-            text.trim_end(),
-        )
-        .await
+        let removal = Removal::of_group(client, *details).await;
+        let request = Request::RemoveGroup { name, domain };
+        let answer = done(client, output, &request, text.trim_end()).await?;
+
+        removal.report(client, &GroupDetails::default()).await;
+        Ok(answer)
     }
 }
 
-/// Points out the empty groups of a new invitation, which may be typing errors.
-pub(super) async fn notes_for(client: &AdminClient, invitation: &UserInvitation) -> String {
+/// Points out the groups of a new invitation that may be typing errors.
+pub(super) async fn notes_for(
+    client: &AdminClient,
+    invitation: &UserInvitation,
+    existing: &Existing,
+) -> String {
+    let fix = format!(
+        "run `xmpp user invitation remove {}`, remove the new group, and invite again",
+        invitation.id
+    );
+    existing.warn_of_twins(invitation.domain(), &invitation.groups, &fix);
+
     let domain = invitation.address.rsplit('@').next().map(str::to_owned);
     let mut text = String::new();
     for name in &invitation.groups {
@@ -231,7 +320,7 @@ fn summary(group: &Group) -> String {
     let note = match (group.everyone, group.left_out) {
         (false, _) => String::new(),
         (true, 0) => " (all users)".to_owned(),
-        (true, more) => format!(" (all users, except {more} for whom the group has no space)"),
+        (true, more) => format!(" (all users; its contacts have no space for {more} more)"),
     };
 
     let mut text = format!(
@@ -240,6 +329,19 @@ fn summary(group: &Group) -> String {
         group.domain,
         group.size
     );
+    if let Some(directory) = &group.directory {
+        let note = if directory.abandoned {
+            " (it gives no members now)"
+        } else {
+            ""
+        };
+        let _ = writeln!(
+            text,
+            "Origin  : {}, ID {}{note}",
+            directory.source,
+            inline(&directory.id)
+        );
+    }
     for room in &group.rooms {
         let _ = writeln!(text, "Room    : {}", titled(&room.jid, &room.title));
     }
@@ -254,6 +356,9 @@ fn render(details: &GroupDetails) -> String {
             "Member  : {}",
             titled(&member.jid, &member.display_name)
         );
+        if !member.sources.is_empty() {
+            let _ = writeln!(text, "  Source: {}", sources(member));
+        }
     }
     text + &warnings(details)
 }
@@ -268,8 +373,8 @@ fn warnings(details: &GroupDetails) -> String {
         if let Some(first) = lacking.next() {
             let _ = writeln!(
                 text,
-                "Warning: {} and {} more lack the membership or the bookmark of {}. A room can have 1000 affiliations; \
-                 also check the budgets muc and pep with `xmpp cluster limits`.",
+                "Warning: {} and {} more lack the membership or the bookmark of {}. \
+                 Check the budgets muc and pep with `xmpp cluster limits`.",
                 inline(&first.jid),
                 lacking.count(),
                 inline(&room.jid)
@@ -277,6 +382,11 @@ fn warnings(details: &GroupDetails) -> String {
         }
     }
     text
+}
+
+fn sources(member: &GroupMember) -> String {
+    let all: Vec<String> = member.sources.iter().map(ToString::to_string).collect();
+    all.join(", ")
 }
 
 fn titled(jid: &str, title: &str) -> String {

@@ -119,6 +119,7 @@ xmpp group list
 xmpp group add Everyone --everyone --room general
 xmpp group add Sales --member juliet --room sales
 xmpp group set Sales --add-member romeo --remove-member juliet
+xmpp group rename Sales Marketing
 xmpp room list
 xmpp room show team
 xmpp room add team --owner juliet@example.test --private

@@ -19,6 +19,7 @@ pub mod pki;
 mod prompt;
 
 mod abuse;
+mod access;
 mod acme;
 mod announce;
 mod app;
@@ -35,6 +36,7 @@ mod enable;
 mod erasure;
 mod federation;
 mod fixes;
+mod full_groups;
 mod group;
 mod guess;
 mod help;

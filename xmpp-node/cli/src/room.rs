@@ -14,6 +14,7 @@ use self::review::Review;
 use self::service::ServiceCommand;
 pub(super) use self::service::pending_erasures;
 use self::shown::{render, render_all};
+use super::access::RoomWatch;
 use super::confirm::{Erasure, InScripts};
 use super::kept::{self, Kept};
 use super::user::{is_unknown, newer};
@@ -186,19 +187,18 @@ impl RoomCommand {
                     );
                     confirm_end(client, &name, warning, yes).await?;
                 }
+
                 let text = format!("updated room {name}");
-                done(
-                    client,
-                    output,
-                    &Request::SetRoom {
-                        name,
-                        settings,
-                        affiliations,
-                        bookmark,
-                    },
-                    &text,
-                )
-                .await
+                let watch = RoomWatch::begin(client, &name, &settings, &affiliations).await;
+                let request = Request::SetRoom {
+                    name,
+                    settings,
+                    affiliations,
+                    bookmark,
+                };
+                let answer = done(client, output, &request, &text).await?;
+                watch.report(client).await;
+                Ok(answer)
             }
             Self::List { text } => {
                 let rooms = match text {

@@ -15,6 +15,7 @@ use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
+mod groups;
 mod import;
 mod invitations;
 mod link;
@@ -49,7 +50,7 @@ pub(super) enum UserCommand {
         #[arg(long, value_name = "FILE")]
         password_file: Option<PathBuf>,
     },
-    /// Create a single-use link and QR code with which a person creates an account.
+    /// Create a link and QR code with which a person creates an account.
     Invite(Invite),
     /// Create a single-use link and QR code with which a user chooses a new password.
     ResetPassword(ResetPassword),
@@ -77,7 +78,7 @@ pub(super) enum UserCommand {
     },
     /// List or search users.
     List(List),
-    /// Show the state and devices of a user.
+    /// Show the state and devices of a user, and the rooms that the user can read.
     Show {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
@@ -93,7 +94,8 @@ pub(super) enum UserCommand {
         /// Name shown to other members of the user's groups.
         #[arg(long, value_name = "TEXT", group = "change")]
         display_name: Option<String>,
-        /// Group of the user. Can be repeated. Replaces all current groups.
+        /// Group of the user. Can be repeated. Replaces all current groups, except those from a
+        /// directory.
         #[arg(long, value_name = "NAME", group = "change")]
         group: Vec<String>,
         /// Remove the user from all groups.
@@ -157,6 +159,7 @@ impl UserCommand {
                 let request = put(name.clone(), password_file.as_deref(), false)?;
                 let answer = done(client, output, &request, &text).await?;
                 warn_of_roles(client, &name).await;
+                crate::full_groups::warn_for_user(client, &name).await;
                 Ok(answer)
             }
             Self::Password {
@@ -168,9 +171,13 @@ impl UserCommand {
                 let request = put(name, password_file.as_deref(), true)?;
                 done(client, output, &request, &text).await
             }
-            Self::Import { file, replace } => import(client, output, &file, replace)
-                .await
-                .map_err(Failure::of_import),
+            Self::Import { file, replace } => {
+                let answer = import(client, output, &file, replace)
+                    .await
+                    .map_err(Failure::of_import)?;
+                crate::full_groups::warn(client).await;
+                Ok(answer)
+            }
             Self::LockOut(command) => command.execute(client, output).await.map_err(needs_upgrade),
             Self::Rename(command) => command.execute(client, output).await.map_err(needs_upgrade),
             Self::RevokeDevice(command) => command.execute(client, output).await.map_err(newer),
@@ -183,30 +190,17 @@ impl UserCommand {
             }
             Self::Link(command) => command.execute(client, output).await.map_err(needs_upgrade),
             Self::List(list) => list.execute(client, output).await,
-            Self::Show { name } => {
-                let user = details(client, &name).await.map_err(newer)?;
-                Answer::of(output, &user, || list::render(&user))
-            }
+            Self::Show { name } => groups::show(client, output, &name).await,
             Self::Set {
                 name,
                 display_name,
                 group,
                 no_groups,
             } => {
-                let text = format!("updated user {name}");
                 let groups = (no_groups || !group.is_empty()).then_some(group);
-                done(
-                    client,
-                    output,
-                    &Request::SetUser {
-                        name,
-                        display_name,
-                        groups,
-                    },
-                    &text,
-                )
-                .await
-                .map_err(newer)
+                groups::set(client, output, &name, display_name, groups)
+                    .await
+                    .map_err(newer)
             }
             Self::Disable { name } => {
                 let text = format!("disabled user {name}, and ended the user's sessions");
@@ -254,7 +248,7 @@ fn typed_user(text: &str) -> Result<String, Infallible> {
 }
 
 /// A name or an address as the cluster stores it; none if no address may have such a name.
-fn normal(text: &str) -> Option<String> {
+pub(crate) fn normal(text: &str) -> Option<String> {
     match text.split_once('@') {
         Some((name, domain)) => Some(format!(
             "{}@{}",

@@ -25,6 +25,7 @@
 //! | [`srv`] | the order in which the targets of a service are tried (RFC 2782) |
 //! | [`stream`] | one state machine for each kind of stream |
 //! | [`router`] | the kernel of the replicated state machine: sessions, queues, ledger and quotas |
+//! | [`local_query`] | read-only requests that a node answers outside of `apply` |
 //! | `module` | what a feature must provide, and what it may react to |
 //! | `shared_map` | an ordered map whose clones share their entries |
 //! | `user_list` | the limits of rosters and blocklists |
@@ -38,6 +39,7 @@ pub mod jid;
 
 pub mod error;
 
+pub mod similar;
 pub mod text;
 
 mod tag;
@@ -65,6 +67,7 @@ pub mod stream;
 
 pub mod router;
 
+pub mod local_query;
 mod module;
 pub mod modules;
 mod shared_map;

@@ -3,6 +3,7 @@
 //! Any node takes any request. Changes of bridges and users go through the log; `forwarding` sends
 //! changes of membership to the leader.
 
+mod access;
 mod acme;
 pub(super) mod applications;
 mod bridges;
@@ -29,6 +30,7 @@ mod operator_records;
 mod paging;
 mod reach;
 mod rooms;
+mod self_service;
 mod sending;
 mod settings;
 mod shared_certificate;
@@ -134,6 +136,7 @@ impl Node {
             EnableUser { name } => self.enable_user(&name).await?,
             LinkUser { name } => self.link_user(&name).await?,
             EndSession { name, resource } => self.end_session(&name, &resource).await?,
+            CheckUsers { names } => self.check_users(names),
             PutUser { name, password, replace } => self.put_user(&name, password, replace).await?,
             RemoveUser { name } => match caller {
                 Some(_) => self.remove_user_later(name).await?,
@@ -152,16 +155,22 @@ impl Node {
             CreateRoom { name, settings, affiliations, bookmark } => self.create_room(&name, settings, &affiliations, bookmark, caller).await?,
             SetRoom { name, settings, affiliations, bookmark } => self.put_room(&name, false, &settings, &affiliations, bookmark).await?,
             DestroyRoom { name } => self.destroy_room(&name).await?,
+            ListAccess { user, room, after } => self.list_access(user.as_deref(), room.as_deref(), after).await?,
             ListGroups {} => self.list_groups(),
             ShowGroup { name, domain } => self.show_group(&name, domain.as_deref())?,
             SetGroup(change) => self.set_group(&change).await?,
+            RenameGroup { name, domain, new_name } => self.rename_group(&name, domain.as_deref(), &new_name).await?,
             RemoveGroup { name, domain } => self.remove_group(&name, domain.as_deref()).await?,
             PutDomain { domain, keep } => self.put_domain(self.changed_domain(*domain, &keep)?).await?,
+            CheckDomainRemoval { name } => self.check_domain_removal(&name)?,
             RemoveDomain { name, users } => {
                 self.require_unused("name", &name)?;
                 self.remove_domain(&name, users).await?;
             },
             SetReach { name, reach, reach_also } => self.set_reach(&name, reach, &reach_also).await?,
+            SetSelfService { name, search, self_removal, multi_use_invitations } => {
+                self.set_self_service(&name, search, self_removal, multi_use_invitations).await?
+            },
             ListDomains {} => self.list_domains(),
             PutRoomService(service) => self.put_room_service(&service).await?,
             RemoveRoomService { domain } => {
@@ -187,9 +196,9 @@ impl Node {
             LockOutUser { name, password } => self.lock_out_user(&name, password).await?,
             RenameUser { name, new_name } => self.rename_user(&name, &new_name).await?,
             RevokeDevice { name, device } => self.revoke_device(&name, &device).await?,
-            InviteUser { name, domain, valid_seconds, display_name, groups, rooms } => {
+            InviteUser { name, domain, valid_seconds, display_name, groups, rooms, uses } => {
                 let welcome = self.invitee_welcome(display_name, groups, &rooms)?;
-                self.invite_user(name.as_deref(), domain.as_deref(), valid_seconds, welcome).await?
+                self.invite_user(name.as_deref(), domain.as_deref(), valid_seconds, welcome, uses.unwrap_or(1)).await?
             },
             ResetPassword { name, valid_seconds } => self.reset_password(&name, valid_seconds).await?,
             ListUserInvitations { name } => self.list_user_invitations(name.as_deref())?,

@@ -6,6 +6,7 @@
 //! as `..` cannot be a part of a path.
 
 mod abuse;
+mod access;
 mod backups;
 mod domains;
 mod federation;

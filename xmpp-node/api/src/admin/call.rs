@@ -197,6 +197,13 @@ declare::requests! {
         reveal: bool,
     } -> Vec<Bridge>,
         role: if *reveal { Admin } else { Reader }, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Reports which names `put_user` would reject, and changes nothing.
+    #[cfg(feature = "internal")]
+    "check_users" CheckUsers {
+        /// Up to 1000 addresses. The domain can be omitted for the first domain.
+        names: Vec<String>,
+    } -> UserCheck,
+        role: Admin, writes: false, runs: CaughtUp, check: [count("names", names.len(), 0..=1000)], object: [], change: [];
     /// Adds a user or changes a password. The cluster stores only SCRAM salts and keys, never the
     /// password.
     "put_user" PutUser {
@@ -414,6 +421,21 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [address(name)], object: [name], change: [],
         scopes: [Rooms], names: [room("name", name)];
+    /// Lists the rooms that a user can read, or the local users who can read a room, with the
+    /// reasons. It needs a user, a room or both.
+    #[cfg(feature = "internal")]
+    "list_access" ListAccess {
+        /// Name or address of the user.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        user: Option<String>,
+        /// Name or address of the room.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        room: Option<String>,
+        /// The value of `next` from the previous page.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+    } -> AccessPage,
+        role: Reader, writes: false, runs: CaughtUp, check: [field("user", user.as_deref().and_then(address_fault))], object: [], change: [];
     /// Lists the groups of all domains.
     #[cfg(feature = "v0_5")]
     "list_groups" ListGroups {} -> Vec<Group>,
@@ -443,6 +465,20 @@ declare::requests! {
         domain: Option<String>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [name], change: [];
+    /// Renames a group. It keeps its members, rooms and invitations. Requires level 8.
+    #[cfg(feature = "internal")]
+    "rename_group" RenameGroup {
+        /// Name of the group.
+        name: String,
+        /// The domain of its members; by default the first domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        domain: Option<String>,
+        /// A name that no other group of the domain has.
+        new_name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp,
+        check: [field("new_name", new_name.trim().is_empty().then_some("must not be empty"))],
+        object: [name], change: [format!("new_name={new_name}")];
     /// Shows the queue limits and module budgets.
     "show_limits" ShowLimits {} -> ClusterLimits,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
@@ -481,6 +517,13 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::domain(domain, keeps_login(keep)).err()],
         object: [domain.name], change: [audit::domain(domain, keep)];
+    /// Reports the rooms that `remove_domain` would take from users of other domains.
+    #[cfg(feature = "internal")]
+    "check_domain_removal" CheckDomainRemoval {
+        /// The domain.
+        name: String,
+    } -> DomainRemoval,
+        role: Admin, writes: false, runs: CaughtUp, check: [domains::name("name", name).err()], object: [name], change: [];
     /// Removes a domain and ends its sessions. The first domain is instead reset to the
     /// configuration files.
     "remove_domain" RemoveDomain {
@@ -508,6 +551,25 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp,
         check: [domains::name("name", name).err(), domains::reach(*reach, reach_also).err()],
         object: [name], change: [format!("reach={reach:?} also={}", audit::list(reach_also)).to_lowercase()];
+    /// Sets what the users of a domain may do without an administrator. All of it is off by
+    /// default. Omitted fields are unchanged.
+    #[cfg(feature = "internal")]
+    "set_self_service" SetSelfService {
+        /// The domain.
+        name: String,
+        /// Whether its users can search for each other.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        search: Option<bool>,
+        /// Whether they can delete their own accounts, which are erased after 7 days.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        self_removal: Option<bool>,
+        /// Whether one invitation can create several accounts.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        multi_use_invitations: Option<bool>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [domains::name("name", name).err()], object: [name],
+        change: [[("search", search), ("self_removal", self_removal), ("multi_use_invitations", multi_use_invitations)]
+            .into_iter().filter_map(|(key, value)| value.map(|it| format!("{key}={it}"))).collect::<Vec<_>>().join(" ")];
     /// Lists the user domains.
     "list_domains" ListDomains {} -> Vec<DomainStatus>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
@@ -684,7 +746,7 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), device_fault(device)], object: [name],
         change: [format!("device={device}")],
         scopes: [Users], names: [user("name", name)];
-    /// Creates a single-use link with which a person creates an account. It replaces an earlier
+    /// Creates a link with which a person creates an account. It replaces an earlier
     /// link for the same name.
     "invite_user" InviteUser {
         /// The new user's address. The domain can be omitted for the first domain. By default, the
@@ -710,10 +772,16 @@ declare::requests! {
         #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         rooms: Vec<String>,
+        /// How many accounts the link creates, at most 10000; by default 1. For more than one, the
+        /// domain must allow multi-use invitations, and `name` and `display_name` must be omitted.
+        #[cfg(feature = "internal")]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        uses: Option<u32>,
     } -> InvitationLink,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [invitations::invitee(name.as_deref(), domain.as_deref()), invitations::lifetime(*valid_seconds), count("rooms", rooms.len(), 0..=16)],
-        object: [name.as_ref().or(domain.as_ref())?], change: [],
+        check: [invitations::invitee(name.as_deref(), domain.as_deref()), invitations::lifetime(*valid_seconds), count("rooms", rooms.len(), 0..=16),
+            invitations::uses(*uses, name.is_some() || display_name.is_some())],
+        object: [name.as_ref().or(domain.as_ref())?], change: [format!("uses={}", uses.as_ref()?)],
         scopes: [Users], names: [invitee(name, domain), room("rooms", rooms)];
     /// Creates a single-use link with which a user sets a new password, which ends the user's
     /// sessions. It replaces an earlier link for that user.

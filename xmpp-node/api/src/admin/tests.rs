@@ -64,6 +64,9 @@ fn the_tag_of_every_request_is_its_name() {
         },
         Request::RemoveBridge { name: name() },
         Request::ListBridges { reveal: true },
+        Request::CheckUsers {
+            names: vec![name()],
+        },
         Request::PutUser {
             name: name(),
             password: Secret::new("x".into()),
@@ -133,6 +136,11 @@ fn the_tag_of_every_request_is_its_name() {
             bookmark: Some(true),
         },
         Request::DestroyRoom { name: name() },
+        Request::ListAccess {
+            user: Some(name()),
+            room: None,
+            after: None,
+        },
         Request::ListGroups {},
         Request::ShowGroup {
             name: name(),
@@ -142,6 +150,11 @@ fn the_tag_of_every_request_is_its_name() {
         Request::RemoveGroup {
             name: name(),
             domain: None,
+        },
+        Request::RenameGroup {
+            name: name(),
+            domain: None,
+            new_name: name(),
         },
         Request::ShowLimits {},
         Request::SetLimits(LimitChange {
@@ -163,6 +176,7 @@ fn the_tag_of_every_request_is_its_name() {
             }),
             keep: vec![DomainPart::Tokens],
         },
+        Request::CheckDomainRemoval { name: name() },
         Request::RemoveDomain {
             name: "other.test".into(),
             users: true,
@@ -172,6 +186,13 @@ fn the_tag_of_every_request_is_its_name() {
             name: "other.test".into(),
             reach: ReachMode::Contacts,
             reach_also: vec!["help@example.test".into()],
+        },
+        #[cfg(feature = "internal")]
+        Request::SetSelfService {
+            name: "other.test".into(),
+            search: Some(true),
+            self_removal: Some(false),
+            multi_use_invitations: None,
         },
         Request::ListDomains {},
         Request::PutRoomService(Box::new(RoomService {
@@ -236,6 +257,8 @@ fn the_tag_of_every_request_is_its_name() {
             device: "0123456789ab".to_owned(),
         },
         Request::InviteUser {
+            #[cfg(feature = "internal")]
+            uses: Some(2),
             name: None,
             domain: None,
             valid_seconds: Some(1),

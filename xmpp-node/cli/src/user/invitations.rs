@@ -36,6 +36,10 @@ pub(crate) struct Invite {
     /// Further room that the new user joins. Can be repeated.
     #[arg(long, value_name = "ROOM")]
     room: Vec<String>,
+    /// Number of people who can create an account with the link, at most 10000. More than one
+    /// requires `xmpp domain set --multi-use-invitations` [default: 1].
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    uses: Option<u32>,
     /// Lifetime of the link, such as 12h or 30d. The maximum is 90d [default: 7d].
     #[arg(long, value_name = "TIME", value_parser = seconds)]
     valid_for: Option<u32>,
@@ -108,6 +112,7 @@ impl Invite {
             super::warn_of_nodeprep(name);
         }
 
+        let existing = crate::group::names::Existing::read(client).await;
         let request = call::InviteUser {
             name: self.name,
             domain: self.domain,
@@ -115,9 +120,10 @@ impl Invite {
             display_name: self.display_name,
             groups: self.group,
             rooms: self.room,
+            uses: self.uses.filter(|it| *it > 1),
         };
         let link = client.request(request).await?;
-        let notes = crate::group::notes_for(client, &link.invitation).await;
+        let notes = crate::group::notes_for(client, &link.invitation, &existing).await;
         answer(client, output, &link, self.qr, &notes).await
     }
 }
@@ -218,7 +224,8 @@ fn render_link(link: &InvitationLink, qr: Qr) -> String {
     let mut text = qr_code(link.uri.expose(), qr).unwrap_or_default();
     let _ = writeln!(
         text,
-        "Invitation {id} {purpose}.\nIt works once, until {} UTC. Keep it secret; it cannot be shown again.\n\nLink for apps: {}",
+        "Invitation {id} {purpose}.\nIt works {}, until {} UTC. Keep it secret; it cannot be shown again.\n\nLink for apps: {}",
+        link.invitation.how_often(),
         expires.shown(),
         link.uri.expose()
     );
@@ -256,7 +263,8 @@ fn render_list(list: &UserInvitations) -> String {
             _ => it.address.clone(),
         };
         text += &line([&it.id, it.kind.as_str(), &it.expires.shown(), &address]);
-        for (label, value) in it.welcome() {
+        let uses = it.uses.map(|uses| ("Uses left", uses.to_string()));
+        for (label, value) in uses.into_iter().chain(it.welcome()) {
             text += &line(["", "", "", &format!("{label}: {value}")]);
         }
     }

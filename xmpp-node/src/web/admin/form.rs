@@ -69,6 +69,12 @@ impl Form {
             .collect()
     }
 
+    /// The values of checkboxes that share a name.
+    pub(super) fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        let found = self.values.iter().filter(move |(known, _)| known == name);
+        found.map(|(_, value)| value.as_str())
+    }
+
     pub(super) fn is_checked(&self, name: &str) -> bool {
         !self.get(name).is_empty()
     }

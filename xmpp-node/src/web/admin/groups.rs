@@ -1,6 +1,7 @@
 //! The list of groups, and the page of one group.
 
 mod changes;
+pub(super) mod names;
 
 use axum::routing::get;
 use maud::{Markup, html};
@@ -64,7 +65,10 @@ async fn list(admin: Admin, form: Form) -> Page {
 }
 
 fn fullness(group: &Group) -> Markup {
-    let warning = format!("full: {} left out", count(group.left_out, "user"));
+    let warning = format!(
+        "full: {} without its contacts",
+        count(group.left_out, "user")
+    );
     html! { @if group.left_out > 0 { " " (badge(Mood::Watch, &warning)) } }
 }
 
@@ -93,10 +97,12 @@ async fn show(admin: Admin, form: Form) -> Page {
             html! { a href=(about("/user", &it.jid)) { (text(&it.jid)) } },
             html! { @if !it.display_name.is_empty() { (text(&it.display_name)) } },
             html! {
-                @if it.directory && !it.automatic { "From the directory. " }
+                @if !it.sources.is_empty() {
+                    "Source: " @for (at, source) in it.sources.iter().enumerate() { @if at > 0 { ", " } (source.to_string()) } ". "
+                } @else if it.directory && !it.automatic { "From the directory. " }
                 @for room in &it.missing_rooms { "Lacks " (text(room)) ", because a limit was reached. " }
             },
-            html! { @if !it.automatic && !it.directory { (take("remove_members", &it.jid)) } },
+            html! { @if !it.automatic && (!it.directory || it.sources.len() > 1) { (take("remove_members", &it.jid)) } },
         ]
     });
     let rooms = group.rooms.iter().map(|it| {
@@ -109,7 +115,8 @@ async fn show(admin: Admin, form: Form) -> Page {
 
     let actions = html! {
         a.button href=(url("/group/add", &[name, domain])) { "Add members or rooms" }
-        a.button href=(url("/users/invite", &[("groups", name.1), domain])) { "Invite a new user" }
+        a.button href=(url("/users/invite", &[("group", &format!("{}/{}", domain.1, name.1)), domain])) { "Invite a new user" }
+        a.button href=(url("/group/rename", &[name, domain])) { "Rename" }
         a.button href=(url("/group/everyone", &[name, domain])) { "Change who is included" }
         a.button.danger href=(url("/group/remove", &[name, domain])) { "Remove the group" }
     };

@@ -79,6 +79,7 @@ async fn user(admin: &Admin, form: &Form) -> Result<Box<UserDetails>, Trouble> {
 
 async fn show(admin: Admin, form: Form) -> Page {
     let user = user(&admin, &form).await?;
+    let rooms = super::access::rooms_of(&admin, &user.jid).await?;
     let link = |path, label: &str| html! { a.button href=(about(path, &user.jid)) { (label) } };
     let actions = html! {
         (link("/user/password", "Set a password"))
@@ -94,6 +95,7 @@ async fn show(admin: Admin, form: Form) -> Page {
         (report(&form, &changes::REPORTS))
         (admin.actions(actions))
         (card("account", "Account", account(&user)))
+        (card("rooms", "Readable rooms", rooms))
         (card("devices", "Devices", devices(&user, admin.may_change())))
         @if !user.known_devices.is_empty() { (card("known", "Known devices", known_devices(&user, admin.may_change()))) }
     };

@@ -3,10 +3,12 @@
 use axum::response::{IntoResponse as _, Redirect};
 use axum::routing::get;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{Group, GroupChange, Request, call};
+use xmpp_node_api::admin::{Group, GroupChange, GroupDetails, Request};
 
+use super::names::Existing;
 use super::{SECTION, details, domain, link};
-use crate::web::admin::form::{Form, Kind, invalid};
+use crate::web::admin::access::outlasting;
+use crate::web::admin::form::{Form, Kind};
 use crate::web::admin::parts::{count, done, text};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
@@ -16,19 +18,16 @@ pub(super) fn routes() -> Routes {
         .route("/group/add", get(add).post(add))
         .route("/group/take", get(take).post(take))
         .route("/group/everyone", get(everyone).post(everyone))
+        .route("/group/rename", get(rename).post(rename))
         .route("/group/remove", get(remove).post(remove))
 }
 
 async fn create(admin: Admin, mut form: Form) -> Page {
     let name = form.trimmed("name");
-    let show = call::ShowGroup {
-        name: name.clone(),
-        domain: domain(&form),
-    };
-    let exists = form.is_sent() && admin.may_change() && admin.request(show).await.is_ok();
-    let request = |form: &Form| match exists {
-        true => Err(invalid("name", "a group with this name already exists")),
-        false => Ok(change(form, &name, Some(form.is_checked("everyone")))),
+    let existing = Existing::read(&admin).await?;
+    let request = |form: &Form| {
+        let name = existing.new_name(form, "name", None)?;
+        Ok(change(form, &name, Some(form.is_checked("everyone"))))
     };
     if admin.submit(&mut form, request).await {
         return saved(&name, &form.trimmed("domain"));
@@ -66,7 +65,7 @@ async fn add(admin: Admin, mut form: Form) -> Page {
 }
 
 async fn take(admin: Admin, mut form: Form) -> Page {
-    let group = details(&admin, &form).await?.group;
+    let GroupDetails { group, members } = details(&admin, &form).await?;
     if admin
         .submit(&mut form, |it| Ok(change(it, &group.name, None)))
         .await
@@ -74,10 +73,26 @@ async fn take(admin: Admin, mut form: Form) -> Page {
         return saved(&group.name, &group.domain);
     }
 
+    let users = form.lines("remove_members");
+    let member = members.iter().find(|it| users.contains(&it.jid));
+    let stays = group.everyone || member.is_some_and(|it| it.directory);
+    let room = form.lines("remove_rooms").pop();
+    let kept = outlasting(
+        &admin,
+        &group,
+        member.map(|it| it.jid.as_str()),
+        room.as_deref(),
+    )
+    .await?;
+
     let fields = html! {
         (form.hidden("remove_members")) (form.hidden("remove_rooms"))
-        @for user in form.lines("remove_members") { p { (text(&user)) " loses the contacts and rooms of this group." } }
+        @for user in &users {
+            @if stays { p { (text(user)) " stays in this group for as long as it includes all users, or the directory lists this member." } }
+            @else { p { (text(user)) " loses the contacts and rooms of this group." } }
+        }
         @for room in form.lines("remove_rooms") { p { "The members lose " (text(&room)) ". The room and its history remain." } }
+        (kept)
     };
     dialog(
         &admin,
@@ -105,6 +120,31 @@ async fn everyone(admin: Admin, mut form: Form) -> Page {
     )
 }
 
+async fn rename(admin: Admin, mut form: Form) -> Page {
+    let group = details(&admin, &form).await?.group;
+    let existing = Existing::read(&admin).await?;
+    let request = |form: &Form| {
+        Ok(Request::RenameGroup {
+            name: group.name.clone(),
+            domain: Some(group.domain.clone()),
+            new_name: existing.new_name(form, "new_name", Some(&group.name))?,
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        return saved(&form.trimmed("new_name"), &group.domain);
+    }
+
+    let hint = "The group keeps its members, rooms and invitations.";
+    let fields = form.field(Kind::Text, "new_name", "New name", &group.name, hint);
+    dialog(
+        &admin,
+        &form,
+        &group,
+        ("Rename the group", "Rename", false),
+        fields,
+    )
+}
+
 async fn remove(admin: Admin, mut form: Form) -> Page {
     let group = details(&admin, &form).await?.group;
     let request = Request::RemoveGroup {
@@ -115,7 +155,11 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
         return done(SECTION, "", "removed");
     }
 
-    let fields = html! { p { (count(group.size, "member")) " will lose the contacts and rooms of this group. The rooms and their history remain." } };
+    let kept = outlasting(&admin, &group, None, None).await?;
+    let fields = html! {
+        p { (count(group.size + group.left_out, "member")) " will lose the contacts and rooms of this group. The rooms and their history remain." }
+        (kept)
+    };
     dialog(
         &admin,
         &form,
@@ -126,7 +170,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
 }
 
 fn everyone_field(form: &Form, is_on: bool) -> Markup {
-    let hint = "Present and future users of the domain, up to 1000. Otherwise the group has only those whom you add.";
+    let hint = "Present and future users of the domain, of whom up to 1000 share contacts. Otherwise the group has only those whom you add.";
     form.field(
         Kind::Checkbox,
         "everyone",
@@ -152,6 +196,7 @@ fn change(form: &Form, name: &str, everyone: Option<bool>) -> Request {
         remove_members: form.lines("remove_members"),
         add_rooms: form.lines("add_rooms"),
         remove_rooms: form.lines("remove_rooms"),
+        ..GroupChange::default()
     }))
 }
 

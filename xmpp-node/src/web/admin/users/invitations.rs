@@ -10,6 +10,7 @@ use xmpp_web::page::{card, qr_code, rows, when, with_commands};
 
 use super::{SECTION, user};
 use crate::web::admin::form::{Form, Kind, invalid};
+use crate::web::admin::groups::names::Existing;
 use crate::web::admin::parts::{ACTION, about, action_table, count, done, report, text, url};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
@@ -43,7 +44,7 @@ async fn list(admin: Admin, form: Form) -> Page {
         let revoke = url(REVOKE, &[("id", &it.id)]);
         [
             html! { code { (it.id) } },
-            html! { (it.kind.as_str()) },
+            html! { (it.kind.as_str()) @if let Some(uses) = it.uses { br; span.sub { "Uses left: " (uses) } } },
             html! { (text(&it.address)) @for (label, value) in it.welcome() { br; span.sub { (label) ": " (text(&value)) } } },
             text(it.creator.as_deref().unwrap_or("an administrator")),
             when(it.expires),
@@ -83,6 +84,7 @@ async fn list(admin: Admin, form: Form) -> Page {
 }
 
 async fn invite(admin: Admin, mut form: Form) -> Page {
+    let existing = Existing::read(&admin).await?;
     if form.is_sent() {
         let created = async {
             // The page of a group fills in its domain.
@@ -95,13 +97,17 @@ async fn invite(admin: Admin, mut form: Form) -> Page {
                 }
                 other => other,
             };
+            let in_name = name.as_deref().and_then(|it| Some(it.split_once('@')?.1));
+            let groups = existing.chosen(&form, in_name.or(domain.as_deref()))?;
+
             let request = call::InviteUser {
                 name,
                 domain,
                 valid_seconds: lifetime(&form)?,
                 display_name: given(&form, "display_name"),
-                groups: form.lines("groups"),
+                groups,
                 rooms: form.lines("rooms"),
+                uses: number(&form, "uses")?,
             };
             admin.request(request).await
         };
@@ -111,12 +117,14 @@ async fn invite(admin: Admin, mut form: Form) -> Page {
         }
     }
     let fields = html! {
-        p { "You get a link with which one person creates an account and chooses a password." }
+        p { "You get a link with which a person creates an account and chooses a password." }
         (form.field(Kind::Name, "name", "Name or address", "", "Leave empty to let the person choose a name."))
         (form.field(Kind::Name, "domain", "Domain", form.get("domain"), "The default is the first domain."))
         (form.field(Kind::Text, "display_name", "Display name", "", "The name by which others see the person."))
-        (form.field(Kind::Lines, "groups", "Groups", form.get("groups"), "One per line. The person gets their contacts and rooms."))
+        (existing.checkboxes(&form))
+        (form.field(Kind::Lines, "groups", "Other groups", form.get("groups"), "One per line. A group that does not exist is created."))
         (form.field(Kind::Lines, "rooms", "Further rooms", "", "One name or address per line."))
+        (form.field(Kind::Name, "uses", "Number of people", "", "The default is 1. For more, the domain must allow multi-use invitations."))
         (lifetime_field(&form, "604800"))
     };
     let dialog = Dialog {
@@ -170,10 +178,12 @@ fn lifetime_field(form: &Form, default: &str) -> Markup {
 }
 
 fn lifetime(form: &Form) -> Result<Option<u32>, AdminError> {
-    let seconds = given(form, "valid_seconds").map(|it| it.parse());
-    seconds
-        .transpose()
-        .map_err(|_| invalid("valid_seconds", "must be a number"))
+    number(form, "valid_seconds")
+}
+
+fn number(form: &Form, field: &str) -> Result<Option<u32>, AdminError> {
+    let parsed = given(form, field).map(|it| it.parse()).transpose();
+    parsed.map_err(|_| invalid(field, "must be a number"))
 }
 
 /// The response to the POST itself, since a redirection would put the token into a URL of these
@@ -196,7 +206,7 @@ async fn show(admin: &Admin, link: &InvitationLink) -> Page {
             h1 id="heading" { (title) }
             p.object { (text(&link.invitation.address)) }
             p.done role="status" {
-                "The link works once, until " (when(link.invitation.expires)) " UTC. Keep it secret. It cannot be shown again."
+                "The link works " (link.invitation.how_often()) ", until " (when(link.invitation.expires)) " UTC. Keep it secret. It cannot be shown again."
             }
             @if let Some(url) = &link.url { (field("url", "Link to send", url)) }
             (field("uri", "Link for apps", &link.uri))

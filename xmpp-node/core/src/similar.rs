@@ -1,0 +1,56 @@
+//! Finds names that people take for the same one. The result is only advice: `apply` compares the
+//! names of groups exactly.
+
+use icu_normalizer::ComposingNormalizerBorrowed;
+use icu_properties::CodePointSetData;
+use icu_properties::props::DefaultIgnorableCodePoint;
+
+/// The known name that differs from a new one only in case, spaces or normal form. A name that is
+/// itself known has no twin.
+#[must_use]
+pub fn twin<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    let known: Vec<&str> = known.into_iter().collect();
+    if known.contains(&typed) {
+        return None;
+    }
+
+    let folded = fold(typed);
+    known.into_iter().find(|it| fold(it) == folded)
+}
+
+/// A name in lower case and NFKC, without spaces and invisible characters.
+#[must_use]
+pub fn fold(name: &str) -> String {
+    let nfkc = ComposingNormalizerBorrowed::new_nfkc();
+    let invisible = CodePointSetData::new::<DefaultIgnorableCodePoint>();
+    let mut visible = nfkc.normalize(name).into_owned();
+    visible.retain(|it| !it.is_whitespace() && !invisible.contains(it));
+
+    // The way through upper case equates "ß" with "ss", and both forms of sigma.
+    let lower = visible.to_lowercase().to_uppercase().to_lowercase();
+    nfkc.normalize(&lower).into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_new_name_that_reads_like_a_known_one_has_a_twin() {
+        let known = ["Büro", "Sales EU", "Straße", "hr", "HR"];
+        for (typed, expected) in [
+            ("Büro ", Some("Büro")),
+            ("BU\u{308}RO", Some("Büro")),
+            ("\u{feff}Bü\u{ad}ro", Some("Büro")),
+            ("Sales\u{a0} EU", Some("Sales EU")),
+            ("\u{ff33}alesEU", Some("Sales EU")),
+            ("STRASSE", Some("Straße")),
+            ("Hr", Some("hr")),
+            ("HR", None),
+            ("Buro", None),
+            ("", None),
+        ] {
+            assert_eq!(twin(typed, known), expected, "{typed:?}");
+        }
+    }
+}

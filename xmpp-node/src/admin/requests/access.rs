@@ -1,0 +1,122 @@
+//! The request that lists who can read which room. Any member fulfils it.
+
+use xmpp_core::jid::{BareJid, Jid};
+use xmpp_core::modules::muc::{Affiliation, Ground, Room};
+use xmpp_core::modules::{accounts, erasure, groups, shared_roster};
+use xmpp_core::router::{Router, User};
+use xmpp_node_api::admin::{
+    AccessGroup, AccessPage, AccessReason, AdminError, ErrorCode, MAX_PAGE, RoomAccess, Search,
+};
+
+use super::groups::{of_field, sources_of};
+use super::paging::{Entries, Filter};
+use crate::node::Node;
+
+impl Node {
+    pub(super) async fn list_access(
+        &self,
+        user: Option<&str>,
+        room: Option<&str>,
+        after: Option<String>,
+    ) -> Result<AccessPage, AdminError> {
+        let user = match user {
+            Some(name) => Some(
+                self.show_user(name)
+                    .await
+                    .map_err(|it| of_field("user", it))?
+                    .jid,
+            ),
+            None => None,
+        };
+        let room = room.map(|it| self.known_room(it)).transpose();
+        let room = room.map_err(|it| of_field("room", it))?;
+        let room = room.and_then(|it| self.streams.applied.router().room_jid(&it));
+        let filter = Filter::of(&Search {
+            after,
+            limit: Some(MAX_PAGE),
+            ..Search::default()
+        });
+
+        let user = user.as_deref().and_then(BareJid::of);
+        let room = room.as_ref().and_then(Jid::entity);
+        let (access, next) = match (user, room) {
+            (Some(user), Some(room)) => {
+                let found = access_to(&self.streams.applied.router(), room, user);
+                (found.into_iter().collect(), None)
+            }
+            (Some(user), None) => {
+                let take =
+                    |router: &Router, room: BareJid<'_>, _: &Room| access_to(router, room, user);
+                self.page(&filter, rooms_after, take).await
+            }
+            (None, Some(room)) => {
+                let take = |router: &Router, user: BareJid<'_>, account: &User| {
+                    access_to(router, room, user).filter(|_| !account.is_temporary())
+                };
+                self.page(&filter, users_after, take).await
+            }
+            (None, None) => {
+                let text = "user: is required if room is omitted";
+                return Err(AdminError::new(ErrorCode::Invalid, text));
+            }
+        };
+        Ok(AccessPage { access, next })
+    }
+}
+
+fn access_to(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Option<RoomAccess> {
+    let grounds = router.grounds(room, user);
+    if grounds.is_empty() || erasure::is_suspended(router, room.domain()) {
+        return None;
+    }
+
+    let access = RoomAccess {
+        user: user.to_string(),
+        room: room.to_string(),
+        groups: giving_groups(router, room, user),
+        reasons: grounds.into_iter().filter_map(reason).collect(),
+        disabled: accounts::account(router, user.as_str()).is_some_and(|it| it.disabled.is_some()),
+        password: router
+            .room(room.as_str())
+            .is_some_and(|it| !it.settings.password.is_empty()),
+    };
+    // Otherwise only the membership from a former group is left, which the backlog is ending.
+    (!access.groups.is_empty() || !access.reasons.is_empty()).then_some(access)
+}
+
+fn giving_groups(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Vec<AccessGroup> {
+    let common = groups::common_group(router, user);
+    let is_in = |name: &str| {
+        common == Some(name) || shared_roster::groups_of(router, user.as_str()).any(|it| it == name)
+    };
+
+    groups::of_room(router, room.as_str())
+        .into_iter()
+        .filter(|(domain, name)| *domain == user.domain() && is_in(name))
+        .map(|(domain, name)| AccessGroup {
+            name: name.to_owned(),
+            everyone: groups::everyone(router, domain) == Some(name),
+            sources: sources_of(router, user.as_str(), name),
+        })
+        .collect()
+}
+
+const fn reason(ground: Ground) -> Option<AccessReason> {
+    Some(match ground {
+        Ground::ServiceOwner => AccessReason::ServiceOwner,
+        Ground::Personal(Affiliation::Owner) => AccessReason::Owner,
+        Ground::Personal(Affiliation::Admin) => AccessReason::Admin,
+        Ground::Personal(_) => AccessReason::Member,
+        Ground::Domain => AccessReason::Domain,
+        Ground::Open => AccessReason::Open,
+        Ground::Group => return None,
+    })
+}
+
+fn rooms_after<'a>(router: &'a Router, jid: &str) -> Entries<'a, Room> {
+    Box::new(router.rooms_after(jid))
+}
+
+fn users_after<'a>(router: &'a Router, jid: &str) -> Entries<'a, User> {
+    Box::new(router.users_after(jid))
+}

@@ -1,0 +1,140 @@
+//! Reads the names of groups from forms, and refuses a new name that people would take for an
+//! existing one.
+
+use maud::{Markup, html};
+use xmpp_core::similar::twin;
+use xmpp_node_api::admin::{AdminError, Group, call};
+use xmpp_node_api::dns_name;
+
+use super::ROWS;
+use crate::web::admin::Admin;
+use crate::web::admin::form::{Form, invalid};
+use crate::web::admin::parts::text;
+
+/// The field of [`Existing::checkboxes`].
+const CHOSEN: &str = "group";
+
+/// The groups of all domains.
+pub(in crate::web::admin) struct Existing {
+    groups: Vec<Group>,
+    first_domain: String,
+}
+
+impl Existing {
+    pub(in crate::web::admin) async fn read(admin: &Admin) -> Result<Self, AdminError> {
+        let domains = admin.request(call::ListDomains {}).await?;
+        Ok(Self {
+            groups: admin.request(call::ListGroups {}).await?,
+            first_domain: domains
+                .first()
+                .map(|it| it.name.clone())
+                .unwrap_or_default(),
+        })
+    }
+
+    /// The name in a field, for a new group or for the one that is `renamed`.
+    pub(super) fn new_name(
+        &self,
+        form: &Form,
+        field: &str,
+        renamed: Option<&str>,
+    ) -> Result<String, AdminError> {
+        let name = form.trimmed(field);
+        let mut known = self.names(&self.domain(super::domain(form).as_deref()));
+        known.retain(|it| Some(*it) != renamed);
+
+        if known.contains(&name.as_str()) {
+            return Err(invalid(field, "a group with this name already exists"));
+        }
+        refuse_twin(field, &name, &known)?;
+        Ok(name)
+    }
+
+    /// The groups that are checked, or typed into the field `groups`, for a user of this domain.
+    pub(in crate::web::admin) fn chosen(
+        &self,
+        form: &Form,
+        domain: Option<&str>,
+    ) -> Result<Vec<String>, AdminError> {
+        let domain = self.domain(domain);
+        let mut known = self.names(&domain);
+
+        let mut chosen = Vec::new();
+        for (at, name) in form.all(CHOSEN).filter_map(|it| it.split_once('/')) {
+            if at != domain || !known.contains(&name) {
+                return Err(invalid(
+                    "groups",
+                    &format!("there is no group {name} in {domain}"),
+                ));
+            }
+            chosen.push(name.to_owned());
+        }
+
+        for line in form.get("groups").lines() {
+            // An exact name means that group, also if it ends with a space.
+            let name = if known.contains(&line) {
+                line
+            } else {
+                line.trim()
+            };
+            if !name.is_empty() {
+                refuse_twin("groups", name, &known)?;
+                known.push(name);
+                chosen.push(name.to_owned());
+            }
+            // The request refuses so many, and comparing them all would take long.
+            if chosen.len() > xmpp_core::modules::shared_roster::GROUPS {
+                break;
+            }
+        }
+        Ok(chosen)
+    }
+
+    /// A checkbox for each group that a new user does not join anyway.
+    pub(in crate::web::admin) fn checkboxes(&self, form: &Form) -> Markup {
+        let value = |group: &Group| format!("{}/{}", group.domain, group.name);
+        let is_checked = |group: &Group| form.all(CHOSEN).any(|it| it == value(group));
+        let mut offered: Vec<&Group> = self
+            .groups
+            .iter()
+            .filter(|it| !it.everyone || is_checked(it))
+            .collect();
+        offered.sort_by_cached_key(|it| !is_checked(it));
+
+        html! {
+            @if !offered.is_empty() {
+                fieldset {
+                    legend { "Groups" }
+                    @for (at, group) in offered.iter().take(ROWS).enumerate() {
+                        @let id = format!("{CHOSEN}-{at}");
+                        div.field.check {
+                            input id=(id) name=(CHOSEN) type="checkbox" value=(value(group)) checked[is_checked(group)];
+                            label for=(id) {
+                                (text(&group.name))
+                                @if group.domain != self.first_domain { " in " (text(&group.domain)) }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    fn domain(&self, typed: Option<&str>) -> String {
+        dns_name::normal(typed.unwrap_or(&self.first_domain))
+    }
+
+    fn names(&self, domain: &str) -> Vec<&str> {
+        let groups = self.groups.iter().filter(|it| it.domain == domain);
+        groups.map(|it| it.name.as_str()).collect()
+    }
+}
+
+fn refuse_twin(field: &str, name: &str, known: &[&str]) -> Result<(), AdminError> {
+    twin(name, known.iter().copied()).map_or(Ok(()), |other| {
+        let rule = format!(
+            "\"{name}\" differs from the group \"{other}\" only in case, spaces or Unicode form"
+        );
+        Err(invalid(field, &rule).with_fix("use that group, or choose another name"))
+    })
+}
