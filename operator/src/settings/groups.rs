@@ -1,12 +1,15 @@
 //! `spec.groups`, taken apart into entries that are added and removed one by one.
 //!
 //! Invitations, directories and administrators change the same groups. So the operator removes only
-//! what the spec has listed, which it keeps in a [`Record`].
+//! what the spec has listed, which it keeps in a [`Record`]. From level 8, the cluster also records
+//! the manifest as the source of a membership, and keeps a member who has another source.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use xmpp_node_api::admin::{GroupChange, GroupDetails, GroupRoom, Request};
+use xmpp_node_api::admin::{
+    GroupChange, GroupDetails, GroupMember, GroupRoom, MembershipSource, Request,
+};
 
 use crate::crd::XmppClusterSpec;
 
@@ -38,11 +41,18 @@ pub(crate) struct Record {
     pub(crate) listed: BTreeSet<Entry>,
     /// What a restore could bring back. The oldest comes first.
     removed: Vec<Entry>,
+    /// The warning about similar names, for the reconciliations that do not read the groups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) similar: Option<String>,
 }
 
 /// The groups that the cluster has, of those that the spec or the record names.
 #[derive(Debug, Default)]
-pub(crate) struct Held(pub(crate) BTreeMap<Key, GroupDetails>);
+pub(crate) struct Held {
+    pub(crate) groups: BTreeMap<Key, GroupDetails>,
+    /// Whether the cluster records sources. Older members refuse the fields for them.
+    pub(crate) has_sources: bool,
+}
 
 /// The entries of the spec. That of a room may have a title.
 pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, Option<String>> {
@@ -93,46 +103,68 @@ impl Entry {
     pub(crate) fn field(&self) -> String {
         format!("spec.groups[{}]", self.0.1)
     }
+}
 
-    /// The request that adds or removes it.
-    pub(crate) fn request(&self, adds: bool) -> Request {
-        let domain = Some(self.0.0.clone());
-        let name = self.0.1.clone();
+impl Held {
+    /// The request that adds or removes an entry.
+    pub(crate) fn request(&self, Entry(key, part): &Entry, adds: bool) -> Request {
+        let domain = Some(key.0.clone());
+        let name = key.1.clone();
         let mut change = GroupChange::default();
-        match (self.1.clone(), adds) {
+        match (part.clone(), adds) {
             (Part::Everyone, _) => change.everyone = Some(adds),
             (Part::Member(user), true) => change.add_members.push(user),
             (Part::Member(user), false) => change.remove_members.push(user),
             (Part::Room(room), true) => change.add_rooms.push(room),
             (Part::Room(room), false) => change.remove_rooms.push(room),
-            (Part::Itself, true) => {}
-            (Part::Itself, false) => return Request::RemoveGroup { name, domain },
+            (Part::Itself, false) if self.is_unused(key) => {
+                return Request::RemoveGroup { name, domain };
+            }
+            (Part::Itself, _) => change.listed = self.has_sources.then_some(adds),
         }
 
         Request::SetGroup(Box::new(GroupChange {
             name,
             domain,
+            manifest: self.has_sources,
             ..change
         }))
     }
-}
 
-impl Held {
+    /// Whether the cluster has an entry, and knows that it comes from the manifest.
     pub(crate) fn has(&self, entry: &Entry) -> bool {
-        self.0.get(&entry.0).is_some_and(|held| match &entry.1 {
-            Part::Everyone => held.group.everyone,
-            Part::Member(user) => held
-                .members
-                .iter()
-                .any(|it| it.jid == *user && !it.automatic),
-            Part::Room(_) => self.room(entry).is_some(),
-            Part::Itself => true,
-        })
+        self.groups
+            .get(&entry.0)
+            .is_some_and(|held| match &entry.1 {
+                Part::Everyone => held.group.everyone,
+                Part::Member(_) => self.member(entry).is_some_and(|it| {
+                    !self.has_sources || it.sources.contains(&MembershipSource::Manifest)
+                }),
+                Part::Room(_) => self.room(entry).is_some(),
+                Part::Itself => !self.has_sources || held.group.listed,
+            })
+    }
+
+    /// The member of an entry, whatever has added it by name.
+    pub(crate) fn member(&self, Entry(key, part): &Entry) -> Option<&GroupMember> {
+        let Part::Member(user) = part else {
+            return None;
+        };
+        let members = &self.groups.get(key)?.members;
+        members.iter().find(|it| it.jid == *user && !it.automatic)
+    }
+
+    fn is_unused(&self, key: &Key) -> bool {
+        self.groups
+            .get(key)
+            .is_some_and(|GroupDetails { group, members }| {
+                !group.everyone && group.rooms.is_empty() && members.iter().all(|it| it.automatic)
+            })
     }
 
     pub(crate) fn room(&self, Entry(key, part): &Entry) -> Option<&GroupRoom> {
         let Part::Room(name) = part else { return None };
-        self.0
+        self.groups
             .get(key)?
             .group
             .rooms
@@ -146,28 +178,26 @@ impl Held {
         entry: &Entry,
         mut wanted: impl Iterator<Item = &'a Entry>,
     ) -> bool {
-        let Some(GroupDetails { group, members }) =
-            self.0.get(&entry.0).filter(|_| self.has(entry))
-        else {
-            return false;
-        };
-
         match &entry.1 {
-            Part::Everyone => true,
-            Part::Member(user) => members.iter().all(|it| it.jid != *user || !it.directory),
+            Part::Everyone => self.has(entry),
+            Part::Member(_) => self
+                .member(entry)
+                .is_some_and(|it| self.has_sources || !it.directory),
             // The spec may have changed from the room's name to its address.
-            Part::Room(_) => wanted.all(|it| it.0 != entry.0 || self.room(it) != self.room(entry)),
-            Part::Itself => {
-                !group.everyone && group.rooms.is_empty() && members.iter().all(|it| it.automatic)
+            Part::Room(_) => {
+                self.has(entry)
+                    && wanted.all(|it| it.0 != entry.0 || self.room(it) != self.room(entry))
             }
+            Part::Itself => self.is_unused(&entry.0) || self.has_sources && self.has(entry),
         }
     }
 
-    /// Says who lacks something because of a limit.
-    pub(crate) fn shortage(&self) -> Option<String> {
-        self.0.values().find_map(|GroupDetails { group, members }| {
+    /// Says who lacks something because of a limit. If the group of all users `gives_all_rooms`,
+    /// its limit of contacts does not count, because a large company could never resolve that.
+    pub(crate) fn shortage(&self, gives_all_rooms: bool) -> Option<String> {
+        self.groups.values().find_map(|GroupDetails { group, members }| {
             let name = &group.name;
-            let is_short = group.left_out > 0 || members.iter().any(|it| !it.missing_rooms.is_empty());
+            let is_short = group.left_out > 0 && !gives_all_rooms || members.iter().any(|it| !it.missing_rooms.is_empty());
             is_short.then(|| format!(
                 "spec.groups[{name}]: the group or one of its rooms has no space for all users; see `kubectl xmpp group show`"
             ))

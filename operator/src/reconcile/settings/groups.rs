@@ -7,9 +7,10 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Affiliations, Request, RoomSettings, call};
 
 use super::run::refused;
-use super::{Results, Run, Setting, State, no_leader};
+use super::{Results, Run, Setting, State, level, no_leader};
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::groups::{Entry, Held, Part, Record, duplicates, wanted};
+use crate::settings::similar_groups;
 
 /// Key of the cluster's record: the [`Record`] of groups.
 const NOTE: &str = "groups";
@@ -41,16 +42,20 @@ impl Groups {
             .chain(&self.record.listed)
             .map(|it| it.0.clone())
             .collect();
-        self.held.0.clear();
+        self.held.groups.clear();
+        self.held.has_sources = level(run.leader) >= Level::GROUP_SOURCES.0;
 
-        for group in run.request(call::ListGroups {}).await? {
+        let all = run.request(call::ListGroups {}).await?;
+        self.record.similar = similar_groups::warning(&named, &all);
+
+        for group in all {
             let key = (group.domain.clone(), group.name.clone());
             if named.contains(&key) {
                 let show = call::ShowGroup {
                     name: group.name,
                     domain: Some(group.domain),
                 };
-                self.held.0.insert(key, *run.request(show).await?);
+                self.held.groups.insert(key, *run.request(show).await?);
             }
         }
         Ok(())
@@ -64,7 +69,11 @@ impl Groups {
 
         for entry in unwanted.iter().take(MAX_CHANGES) {
             let is_held = self.held.must_remove(entry, self.wanted.keys());
-            if !is_held || run.send(&entry.field(), &entry.request(false)).await? {
+            if !is_held
+                || run
+                    .send(&entry.field(), &self.held.request(entry, false))
+                    .await?
+            {
                 self.record.forget(entry);
             }
         }
@@ -77,7 +86,10 @@ impl Groups {
             if !self.held.has(entry) {
                 let was_listed = self.record.listed.contains(entry);
                 let is_ready = match &entry.1 {
-                    Part::Member(user) => is_intended_member(run, entry, user, was_listed).await?,
+                    Part::Member(user) => {
+                        self.held.member(entry).is_some_and(|it| !it.directory)
+                            || is_intended_member(run, entry, user, was_listed).await?
+                    }
                     Part::Room(name) => create_room(run, entry, name, title.clone()).await?,
                     Part::Everyone | Part::Itself => true,
                 };
@@ -93,7 +105,10 @@ impl Groups {
         run.note(NOTE, Some(&self.record)).await?;
         let mut added = 0;
         for entry in lacking {
-            added += usize::from(run.send(&entry.field(), &entry.request(true)).await?);
+            added += usize::from(
+                run.send(&entry.field(), &self.held.request(entry, true))
+                    .await?,
+            );
             if added == MAX_CHANGES {
                 break;
             }
@@ -147,8 +162,12 @@ impl Setting for Groups {
         }
         self.set_titles(run).await?;
 
-        run.problems
-            .extend(self.held.shortage().map(|it| ("GroupFull", it)));
+        let gives_all_rooms = level(run.leader) >= Level::COMMON_ROOMS.0;
+        run.problems.extend(
+            self.held
+                .shortage(gives_all_rooms)
+                .map(|it| ("GroupFull", it)),
+        );
         run.note(NOTE, Some(&self.record)).await
     }
 
@@ -164,7 +183,7 @@ impl Setting for Groups {
                 "spec.groups requires cluster level 7: upgrade all members to release 0.5.0 or later",
             ),
             State::Changed => says(None, "Changing", "the operator is updating the groups"),
-            State::Unchanged => match duplicates(&ctx.cluster.spec) {
+            State::Unchanged => match duplicates(&ctx.cluster.spec).or(self.record.similar) {
                 Some(message) => (Some(true), ("DuplicateGroups", message)),
                 None => says(Some(true), "AsDesired", "the groups match spec.groups"),
             },

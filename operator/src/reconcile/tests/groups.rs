@@ -1,7 +1,7 @@
 //! Groups follow the spec, and keep what others have added to them.
 
 use serde_json::Value;
-use xmpp_node_api::admin::GroupMember;
+use xmpp_node_api::admin::{GroupMember, MembershipSource};
 
 use super::domains::{requests, started};
 use super::member::Member;
@@ -35,6 +35,22 @@ fn change_members(member: &Member, change: impl FnOnce(&mut Vec<GroupMember>)) {
             .expect("the group")
             .members,
     );
+}
+
+#[tokio::test]
+async fn similar_names_are_reported_until_one_is_gone() {
+    let (mut world, member) = started("127.88.41.77").await;
+    member.state().level = 7;
+
+    for (second, reason) in [("sales", "DuplicateGroups"), ("Staff", "AsDesired")] {
+        requests(
+            &mut world,
+            &json!({ "groups": [{ "name": "Sales" }, { "name": second }] }),
+        )
+        .await;
+        requests(&mut world, &json!({})).await;
+        assert_eq!(world.condition("GroupsReady").1, reason);
+    }
 }
 
 #[tokio::test]
@@ -78,6 +94,28 @@ async fn only_what_the_spec_has_listed_is_removed_also_after_a_restore() {
 
     requests(&mut world, &json!({ "groups": [] })).await;
     assert_eq!(held(&member), ["invited"]);
+}
+
+#[tokio::test]
+async fn the_manifest_becomes_the_source_of_its_members_when_the_level_rises() {
+    let (mut world, member) = started("127.88.41.80").await;
+    let sales = || member.state().settings.groups[SALES].clone();
+    for (level, sources) in [(7, vec![]), (8, vec![MembershipSource::Manifest])] {
+        member.state().level = level;
+        requests(&mut world, &spec(&["juliet"], "sales")).await;
+        assert_eq!(world.condition("GroupsReady").0, "True");
+        assert_eq!(sales().members[0].sources, sources);
+        assert_eq!(sales().group.listed, level == 8);
+    }
+
+    let invited = GroupMember {
+        jid: "invited@example.test".to_owned(),
+        ..GroupMember::default()
+    };
+    change_members(&member, |it| it.push(invited));
+    requests(&mut world, &json!({ "groups": [] })).await;
+    assert_eq!(held(&member), ["invited"]);
+    assert!(!sales().group.listed);
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ fn set_bookmark(
     attempt(fixture, command)
 }
 
-fn invite_dan(fixture: &mut Fixture, group: &str) -> Result<(), ConfigureError> {
+pub(super) fn invite_dan(fixture: &mut Fixture, group: &str) -> Result<(), ConfigureError> {
     renames::remove(fixture, "dan");
     let command = Invite::CreateWithWelcome {
         hash: TokenHash::of("t"),
@@ -31,7 +31,7 @@ fn invite_dan(fixture: &mut Fixture, group: &str) -> Result<(), ConfigureError> 
 }
 
 /// Returns Dan's groups.
-fn redeem(fixture: &mut Fixture) -> Vec<String> {
+pub(super) fn redeem(fixture: &mut Fixture) -> Vec<String> {
     run(
         fixture,
         Invite::Redeem {

@@ -17,10 +17,76 @@ pub struct Group {
     pub everyone: bool,
     /// The number of members.
     pub size: u64,
-    /// The number of users who are not in the group of all users, because it is full.
+    /// The number of users who lack the contacts of the group of all users, because it is full.
+    /// Below level 8, they also lack its rooms.
     pub left_out: u64,
     /// The rooms, sorted by address.
     pub rooms: Vec<GroupRoom>,
+    /// Which group of a directory it is.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<GroupDirectory>,
+    /// Whether a Kubernetes manifest lists it. Such a group cannot be renamed.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub listed: bool,
+}
+
+/// What a directory knows a group by.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct GroupDirectory {
+    /// The kind of the directory.
+    pub source: MembershipSource,
+    /// The ID of the group in the directory.
+    pub id: String,
+    /// Whether the directory no longer gives the group any member.
+    pub abandoned: bool,
+}
+
+/// What has put a user into a group. A membership ends with its last source.
+#[cfg(feature = "internal")]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum MembershipSource {
+    /// An administrator, an invitation or an import, before cluster level 8.
+    Earlier,
+    /// An administrator or an application.
+    Hand,
+    /// The manifest of a Kubernetes cluster.
+    Manifest,
+    /// The invitation with which the user has registered.
+    Invitation,
+    /// An LDAP directory.
+    Ldap,
+    /// An issuer of OpenID Connect.
+    Oidc,
+    /// A login hook.
+    Hook,
+    /// An import.
+    Import,
+    /// A source of a later release.
+    #[serde(other)]
+    Other,
+}
+
+#[cfg(feature = "internal")]
+impl std::fmt::Display for MembershipSource {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str(match self {
+            Self::Earlier => "before the upgrade",
+            Self::Hand => "by hand",
+            Self::Manifest => "manifest",
+            Self::Invitation => "invitation",
+            Self::Ldap => "LDAP",
+            Self::Oidc => "OpenID Connect",
+            Self::Hook => "hook",
+            Self::Import => "import",
+            Self::Other => "another source",
+        })
+    }
 }
 
 /// A room of a group.
@@ -52,11 +118,15 @@ pub struct GroupMember {
     pub display_name: String,
     /// Whether the user is a member only because the group has all users.
     pub automatic: bool,
-    /// Whether the domain's directory sets the groups of this user.
+    /// Whether the domain's directory sets this membership, so that it cannot be ended here.
     pub directory: bool,
     /// The rooms whose membership or bookmark the user lacks, because a limit was reached.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing_rooms: Vec<String>,
+    /// Why the user is a member. Empty for an automatic member, and below cluster level 8.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sources: Vec<MembershipSource>,
 }
 
 /// A change of a group. What it does not name stays as it is.
@@ -84,6 +154,14 @@ pub struct GroupChange {
     /// The rooms to take from the group. They keep their history.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remove_rooms: Vec<String>,
+    /// For the Kubernetes operator: members get or lose only the source `manifest`.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub manifest: bool,
+    /// For the Kubernetes operator: whether the manifest lists the group. Requires level 8.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub listed: Option<bool>,
 }
 
 impl GroupChange {

@@ -41,6 +41,10 @@ pub(crate) enum Event<'a> {
     Regrouped(BareJid<'a>, BareJid<'a>, bool),
     /// This user has got a subscription request that needs an answer.
     SubscriptionRequested(BareJid<'a>),
+    /// An IQ request to the full JID of this client was queued.
+    RequestQueued(SessionId, &'a RoutedStanza),
+    /// The display name of a user has changed from the first to the second. Either may be empty.
+    DisplayNameChanged(BareJid<'a>, &'a str, &'a str),
     /// This client has published that its user has read the conversation with this JID (XEP-0490).
     Displayed(SessionId, &'a str),
     /// A user's read marker for the conversation with this JID now names the message with this id.
@@ -55,6 +59,12 @@ pub(crate) enum Event<'a> {
     UserRemoving(BareJid<'a>),
     /// A user has joined or left each of these shared groups.
     GroupsChanged(BareJid<'a>, &'a [String]),
+    /// The shared group with this domain and name has lost its last member.
+    GroupEmptied(&'a str, &'a str),
+    /// An administrator has removed the shared group with this domain and name.
+    GroupRemoved(&'a str, &'a str),
+    /// A shared group was renamed: its domain, its old name and its new name.
+    GroupRenamed(&'a str, &'a str, &'a str),
     /// A user was disabled, enabled or linked to a directory.
     AccountChanged(BareJid<'a>),
     /// A directory has added a user.
@@ -201,6 +211,8 @@ pub(crate) enum Fact<'a> {
     Vacated(BareJid<'a>),
     /// Only an application reads the messages of this user, so none waits for a client.
     Unattended(BareJid<'a>),
+    /// An import or a directory has added this user, who has not logged in since.
+    Untouched(BareJid<'a>),
     /// New messages of this room are stored.
     StoresMessages(BareJid<'a>),
     /// This room has stored messages.
@@ -213,6 +225,21 @@ pub(crate) enum Fact<'a> {
     Uploads(&'a str),
     /// Two users are mutual contacts or share a group, or one of them belongs to an application.
     Acquainted(BareJid<'a>, BareJid<'a>),
+    /// A group makes this user a member of this room.
+    GroupMember {
+        room: BareJid<'a>,
+        user: BareJid<'a>,
+    },
+    /// A nick is no name of this bare JID, but that of a user whose group has this room.
+    ColleagueName {
+        room: BareJid<'a>,
+        nick: &'a str,
+        address: &'a str,
+    },
+    /// A pending invitation gives the group with this domain and name.
+    InvitedTo(&'a str, &'a str),
+    /// This user is in the group of all users, or may search for the users of its domain.
+    KnowsDomain(BareJid<'a>),
     /// The capabilities of clients are in use.
     UsesCapabilities,
 }

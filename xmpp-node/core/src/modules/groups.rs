@@ -7,7 +7,13 @@
 //! |---|---|
 //! | `state` | the settings of groups, what each user was given, and the backlog; no side effects |
 //! | `commands` | an administrator changes a group |
+//! | `rename` | a group gets another name |
+//! | `directory` | a directory sets its memberships of a user |
+//! | `identity` | the ID that a group has in a directory |
+//! | `adoption` | a directory takes over its memberships after the upgrade |
 //! | `everyone` | who is in the group of all users |
+//! | `common` | the rooms of that group, which have no limit of members |
+//! | `facts` | what rooms ask about groups |
 //! | `seats` | the membership and the bookmark of one user for one room |
 //! | `welcome` | what an invitation gives a new user |
 //!
@@ -21,23 +27,35 @@
 //! Bounds: [`MAX_GROUPS`] groups have settings, and each has [`MAX_ROOMS`] rooms. Memberships and
 //! bookmarks count towards the budgets of rooms and PEP.
 
+mod adoption;
 mod commands;
+mod common;
+mod directory;
 mod everyone;
+mod facts;
+mod identity;
+mod rename;
 mod seats;
 mod state;
 mod welcome;
 
 use std::collections::BTreeSet;
 
+pub use self::adoption::awaits_adoption;
+pub(super) use self::commands::put;
 pub use self::commands::{Change, Command, is_suitable};
+pub use self::common::{common_group, full_groups, full_rooms, users_of};
+pub use self::directory::{DirectoryGroup, is_prepared, is_synced};
 pub use self::everyone::{eligible_users, everyone};
+pub(super) use self::identity::identify;
+pub use self::identity::{Identity, by_id, identity, is_abandoned};
 pub use self::seats::unserved;
 use self::state::{State, key};
 pub use self::welcome::Welcome;
 use super::muc::{self, RoomEvent};
 use super::shared_roster;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Event, Module};
+use crate::module::{Event, Fact, Module};
 use crate::router::{ConfigureError, Digest, Effects, Level, Router};
 
 /// The most groups that administrators have created or changed.
@@ -72,6 +90,12 @@ pub fn exists(router: &Router, domain: &str, name: &str) -> bool {
         || shared_roster::members_of(router, domain, name)
             .next()
             .is_some()
+}
+
+/// Whether a manifest lists a group. It does so by name, so such a group is never renamed.
+#[must_use]
+pub fn is_listed(router: &Router, domain: &str, name: &str) -> bool {
+    router.state(THIS).listed.get(domain, name).is_some()
 }
 
 /// The JIDs of the rooms of a group, sorted.
@@ -111,6 +135,7 @@ impl Module for Groups {
             | Event::PasswordChanged(user)
             | Event::PasswordAssigned(user) => everyone::settle(cx, user),
             Event::GroupsChanged(user, groups) => follow_groups(cx, user, groups),
+            Event::GroupEmptied(domain, name) => identity::forget_if_gone(cx, domain, name),
             Event::Bound(session) => seats::retry(cx, session),
             Event::ReachChanged(user) => {
                 if let Some(session) = cx.sessions_of(user).pop() {
@@ -136,7 +161,10 @@ impl Module for Groups {
                 cx.change_state(THIS, |it| it.unlink(room));
             }
             Event::DomainChanged(domain) if !cx.is_local(domain) => {
-                cx.change_state(THIS, |it| it.forget_domain(domain));
+                let level = cx.level();
+                cx.change_state(THIS, |it| it.forget_domain(domain, level));
+                identity::forget_domain(cx, domain);
+                adoption::adopt(cx, domain, None);
             }
             Event::Tick => advance(cx),
             _ => {}
@@ -156,6 +184,18 @@ impl Module for Groups {
 
     fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
         cx.change_state(THIS, |it| it.move_user(old.as_str(), Some(new.as_str())));
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        facts::holds(router, fact)
+    }
+
+    fn level_raised(cx: &mut Effects<'_>) {
+        if cx.level() == Level::GROUP_SOURCES {
+            adoption::mark_domains(cx);
+        }
+        common::level_raised(cx);
     }
 
     fn deadline(state: &State) -> Option<u64> {
@@ -182,7 +222,10 @@ fn follow_groups(cx: &mut Effects<'_>, user: BareJid<'_>, groups: &[String]) {
 
     let rooms = groups.iter().flat_map(|it| rooms_of(cx, user.domain(), it));
     let rooms: BTreeSet<Jid> = rooms.collect();
+    settle_rooms(cx, user, &rooms);
+}
 
+fn settle_rooms(cx: &mut Effects<'_>, user: BareJid<'_>, rooms: &BTreeSet<Jid>) {
     for room in rooms.iter().filter_map(Jid::entity) {
         match cx.add_work(ENTRY_WORK) < 2 * WORK {
             true => seats::settle(cx, room, user),
@@ -243,6 +286,8 @@ fn advance(cx: &mut Effects<'_>) {
             && let Some(room) = BareJid::of(&room)
         {
             note_seats_of(cx, room);
+        } else {
+            rename::push_next(cx);
         }
     }
 }
@@ -252,7 +297,7 @@ fn note_seats_of(cx: &mut Effects<'_>, room: BareJid<'_>) {
     let holders = cx.state(THIS).holders.of(room.as_str());
     let mut users: BTreeSet<String> = holders.map(|(user, ())| user.to_owned()).collect();
     for (domain, name) in of_room(cx, room.as_str()) {
-        users.extend(shared_roster::members_of(cx, domain, name).cloned());
+        users.extend(users_of(cx, domain, name));
     }
     if let Some(found) = muc::find_room(cx, room) {
         users.extend(found.affiliations.keys().cloned());
@@ -268,5 +313,7 @@ fn note_seats_of(cx: &mut Effects<'_>, room: BareJid<'_>) {
 fn is_in_group_of(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> bool {
     let links = &router.state(THIS).links;
     shared_roster::groups_of(router, user.as_str())
+        .map(String::as_str)
+        .chain(common_group(router, user))
         .any(|it| links.get(room.as_str(), &key(user.domain(), it)).is_some())
 }

@@ -1,9 +1,9 @@
-//! Invitations: single-use tokens that create an account or reset a password (XEP-0445), or that
+//! Invitations: tokens that create an account or reset a password (XEP-0445), or that
 //! approve a contact (XEP-0379).
 //!
 //! Only the hash of a token enters the log. One command spends a token and makes its change, so
-//! concurrent attempts on several nodes cannot use it twice, and a refused attempt leaves it valid.
-//! `apply` cannot read how a domain authenticates its users, so nodes refuse registration in
+//! concurrent attempts on several nodes cannot exceed its uses, and a refused attempt leaves it
+//! valid. `apply` cannot read how a domain authenticates its users, so nodes refuse registration in
 //! domains with a directory.
 //!
 //! | Module | Contents |
@@ -23,13 +23,13 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub use self::adhoc::with_token;
-use self::creation::create;
+use self::creation::{create, create_multi_use};
 pub use self::links::{PAGE_PATH, TokenHash, base_url, leading_token, page_url};
 pub use self::table::{Invitation, Kind, OF_ADMINISTRATORS, OF_USER, OF_USERS, Table};
 use super::groups::Welcome;
 use super::roster::{self, Subscription};
 use super::shared_roster::Membership;
-use super::{abuse, accounts, blocking, erasure, incarnation};
+use super::{abuse, accounts, blocking, erasure, incarnation, self_service};
 use crate::jid::{BareJid, Jid, nodeprep};
 use crate::module::{Envelope, Event, Fact, Iq, Module, Outcome, RenameObstacle};
 use crate::ns;
@@ -91,6 +91,22 @@ pub enum Command {
         /// The rooms.
         rooms: Vec<Jid>,
     },
+    /// [`Self::CreateWithWelcome`] for several people, who choose their names. It fails with
+    /// [`ConfigureError::Changed`] unless the domain allows that.
+    CreateMultiUse {
+        /// The hash of its token.
+        hash: TokenHash,
+        /// The domain.
+        address: Jid,
+        /// Its lifetime.
+        seconds: u32,
+        /// The groups.
+        membership: Membership,
+        /// The rooms.
+        rooms: Vec<Jid>,
+        /// How many accounts it creates.
+        uses: u32,
+    },
 }
 
 /// The settings, and all invitations, of which some may no longer be valid.
@@ -110,6 +126,7 @@ pub fn find(router: &Router, hash: TokenHash, now: u64) -> Option<Invitation> {
     let account = owner.and_then(|it| accounts::account(router, it.as_str()));
     if erasure::is_suspended(router, found.address.domain())
         || account.is_some_and(|it| it.disabled.is_some())
+        || *found.uses > 0 && !allows_multi_use(router, &found.address)
     {
         return None;
     }
@@ -197,6 +214,10 @@ fn is_reserved(router: &Router, user: &str, now: u64) -> bool {
         || privileged.any(|it| it == user)
 }
 
+fn allows_multi_use(router: &Router, domain: &Jid) -> bool {
+    self_service::of(router, domain.as_str()).multi_use_invitations
+}
+
 fn generation(router: &Router, user: &Jid) -> Option<u32> {
     router.account(user.entity()?).map(User::generation)
 }
@@ -241,6 +262,11 @@ impl Module for Invitations {
         adhoc::answer(cx, iq)
     }
 
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!(fact, Fact::InvitedTo(domain, group) if table(router).gives_group(domain, group))
+    }
+
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         let now = cx.now();
         match event {
@@ -249,6 +275,15 @@ impl Module for Invitations {
             }
             // Any of them may have been spent or revoked since the backup.
             Event::Restored => cx.change_state(THIS, |it| it.retain(|_| false)),
+            Event::GroupRenamed(domain, old, new) => {
+                let level = cx.level();
+                cx.change_state(THIS, |it| it.replace_group(domain, old, Some(new), level));
+            }
+            // The next group of this name may be anybody's.
+            Event::GroupRemoved(domain, name) if cx.level() >= Level::GROUP_SOURCES => {
+                let level = cx.level();
+                cx.change_state(THIS, |it| it.replace_group(domain, name, None, level));
+            }
             Event::HandedOver(user) => cx.change_state(THIS, |it| it.remove_all_of(user.as_str())),
             Event::DomainChanged(domain) if !cx.is_local(domain) => {
                 let forgets_names = cx.level() >= Level::NAMES_IN_SETTINGS;
@@ -285,6 +320,20 @@ impl Module for Invitations {
             } => {
                 let welcome = Welcome::new(cx, membership, rooms)?;
                 return create(cx, hash, address, false, seconds, welcome);
+            }
+            Command::CreateMultiUse { .. } if cx.level() < Level::SELF_SERVICE => {
+                return Err(ConfigureError::LevelTooLow);
+            }
+            Command::CreateMultiUse {
+                hash,
+                address,
+                seconds,
+                membership,
+                rooms,
+                uses,
+            } => {
+                let welcome = Welcome::new(cx, membership, rooms)?;
+                return create_multi_use(cx, hash, address, seconds, welcome, uses);
             }
             Command::Redeem {
                 hash,
@@ -353,7 +402,11 @@ fn redeem(
             invitation.welcome.give(cx, user);
         }
     }
-    cx.change_state(THIS, |it| it.remove(hash));
+
+    let level = cx.level();
+    let left = invitation.uses.saturating_sub(1);
+    cx.change_state(THIS, |it| it.set_uses(hash, left, level));
+
     if let Some(inviter) = invitation.inviter() {
         // Both approve first, so that neither is asked. A full roster does not undo the
         // registration.

@@ -7,12 +7,15 @@
 //! Bounds: a group belongs to one domain, and has [`MEMBERS`] members. A user is in [`GROUPS`]
 //! groups, and in one *automatic* group, which the module `groups` assigns.
 
+mod sources;
 mod state;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::sources::{Grants, Source, Sources, grants, sources};
+pub(super) use self::sources::{change_grants, set_by_hand, set_fitting, set_grants};
 use self::state::{Group, Groups, Member, key};
 use super::accounts;
 use crate::jid::{BareJid, Jid};
@@ -43,6 +46,7 @@ pub struct Membership {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Replaces the name and the groups of the user with this bare JID, wholly or not at all.
+    /// Memberships whose [`Source`] is a directory stay.
     Set(Jid, Membership),
 }
 
@@ -139,7 +143,7 @@ impl Module for SharedRoster {
         Command::Set(user, new): Command,
     ) -> Result<(), ConfigureError> {
         let user = accounts::registered(cx, &user)?;
-        set(cx, user, new)
+        set_by_hand(cx, user, new)
     }
 
     fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
@@ -149,6 +153,8 @@ impl Module for SharedRoster {
         let automatic = replace_automatic(cx, old, None);
         let own = own.with(automatic.as_ref());
         replace_automatic(cx, new, automatic);
+        let recorded = sources::replace(cx, old, None);
+        sources::replace(cx, new, recorded);
 
         regroup(cx, new, &Membership::default(), &own);
         regroup(cx, old, &own, &Membership::default());
@@ -165,6 +171,7 @@ impl Module for SharedRoster {
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, Member(member): Member) {
         let Some(old) = member else { return };
+        sources::replace(cx, user, None);
         let old = old.0.with(replace_automatic(cx, user, None).as_ref());
         let former: Vec<String> = members(cx, user, &old.groups)
             .into_iter()
@@ -181,20 +188,40 @@ impl Module for SharedRoster {
 pub(super) fn import(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
-    mut new: Membership,
-) -> Result<(), ConfigureError> {
-    let wanted = new.groups.len();
-    new.groups.retain(|it| has_room(cx, user.as_str(), it));
-    let is_whole = new.groups.len() == wanted;
-    set(cx, user, new)?;
-    is_whole.then_some(()).ok_or(ConfigureError::Full)
-}
-
-pub(super) fn set(
-    cx: &mut Effects<'_>,
-    user: BareJid<'_>,
     new: Membership,
 ) -> Result<(), ConfigureError> {
+    set_fitting(cx, user, Source::Import, new)
+}
+
+/// Moves all members of a group to a name that no group has. Nobody is told.
+pub(super) fn rename_group(cx: &mut Effects<'_>, domain: &str, old: &str, new: &str) {
+    let users: Vec<String> = members_of(cx, domain, old).cloned().collect();
+    let position = cx.reserve(1);
+    cx.add_work(users.len());
+
+    for user in users.iter().filter_map(|it| BareJid::of(it)) {
+        let mut all = grants(cx, user.as_str());
+        if let Some(moved) = all.remove(old) {
+            all.insert(new.to_owned(), moved);
+        }
+        sources::record(cx, user, &all);
+
+        let mut own = membership(cx, user.as_str()).cloned().unwrap_or_default();
+        own.groups = all.into_keys().collect();
+        cx.change_user(THIS, user, |it| it.0 = Some((own, position).into()));
+
+        if automatic(cx, user.as_str()).is_some_and(|it| it == old) {
+            replace_automatic(cx, user, Some(new.to_owned()));
+        }
+        cx.change_state(THIS, |groups| {
+            groups.set(user, new, true, position);
+            groups.set(user, old, false, position);
+        });
+    }
+}
+
+/// The caller records the sources.
+fn set(cx: &mut Effects<'_>, user: BareJid<'_>, new: Membership) -> Result<(), ConfigureError> {
     let old = membership(cx, user.as_str()).cloned().unwrap_or_default();
     if new == old {
         return Ok(());
@@ -265,6 +292,10 @@ fn replace(
     let position = cx.reserve(1);
     cx.change_user(THIS, user, |it| it.0 = Some((named, position).into()));
 
+    if old.name != new.name {
+        cx.emit(Event::DisplayNameChanged(user, &old.name, &new.name));
+    }
+
     let told = changed.len();
     for (jid, is_new_or_gone) in changed {
         if let Some(colleague) = BareJid::of(&jid) {
@@ -303,6 +334,12 @@ fn regroup(cx: &mut Effects<'_>, user: BareJid<'_>, old: &Membership, new: &Memb
             groups.set(user, name, new.groups.contains(name), position);
         }
     });
+
+    for name in &old.groups {
+        if cx.level() >= Level::GROUP_SOURCES && group(cx, user, name).is_none() {
+            cx.emit(Event::GroupEmptied(user.domain(), name));
+        }
+    }
 }
 
 /// The other members of these groups, sorted.

@@ -1,16 +1,18 @@
 //! Requests that show groups. Any member fulfils them.
 
 mod changes;
+mod sources;
 
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::groups;
 use xmpp_core::modules::shared_roster::{self, MEMBERS};
-use xmpp_core::modules::{accounts, groups};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{
-    AdminError, Directory, ErrorCode, Group, GroupDetails, GroupMember, GroupRoom,
+    AdminError, ErrorCode, Group, GroupDetails, GroupDirectory, GroupMember, GroupRoom,
 };
 use xmpp_node_client::nearest::instead;
 
+pub(super) use self::sources::sources_of;
 use crate::node::Node;
 
 impl Node {
@@ -29,14 +31,14 @@ impl Node {
         domain: Option<&str>,
     ) -> Result<GroupDetails, AdminError> {
         let domain = self.group_domain(domain)?;
-        let has_directory = self.directory_sets_groups(&domain);
+        let authority = self.group_authority(&domain);
         let router = self.streams.applied.router();
         if !groups::exists(&router, &domain, name) {
-            let all = groups::names(&router).into_iter();
-            let known = all.filter(|it| it.0 == domain).map(|it| it.1);
+            let all = groups::names(&router);
+            let known = all.iter().filter(|it| it.0 == domain).map(|it| it.1);
             let text = format!("name: there is no group {name} in {domain}");
             return Err(AdminError::new(ErrorCode::NotFound, text).with_fix(instead(
-                name,
+                xmpp_core::similar::twin(name, known.clone()).unwrap_or(name),
                 known,
                 "xmpp group list",
             )));
@@ -55,12 +57,23 @@ impl Node {
                 jid: jid.clone(),
                 automatic: own.groups.iter().all(|it| it != name),
                 display_name: own.name,
-                directory: has_directory
-                    && accounts::account(&router, jid).is_some_and(|it| it.subject.is_some()),
+                directory: authority.sets(&router, jid, name),
+                sources: sources_of(&router, jid, name),
                 missing_rooms: missing.map(|it| it.jid.clone()).collect(),
             }
         };
-        let members = shared_roster::members_of(&router, &domain, name)
+
+        // Users beyond the contacts of a full group appear only if they lack one of its rooms.
+        let is_shown = |jid: &&String| {
+            shared_roster::groups_of(&router, jid).any(|it| it == name)
+                || group
+                    .rooms
+                    .iter()
+                    .any(|it| groups::unserved(&router, &it.jid, jid))
+        };
+        let members = groups::users_of(&router, &domain, name)
+            .iter()
+            .filter(is_shown)
             .map(member)
             .collect();
         Ok(GroupDetails { group, members })
@@ -69,20 +82,6 @@ impl Node {
     fn group_domain(&self, typed: Option<&str>) -> Result<String, AdminError> {
         let domain = self.local_domain(typed.unwrap_or(&self.settings.domain));
         Ok(domain.map_err(|it| of_field("domain", it))?.to_string())
-    }
-
-    /// Whether the directory would undo a change of its users' groups. A hook decides at each
-    /// login.
-    fn directory_sets_groups(&self, domain: &str) -> bool {
-        let served = self
-            .streams
-            .domains
-            .get(&self.streams.applied.router(), domain);
-        served.is_some_and(|it| match &it.settings.directory {
-            Some(Directory::Ldap(ldap)) => ldap.shared_groups.is_some(),
-            Some(Directory::Oidc(oidc)) => !oidc.shared_groups.is_empty(),
-            Some(Directory::Hook(_)) | None => false,
-        })
     }
 }
 
@@ -117,6 +116,12 @@ fn summary(router: &Router, domain: &str, name: &str) -> Group {
         name: name.to_owned(),
         domain: domain.to_owned(),
         everyone,
+        directory: groups::identity(router, domain, name).map(|it| GroupDirectory {
+            source: sources::shown(it.source),
+            id: it.id.clone(),
+            abandoned: groups::is_abandoned(router, domain, name),
+        }),
+        listed: groups::is_listed(router, domain, name),
         size: size as u64,
         left_out: left_out as u64,
         rooms: groups::rooms_of(router, domain, name)
@@ -127,7 +132,7 @@ fn summary(router: &Router, domain: &str, name: &str) -> Group {
 }
 
 /// Makes the error of a look-up name the field of this request.
-fn of_field(field: &str, mut error: AdminError) -> AdminError {
+pub(super) fn of_field(field: &str, mut error: AdminError) -> AdminError {
     if let Some(rest) = error.message.strip_prefix("name: ") {
         error.message = format!("{field}: {rest}");
     }

@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{MAX_GROUPS, MAX_ROOMS, THIS, everyone, rooms_of};
+use super::directory::{self, DirectoryGroup};
+use super::{MAX_GROUPS, MAX_ROOMS, THIS, adoption, everyone, identity, rename, rooms_of};
 use crate::jid::Jid;
-use crate::module::Fact;
-use crate::modules::shared_roster::{self, GROUPS};
+use crate::module::{Event, Fact};
+use crate::modules::shared_roster::{self, GROUPS, Source, Sources};
 use crate::modules::{accounts, muc};
-use crate::router::{ConfigureError, Effects, Router};
+use crate::router::{ConfigureError, Effects, Level, Router};
 
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +36,72 @@ pub enum Command {
         /// Whether the user is a member from now on.
         is_member: bool,
     },
+    /// Adds a source to a membership.
+    Grant {
+        /// The bare JID of the user.
+        user: Jid,
+        /// The name of the group.
+        group: String,
+        /// The new source. [`Source::Manifest`] replaces [`Source::Earlier`].
+        source: Source,
+    },
+    /// Removes sources from a membership, which ends with the last one.
+    Revoke {
+        /// The bare JID of the user.
+        user: Jid,
+        /// The name of the group.
+        group: String,
+        /// The sources that end.
+        sources: Sources,
+    },
+    /// Replaces the memberships that directories have given a user. Full groups are left out.
+    Sync {
+        /// The bare JID of the user.
+        user: Jid,
+        /// The kind of the directory.
+        source: Source,
+        /// The display name. `None` keeps it.
+        name: Option<String>,
+        /// The user's groups in the directory. `None` keeps them.
+        groups: Option<Vec<DirectoryGroup>>,
+    },
+    /// Says who has set the [earlier](Source::Earlier) memberships of a directory's users.
+    Adopt {
+        /// The domain of the directory.
+        domain: String,
+        /// The kind of the directory, or `None` if it sets no groups.
+        source: Option<Source>,
+    },
+    /// Renames a group. It fails with [`ConfigureError::Exists`] if the name is taken, and with
+    /// [`ConfigureError::Changed`] if a manifest lists the group, or LDAP has yet to report its ID.
+    Rename {
+        /// The domain of its members.
+        domain: String,
+        /// Its present name.
+        name: String,
+        /// Its name from now on.
+        new_name: String,
+    },
+    /// Records whether a manifest lists a group that has settings.
+    SetListed {
+        /// The domain of its members.
+        domain: String,
+        /// Its name.
+        name: String,
+        /// Whether it is listed from now on.
+        is_listed: bool,
+    },
+}
+
+impl Command {
+    /// The level from which all members know it.
+    #[must_use]
+    pub const fn level(&self) -> Level {
+        match self {
+            Self::Put(_) | Self::Remove { .. } | Self::SetMember { .. } => Level::GROUP_ROOMS,
+            _ => Level::GROUP_SOURCES,
+        }
+    }
 }
 
 /// What an administrator wants of a group.
@@ -62,11 +129,19 @@ pub fn is_suitable(router: &Router, room: &Jid) -> bool {
 }
 
 pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+    let level = cx.level();
+    if level < command.level() {
+        return Err(ConfigureError::LevelTooLow);
+    }
+
     match command {
         Command::Put(change) => put(cx, &change),
         Command::Remove { domain, name } => {
             everyone::set(cx, &domain, &name, false)?;
             cx.change_state(THIS, |it| it.define(&domain, &name, None));
+            cx.change_state(THIS, |it| it.set_listed(&domain, &name, false, level));
+            identity::forget_if_gone(cx, &domain, &name);
+            cx.emit(Event::GroupRemoved(&domain, &name));
             Ok(())
         }
         Command::SetMember {
@@ -74,10 +149,53 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
             group,
             is_member,
         } => set_member(cx, &user, &group, is_member),
+        Command::Grant {
+            user,
+            group,
+            source,
+        } => change_sources(cx, &user, group, |held| {
+            if source == Source::Manifest {
+                held.remove(&Source::Earlier);
+            }
+            held.insert(source);
+        }),
+        Command::Revoke {
+            user,
+            group,
+            sources,
+        } => change_sources(cx, &user, group, |held| {
+            held.retain(|it| !sources.contains(it))
+        }),
+        Command::Sync {
+            user,
+            source,
+            name,
+            groups,
+        } => {
+            let user = accounts::registered(cx, &user)?;
+            directory::sync(cx, user, source, name, groups.as_deref())
+        }
+        Command::Adopt { domain, source } => {
+            adoption::adopt(cx, &domain, source);
+            Ok(())
+        }
+        Command::Rename {
+            domain,
+            name,
+            new_name,
+        } => rename::by_administrator(cx, &domain, &name, &new_name),
+        Command::SetListed {
+            domain,
+            name,
+            is_listed,
+        } => {
+            cx.change_state(THIS, |it| it.set_listed(&domain, &name, is_listed, level));
+            Ok(())
+        }
     }
 }
 
-pub(super) fn put(cx: &mut Effects<'_>, change: &Change) -> Result<(), ConfigureError> {
+pub(in crate::modules) fn put(cx: &mut Effects<'_>, change: &Change) -> Result<(), ConfigureError> {
     let Change { domain, name, .. } = change;
     if !cx.is_local(domain)
         || name.is_empty()
@@ -102,6 +220,20 @@ pub(super) fn put(cx: &mut Effects<'_>, change: &Change) -> Result<(), Configure
     Ok(())
 }
 
+fn change_sources(
+    cx: &mut Effects<'_>,
+    user: &Jid,
+    group: String,
+    change: impl FnOnce(&mut Sources),
+) -> Result<(), ConfigureError> {
+    let user = accounts::registered(cx, user)?;
+    shared_roster::change_grants(cx, user, |all| change(all.entry(group).or_default()))?;
+
+    // The operator must also notice a change after which the user is still a member.
+    cx.change_state(THIS, |it| it.revision += 1);
+    Ok(())
+}
+
 fn set_member(
     cx: &mut Effects<'_>,
     user: &Jid,
@@ -117,5 +249,5 @@ fn set_member(
     if is_member && others.groups.len() >= GROUPS {
         return Err(ConfigureError::Full);
     }
-    shared_roster::set(cx, user, others.with(is_member.then_some(group)))
+    shared_roster::set_by_hand(cx, user, others.with(is_member.then_some(group)))
 }

@@ -1,13 +1,14 @@
 //! The group of all users of a domain who can log in. Guests, disabled users and the users of
 //! applications are not in it.
 //!
-//! Bounds: like any group, it has [`MEMBERS`] members. Further users join when places become free.
+//! Bounds: like any group, it has [`MEMBERS`] members. Further users join when places become free,
+//! and until then get only its rooms: see `common`.
 
-use super::{THIS, is_registered};
+use super::{THIS, common, is_registered};
 use crate::jid::BareJid;
 use crate::modules::accounts;
 use crate::modules::shared_roster::{self, MEMBERS};
-use crate::router::{ConfigureError, Effects, Router};
+use crate::router::{ConfigureError, Effects, Level, Router};
 
 /// The name of the group that has all users of a domain.
 #[must_use]
@@ -26,7 +27,7 @@ pub fn eligible_users<'a>(
         .filter(move |it| BareJid::of(it).is_some_and(|it| is_eligible(router, it)))
 }
 
-fn is_eligible(router: &Router, user: BareJid<'_>) -> bool {
+pub(super) fn is_eligible(router: &Router, user: BareJid<'_>) -> bool {
     let has_password = router
         .account(user)
         .is_some_and(|it| !it.credentials.sealed.is_empty());
@@ -54,7 +55,7 @@ pub(super) fn set(
             .cloned()
             .collect(),
     };
-    if users.len() > MEMBERS {
+    if users.len() > MEMBERS && cx.level() < Level::COMMON_ROOMS {
         return Err(ConfigureError::Full);
     }
 
@@ -72,7 +73,7 @@ pub(super) fn settle(cx: &mut Effects<'_>, user: BareJid<'_>) {
         .filter(|it| is_eligible(cx, user) && shared_roster::has_room(cx, user.as_str(), it))
         .map(str::to_owned);
     if wanted.as_ref() == shared_roster::automatic(cx, user.as_str()) {
-        return;
+        return common::settle(cx, user);
     }
 
     let leaves = wanted.is_none();

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{THIS, is_in_group_of, is_registered, note_seat};
 use crate::jid::{BareJid, Jid};
+use crate::module::Fact;
 use crate::modules::muc::{self, Affiliation, Room};
 use crate::modules::pep::provisioning::{bookmark, new_bookmark, put_bookmark, remove_bookmark};
 use crate::modules::{blocking, reach};
@@ -247,6 +248,14 @@ fn give(
             fresh
         }
         (Bookmark::Given(_) | Bookmark::Own, _) => return Some(state.clone()),
+        // The cluster that has exported the user had given it.
+        (_, Some(present))
+            if present == fresh
+                && cx.level() >= Level::GROUP_SOURCES
+                && cx.holds(Fact::Untouched(user)) =>
+        {
+            fresh
+        }
         (_, Some(_)) => return Some(Bookmark::Own),
         (Bookmark::Withdrawn(Some(changed)), None) => changed.as_str(),
         (Bookmark::Withdrawn(None) | Bookmark::NotGiven, None) => fresh,

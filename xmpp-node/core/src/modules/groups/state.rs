@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::identity::Identities;
 use super::seats::Seat;
 use crate::jid::{BareJid, Jid};
 use crate::module::Stored;
-use crate::router::{ChecksumHasher, ChecksumInput, LargeMap, checksum_numbers};
+use crate::router::{Added, ChecksumHasher, ChecksumInput, LargeMap, Level, checksum_numbers};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct State {
@@ -24,6 +25,11 @@ pub(crate) struct State {
     pub(super) backlog: Backlog,
     /// Counts changes to the members of `defined`, so that an operator notices them.
     pub(super) revision: u64,
+    pub(super) identities: Added<{ Level::GROUP_SOURCES.0 }, Identities>,
+    /// Those of `defined` that a manifest lists.
+    pub(super) listed: Added<{ Level::GROUP_SOURCES.0 }, Pairs<()>>,
+    /// The domains whose directory may have memberships without a source.
+    pub(super) unadopted: Added<{ Level::GROUP_SOURCES.0 }, LargeMap<String, ()>>,
 }
 
 /// The rooms of a group.
@@ -41,6 +47,8 @@ pub(super) struct Backlog {
     pub(super) rooms: LargeMap<String, ()>,
     /// Rooms take turns after this one, so that one which changes all the time delays no other.
     last_room: String,
+    /// Connected members who have not got the new name of a group, by user and that name.
+    pub(super) rosters: Added<{ Level::GROUP_SOURCES.0 }, Pairs<()>>,
 }
 
 /// A map by two texts, of which the first has no slash.
@@ -53,7 +61,7 @@ impl State {
         match self.defined.len() {
             0 => 0,
             _ => checksum_numbers([
-                self.defined.0.checksum(),
+                self.defined.0.checksum() ^ self.listed.checksum(),
                 self.everyone.checksum(),
                 self.revision,
             ]),
@@ -92,10 +100,23 @@ impl State {
         self.backlog.rooms.insert(room.to_string(), ());
     }
 
-    pub(super) fn forget_domain(&mut self, domain: &str) {
+    pub(super) fn set_listed(&mut self, domain: &str, name: &str, is_listed: bool, level: Level) {
+        let Some(listed) = self.listed.get_mut(level) else {
+            return;
+        };
+
+        if is_listed && self.defined.get(domain, name).is_some() {
+            listed.insert(domain, name, ());
+        } else {
+            listed.remove(domain, name);
+        }
+    }
+
+    pub(super) fn forget_domain(&mut self, domain: &str, level: Level) {
         let names = self.defined.of(domain).map(|(name, _)| name.to_owned());
         for name in names.collect::<Vec<_>>() {
             self.define(domain, &name, None);
+            self.set_listed(domain, &name, false, level);
         }
         self.everyone.remove(domain);
     }
@@ -140,10 +161,10 @@ impl Stored for State {
 
     fn checksum(&self) -> u64 {
         let parts = [
-            self.settings_checksum(),
+            self.settings_checksum() ^ self.identities.checksum() ^ self.unadopted.checksum(),
             self.seats.0.checksum(),
             self.backlog.seats.0.checksum(),
-            self.backlog.users.checksum(),
+            self.backlog.users.checksum() ^ self.backlog.rosters.checksum(),
             self.backlog.rooms.checksum(),
         ];
         if parts == [0; 5] {
@@ -162,7 +183,10 @@ impl ChecksumInput for Rooms {
 
 impl Backlog {
     pub(super) fn is_empty(&self) -> bool {
-        self.seats.0.is_empty() && self.users.is_empty() && self.rooms.is_empty()
+        self.seats.0.is_empty()
+            && self.users.is_empty()
+            && self.rooms.is_empty()
+            && self.rosters.0.is_empty()
     }
 
     pub(super) fn pop_user(&mut self) -> Option<String> {
@@ -190,6 +214,10 @@ impl Backlog {
 }
 
 impl<V: ChecksumInput + Clone> Pairs<V> {
+    pub(super) fn checksum(&self) -> u64 {
+        self.0.checksum()
+    }
+
     pub(super) fn len(&self) -> usize {
         self.0.len()
     }
@@ -233,7 +261,7 @@ impl<V: ChecksumInput + Clone> Pairs<V> {
     }
 
     /// Removes the entries with this first text.
-    fn take(&mut self, first: &str) -> Vec<(String, V)> {
+    pub(super) fn take(&mut self, first: &str) -> Vec<(String, V)> {
         let all: Vec<_> = self
             .of(first)
             .map(|(second, value)| (second.to_owned(), value.clone()))

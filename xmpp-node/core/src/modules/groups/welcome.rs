@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::commands::{self, Change, is_suitable};
 use super::{MAX_ROOMS, THIS, exists, seats};
 use crate::jid::{BareJid, Jid};
-use crate::modules::shared_roster::{self, Membership};
+use crate::modules::shared_roster::{self, Membership, Source};
 use crate::modules::{muc, pep};
 use crate::router::{ChecksumHasher, ChecksumInput, ConfigureError, Effects, Router};
 
@@ -43,6 +43,28 @@ impl Welcome {
             .collect::<Option<_>>()
             .ok_or(ConfigureError::Unknown)?;
         Ok(Self { membership, rooms })
+    }
+
+    /// The same after a group was renamed or removed, if that changes it.
+    pub(in crate::modules) fn with_replaced_group(
+        &self,
+        old: &str,
+        new: Option<&str>,
+    ) -> Option<Self> {
+        let all = self.membership.groups.iter().map(String::as_str);
+        let mut groups: Vec<String> = all
+            // Until now, the new name could only mean a group that was removed at an earlier level.
+            .filter(|it| Some(*it) != new)
+            .filter_map(|it| if it == old { new } else { Some(it) })
+            .map(str::to_owned)
+            .collect();
+        groups.sort();
+
+        (groups != self.membership.groups).then(|| {
+            let mut changed = self.clone();
+            changed.membership.groups = groups;
+            changed
+        })
     }
 
     /// Makes the groups exist until an administrator removes them.
@@ -85,7 +107,7 @@ impl Welcome {
 
         let mut membership = self.membership.clone();
         membership.groups.retain(|it| exists(cx, user.domain(), it));
-        shared_roster::import(cx, user, membership).ok();
+        shared_roster::set_fitting(cx, user, Source::Invitation, membership).ok();
     }
 }
 

@@ -56,6 +56,8 @@ pub struct Invitation {
     pub expires: u64,
     /// What the new user gets.
     pub welcome: Added<{ Level::GROUP_ROOMS.0 }, Welcome>,
+    /// How many more accounts a multi-use invitation creates; 0 for any other.
+    pub uses: Added<{ Level::SELF_SERVICE.0 }, u32>,
 }
 
 impl Invitation {
@@ -168,12 +170,54 @@ impl Table {
         }
     }
 
+    /// Sets the remaining uses of an invitation, and removes it if there are none.
+    pub(super) fn set_uses(&mut self, hash: TokenHash, uses: u32, level: Level) {
+        let Some(mut invitation) = self.get(hash).filter(|_| uses > 0).cloned() else {
+            return self.remove(hash);
+        };
+
+        if let Some(stored) = invitation.uses.get_mut(level) {
+            *stored = uses;
+        }
+        self.pending.insert(hash, invitation);
+    }
+
     pub(super) fn retain(&mut self, stays: impl Fn(&Invitation) -> bool) {
         let others = self.pending.iter().filter(|(_, it)| !stays(it));
         for hash in others.map(|(hash, _)| *hash).collect::<Vec<_>>() {
             self.remove(hash);
         }
         self.first_expiry = self.pending.values().map(|it| it.expires).min();
+    }
+
+    pub(super) fn gives_group(&self, domain: &str, group: &str) -> bool {
+        self.pending
+            .values()
+            .filter(|it| it.address.domain() == domain)
+            .any(|it| it.welcome.membership.groups.iter().any(|it| it == group))
+    }
+
+    pub(super) fn replace_group(
+        &mut self,
+        domain: &str,
+        old: &str,
+        new: Option<&str>,
+        level: Level,
+    ) {
+        let concerned = self
+            .pending
+            .iter()
+            .filter(|(_, it)| it.address.domain() == domain);
+        let changed = concerned.filter_map(|(hash, invitation)| {
+            let welcome = invitation.welcome.with_replaced_group(old, new)?;
+            let mut invitation = invitation.clone();
+            *invitation.welcome.get_mut(level)? = welcome;
+            Some((*hash, invitation))
+        });
+
+        for (hash, invitation) in changed.collect::<Vec<_>>() {
+            self.pending.insert(hash, invitation);
+        }
     }
 
     /// Moves the reset of a user from one generation of the credentials to another.
@@ -245,12 +289,14 @@ impl ChecksumInput for Invitation {
             generation,
             expires,
             welcome,
+            uses,
         } = self;
         hasher.number(*kind as u64);
         address.as_str().feed(hasher);
         creator.as_ref().map_or("", Jid::as_str).feed(hasher);
         (*expires, *generation).feed(hasher);
         welcome.feed(hasher);
+        uses.feed(hasher);
     }
 }
 
@@ -273,6 +319,7 @@ mod tests {
             generation: 1,
             expires: 1,
             welcome: Added::default(),
+            uses: Added::default(),
         };
         table.insert(TokenHash(hash as u128), invitation)
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::Membership;
+use super::sources::Packed;
 use crate::jid::BareJid;
 use crate::module::Stored;
 use crate::router::{
@@ -24,6 +25,8 @@ pub(crate) struct Groups {
     /// The group that a user is in besides those of its [`Membership`], by bare JID. It is kept
     /// apart, because directories and imports replace a membership as a whole.
     pub(super) automatic: Added<{ Level::GROUP_ROOMS.0 }, LargeMap<String, String>>,
+    /// The sources of each user's memberships, by bare JID.
+    pub(super) sources: Added<{ Level::GROUP_SOURCES.0 }, LargeMap<String, Packed>>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,7 +55,7 @@ impl Stored for Groups {
     }
 
     fn checksum(&self) -> u64 {
-        self.checksum ^ self.automatic.checksum()
+        self.checksum ^ self.automatic.checksum() ^ self.sources.checksum()
     }
 }
 

@@ -11,7 +11,7 @@ use tokio::time::{sleep, timeout};
 use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::groups::{self, Change, Command, MAX_GROUPS, MAX_ROOMS};
-use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership};
+use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source, Sources};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, GroupChange};
 use xmpp_replication::consensus::ConsensusError;
@@ -29,21 +29,50 @@ impl Node {
         wanted: &GroupChange,
     ) -> Result<(), AdminError> {
         let change = self.group_change(wanted)?;
+        let source = if wanted.manifest {
+            Source::Manifest
+        } else {
+            Source::Hand
+        };
         let added = self
-            .changed_members(&change, &wanted.add_members, true)
+            .named_members("add_members", &change.domain, &wanted.add_members)
             .await?;
         let removed = self
-            .changed_members(&change, &wanted.remove_members, false)
+            .named_members("remove_members", &change.domain, &wanted.remove_members)
             .await?;
-        if !self.will_have_everyone(&change) {
-            let growth = added.len().saturating_sub(removed.len());
-            self.require_capacity("add_members", &change.domain, &change.name, growth)?;
-        }
 
         // Those who leave must not get the new rooms, nor those who come the former ones.
-        self.set_group_members(&wanted.name, removed, false).await?;
-        self.change_group(Command::Put(change)).await?;
-        self.set_group_members(&wanted.name, added, true).await?;
+        let mut commands = Vec::new();
+        let mut leaving = 0;
+        let mut joining = 0_usize;
+        for user in &removed {
+            if let Some((command, leaves)) = self.removal(&change, user, source)? {
+                commands.push(command);
+                leaving += usize::from(leaves);
+            }
+        }
+        commands.push(Command::Put(change.clone()));
+        for user in &added {
+            let joins = self.held_sources(user, &change.name).is_empty();
+            if joins || !removed.contains(user) {
+                commands.extend(self.addition(user, &change.name, source)?);
+                joining += usize::from(joins);
+            }
+        }
+
+        if !self.will_have_everyone(&change) {
+            let growth = joining.saturating_sub(leaving);
+            self.require_capacity("add_members", &change.domain, &change.name, growth)?;
+        }
+        commands.extend(wanted.listed.map(|is_listed| Command::SetListed {
+            domain: change.domain,
+            name: change.name,
+            is_listed,
+        }));
+
+        for command in commands {
+            self.change_group(command).await?;
+        }
         self.await_groups().await;
         Ok(())
     }
@@ -62,13 +91,96 @@ impl Node {
             members.insert(normalised("name", &member.jid)?);
         }
 
-        self.set_group_members(name, members, false).await?;
+        for user in members {
+            self.change_group(self.revocation(user, name, Source::ALL.into()))
+                .await?;
+        }
         self.change_group(Command::Remove {
             domain: details.group.domain,
             name: details.group.name,
         })
         .await?;
         self.await_groups().await;
+        Ok(())
+    }
+
+    pub(in crate::admin::requests) async fn rename_group(
+        &self,
+        name: &str,
+        domain: Option<&str>,
+        new_name: &str,
+    ) -> Result<(), AdminError> {
+        check_name("new_name", new_name)?;
+        let group = self.show_group(name, domain)?.group;
+        if name == new_name {
+            return Ok(());
+        }
+
+        // No manifest applies to a cluster that was restored on hosts.
+        if group.listed && managed::resource().is_empty() {
+            self.change_group(Command::SetListed {
+                domain: group.domain.clone(),
+                name: group.name.clone(),
+                is_listed: false,
+            })
+            .await?;
+        }
+
+        let command = Command::Rename {
+            domain: group.domain,
+            name: group.name,
+            new_name: new_name.to_owned(),
+        };
+        match self
+            .configure_at_level(&command.into(), Level::GROUP_SOURCES)
+            .await
+        {
+            Ok(()) => {
+                self.await_groups().await;
+                Ok(())
+            }
+            Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(conflict(
+                format!("new_name: the group {new_name} already exists"),
+                "choose another name, or remove that group first",
+            )),
+            Err(ConsensusError::Refused(ConfigureError::Changed)) if !group.listed => {
+                Err(conflict(
+                    format!(
+                        "name: the directory has not reported the ID of {name} since the upgrade"
+                    ),
+                    "try again after the next synchronisation; `xmpp doctor` reports if that fails",
+                ))
+            }
+            Err(ConsensusError::Refused(ConfigureError::Changed)) => Err(conflict(
+                format!("name: the manifest lists the group {name}, and would create it again"),
+                "add the new name to spec.groups, move the other members, and then delete the old entry",
+            )),
+            Err(error) => Err(self.level_failure(error, Level::GROUP_SOURCES)),
+        }
+    }
+
+    /// Ends a user's memberships outside `kept` that no directory would restore, but that have one
+    /// as their source: a hook, or a former directory.
+    pub(in crate::admin::requests) async fn leave_other_groups(
+        &self,
+        user: &Jid,
+        kept: &[String],
+    ) -> Result<(), AdminError> {
+        let authority = self.group_authority(user.domain());
+        let held = shared_roster::grants(&self.streams.applied.router(), user.as_str());
+
+        for group in held.keys().filter(|it| !kept.contains(it)) {
+            let sources = authority.revocable(
+                &self.streams.applied.router(),
+                user.as_str(),
+                group,
+                Source::Hand,
+            );
+            if sources.iter().copied().any(Source::is_directory) {
+                self.change_group(self.revocation(user.clone(), group, sources))
+                    .await?;
+            }
+        }
         Ok(())
     }
 
@@ -145,10 +257,7 @@ impl Node {
     }
 
     fn group_change(&self, wanted: &GroupChange) -> Result<Change, AdminError> {
-        if Membership::new("", [wanted.name.clone()]).is_err() {
-            let text = "name: must have at most 1023 bytes, and no control characters";
-            return Err(AdminError::new(ErrorCode::Invalid, text));
-        }
+        check_name("name", &wanted.name)?;
         let change = Change {
             domain: self.group_domain(wanted.domain.as_deref())?,
             name: wanted.name.clone(),
@@ -173,14 +282,18 @@ impl Node {
                 let text = format!("everyone: the group {other} already has all users of {domain}");
                 return Err(conflict(text, "use that group, or remove it first"));
             }
-            None if groups::eligible_users(&router, domain)
-                .nth(MEMBERS)
-                .is_some() =>
+            None if router.level() < Level::COMMON_ROOMS
+                && groups::eligible_users(&router, domain)
+                    .nth(MEMBERS)
+                    .is_some() =>
             {
                 let text = format!(
                     "everyone: {domain} has more than {MEMBERS} users, which is the most for a group"
                 );
-                return Err(conflict(text, "use smaller groups, such as departments"));
+                return Err(conflict(
+                    text,
+                    "complete the upgrade of the cluster, or use smaller groups",
+                ));
             }
             _ => {}
         }
@@ -193,25 +306,14 @@ impl Node {
         change.everyone.unwrap_or(has_everyone)
     }
 
-    /// Those of these users who really join, or really leave.
-    async fn changed_members(
+    /// The JIDs of these users, who must belong to the domain.
+    async fn named_members(
         &self,
-        change: &Change,
+        field: &str,
+        domain: &str,
         names: &[String],
-        joins: bool,
     ) -> Result<BTreeSet<Jid>, AdminError> {
-        let field = if joins {
-            "add_members"
-        } else {
-            "remove_members"
-        };
-        let Change {
-            domain,
-            name: group,
-            ..
-        } = change;
-
-        let mut changed = BTreeSet::new();
+        let mut users = BTreeSet::new();
         for name in names {
             let address = if name.contains('@') {
                 name.clone()
@@ -223,56 +325,106 @@ impl Node {
                 .await
                 .map_err(|it| of_field(field, it))?;
             let jid = normalised(field, &user.jid)?;
-            let is_listed = user.groups.contains(group);
 
             if jid.domain() != domain {
-                let text = format!("{field}: {jid} is not a user of {domain}");
                 return Err(conflict(
-                    text,
+                    format!("{field}: {jid} is not a user of {domain}"),
                     "create a group in that user's domain; it can have the same rooms",
                 ));
-            } else if !joins && !is_listed && self.will_have_everyone(change) {
-                let text = format!("{field}: the group {group} has all users of {domain}");
-                return Err(conflict(
-                    text,
-                    "disable the user, or ban the user from the group's rooms",
-                ));
-            } else if is_listed == joins {
-                continue;
-            } else if user.directory && self.directory_sets_groups(domain) {
-                return Err(set_by_directory(field, &user.jid));
-            } else if joins && user.groups.len() >= GROUPS {
-                let text = format!("{field}: {jid} is already in the maximum of {GROUPS} groups");
-                return Err(conflict(text, "remove the user from another group first"));
             }
-            changed.insert(jid);
+            users.insert(jid);
         }
-        Ok(changed)
+        Ok(users)
     }
 
-    async fn set_group_members(
+    fn held_sources(&self, user: &Jid, group: &str) -> Sources {
+        shared_roster::sources(&self.streams.applied.router(), user.as_str(), group)
+    }
+
+    /// The command that adds a member, if one is needed.
+    fn addition(
         &self,
+        user: &Jid,
         group: &str,
-        users: BTreeSet<Jid>,
-        is_member: bool,
-    ) -> Result<(), AdminError> {
-        for user in users {
-            let group = group.to_owned();
-            self.change_group(Command::SetMember {
+        source: Source,
+    ) -> Result<Option<Command>, AdminError> {
+        let authority = self.group_authority(user.domain());
+        let held = self.held_sources(user, group);
+        let router = self.streams.applied.router();
+        if held.is_empty() && shared_roster::grants(&router, user.as_str()).len() >= GROUPS {
+            let text = format!("add_members: {user} is already in the maximum of {GROUPS} groups");
+            return Err(conflict(text, "remove the user from another group first"));
+        }
+
+        let user = user.clone();
+        let group = group.to_owned();
+        if router.level() >= Level::GROUP_SOURCES {
+            Ok((!held.contains(&source)).then_some(Command::Grant {
                 user,
                 group,
-                is_member,
-            })
-            .await?;
+                source,
+            }))
+        } else if !held.is_empty() {
+            Ok(None)
+        } else if authority.sets(&router, user.as_str(), &group) {
+            Err(set_by_directory("add_members", user.as_str()))
+        } else {
+            Ok(Some(Command::SetMember {
+                user,
+                group,
+                is_member: true,
+            }))
         }
-        Ok(())
+    }
+
+    /// The command that removes a member, if one is needed, and whether it ends the last source.
+    fn removal(
+        &self,
+        change: &Change,
+        user: &Jid,
+        by: Source,
+    ) -> Result<Option<(Command, bool)>, AdminError> {
+        let Change { domain, name, .. } = change;
+        let held = self.held_sources(user, name);
+        if held.is_empty() && self.will_have_everyone(change) {
+            return Err(conflict(
+                format!("remove_members: the group {name} has all users of {domain}"),
+                "disable the user, or ban the user from the group's rooms",
+            ));
+        }
+
+        let authority = self.group_authority(domain);
+        let ending = authority.revocable(&self.streams.applied.router(), user.as_str(), name, by);
+        if !ending.is_empty() {
+            let leaves = ending == held;
+            Ok(Some((self.revocation(user.clone(), name, ending), leaves)))
+        } else if held.is_empty() || by == Source::Manifest {
+            Ok(None)
+        } else {
+            Err(set_by_directory("remove_members", user.as_str()))
+        }
+    }
+
+    fn revocation(&self, user: Jid, group: &str, sources: Sources) -> Command {
+        let group = group.to_owned();
+        if self.streams.applied.router().level() >= Level::GROUP_SOURCES {
+            Command::Revoke {
+                user,
+                group,
+                sources,
+            }
+        } else {
+            Command::SetMember {
+                user,
+                group,
+                is_member: false,
+            }
+        }
     }
 
     async fn change_group(&self, command: Command) -> Result<(), AdminError> {
-        match self
-            .configure_at_level(&command.into(), Level::GROUP_ROOMS)
-            .await
-        {
+        let level = command.level();
+        match self.configure_at_level(&command.into(), level).await {
             Err(ConsensusError::Refused(ConfigureError::Full)) => Err(conflict(
                 format!(
                     "one of these limits has been reached: {MAX_GROUPS} groups, {MEMBERS} members of a group, or the budget for shared groups"
@@ -282,7 +434,7 @@ impl Node {
                     "remove unused groups, or raise spec.limits.budgets.shared_roster of XmppCluster <cluster>",
                 ),
             )),
-            other => other.map_err(|error| self.level_failure(error, Level::GROUP_ROOMS)),
+            other => other.map_err(|error| self.level_failure(error, level)),
         }
     }
 
@@ -295,6 +447,14 @@ impl Node {
         };
         timeout(SETTLING, settled).await.ok();
     }
+}
+
+fn check_name(field: &str, name: &str) -> Result<(), AdminError> {
+    if Membership::new("", [name.to_owned()]).is_err() {
+        let text = format!("{field}: must have at most 1023 bytes, and no control characters");
+        return Err(AdminError::new(ErrorCode::Invalid, text));
+    }
+    Ok(())
 }
 
 fn set_by_directory(field: &str, user: &str) -> AdminError {

@@ -4,7 +4,8 @@
 use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::accounts::{self, DisabledBy};
-use xmpp_core::modules::shared_roster::{self, MEMBERS, Membership};
+use xmpp_core::modules::groups;
+use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source};
 use xmpp_core::router::{Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_replication::consensus::ConsensusError;
@@ -57,13 +58,28 @@ impl Node {
         let user = self.show_user(name).await?;
         let new = membership(
             &display_name.unwrap_or(user.display_name),
-            groups.unwrap_or(user.groups),
+            groups.clone().unwrap_or(user.groups),
         )?;
-        self.change_user(
-            name,
-            shared_roster::Command::Set(jid("name", &user.jid)?, new).into(),
-        )
-        .await
+        let user = jid("name", &user.jid)?;
+
+        // Repeating the present groups could restore one that a directory has just ended.
+        let has_sources = self.streams.applied.router().level() >= Level::GROUP_SOURCES;
+        let command = if groups.is_none() && has_sources {
+            Command::from(groups::Command::Sync {
+                user: user.clone(),
+                source: Source::Hand,
+                name: Some(new.name),
+                groups: None,
+            })
+        } else {
+            shared_roster::Command::Set(user.clone(), new).into()
+        };
+        self.change_user(name, command).await?;
+
+        match groups {
+            Some(kept) => self.leave_other_groups(&user, &kept).await,
+            None => Ok(()),
+        }
     }
 
     async fn change_user(&self, name: &str, command: Command<'_>) -> Result<(), AdminError> {
@@ -73,7 +89,7 @@ impl Node {
             }
             Err(ConsensusError::Refused(ConfigureError::Full)) => {
                 let text = format!(
-                    "groups: a group already has the maximum of {MEMBERS} members, or the budget for shared groups is exhausted"
+                    "groups: a group already has the maximum of {MEMBERS} members, the user would be in more than {GROUPS} groups with those of the directory, or the budget for shared groups is exhausted"
                 );
                 Err(AdminError::new(ErrorCode::Conflict, text)
                     .at_limit()

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use xmpp_node_api::admin::{
-    AdminError, ErrorCode, GroupChange, GroupDetails, GroupMember, GroupRoom,
+    AdminError, ErrorCode, GroupChange, GroupDetails, GroupMember, GroupRoom, MembershipSource,
 };
 use xmpp_node_api::time::Timestamp;
 
@@ -59,9 +59,14 @@ fn change(GroupDetails { group, members }: &mut GroupDetails, wanted: GroupChang
     (group.name, group.domain) = (wanted.name, wanted.domain.unwrap_or_default());
     group.everyone = wanted.everyone.unwrap_or(group.everyone);
 
-    members.retain(|it| !wanted.remove_members.contains(&it.jid));
+    group.listed = wanted.listed.unwrap_or(group.listed);
+
+    members.retain(|it| {
+        !wanted.remove_members.contains(&it.jid) && !wanted.add_members.contains(&it.jid)
+    });
     members.extend(wanted.add_members.into_iter().map(|jid| GroupMember {
         jid,
+        sources: Vec::from_iter(wanted.manifest.then_some(MembershipSource::Manifest)),
         ..GroupMember::default()
     }));
 
