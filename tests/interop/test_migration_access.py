@@ -71,6 +71,16 @@ async def test_the_date_of_its_files_shows_that_an_export_is_older(harness: Harn
         assert data(node, "import", "--yes", "--keep-missing", older)[0] == 0 and disabled(node, CYD) == []
 
 
+async def test_a_current_export_lifts_a_ban_but_may_not_lack_most_users(harness: Harness) -> None:
+    whole = folder(harness.directory / "whole", "ann bob cyd dan eve", {"board": {ANN: "owner", BOB: "outcast"}})
+    partial = folder(harness.directory / "partial", "ann bob", {"board": {ANN: "owner", BOB: "member"}})
+    async with harness.node() as node:
+        prepare(node)
+        assert data(node, "import", whole)[0] == 0
+        assert data(node, "import", "--current", partial)[0] == 1
+        assert "outcast" not in str(exported(node, BOARD, "room")) and disabled(node, CYD) == []
+
+
 async def test_the_new_user_of_a_name_enters_no_whitelist(harness: Harness) -> None:
     path = harness.directory / "source"
     async with harness.node() as node:

@@ -54,6 +54,10 @@ pub(super) struct Import {
     /// lifting a ban, enabling a user or restoring a replaced password.
     #[arg(long)]
     yes: bool,
+    /// Confirm only that the source is current, which allows changes that give access back. An
+    /// incomplete source still needs a confirmation. Use this for scheduled imports.
+    #[arg(long)]
+    current: bool,
     /// Keep what the source had in an earlier import and now lacks. Use this for a partial export.
     #[arg(long)]
     keep_missing: bool,
@@ -113,6 +117,7 @@ impl Remote<'_> {
         arguments.extend(import.dry_run.then(|| "--dry-run".to_owned()));
         arguments.extend(import.force.then(|| "--force".to_owned()));
         arguments.extend(import.yes.then(|| "--yes".to_owned()));
+        arguments.extend(import.current.then(|| "--current".to_owned()));
         arguments.extend(import.keep_missing.then(|| "--keep-missing".to_owned()));
         arguments.extend(import.rename.iter().map(|it| format!("--rename={it}")));
         arguments.extend(import.domain.iter().map(|it| format!("--domain={it}")));

@@ -62,7 +62,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("archive", "clock erasure muc offload roster shares store"),
     (
         "pep",
-        "blocking caps clock disco erasure federation muc offload presence private_xml reach roster store",
+        "blocking caps clock disco erasure federation muc offload presence private_xml reach roster shared_roster store",
     ),
     (
         "events",
@@ -76,15 +76,19 @@ const ALLOWED: &[(&str, &str)] = &[
         "abuse",
         "accounts archive carbons incarnation offline push retraction store upload",
     ),
+    (
+        "self_service",
+        "abuse accounts applications blocking disco erasure jitsi reach shared_roster",
+    ),
     ("password", "abuse accounts"),
     (
         "invitations",
-        "abuse accounts blocking disco erasure groups incarnation muc roster shared_roster upload",
+        "abuse accounts blocking disco erasure groups incarnation muc roster self_service shared_roster upload",
     ),
     ("devices", "accounts carbons invitations push"),
     (
         "transfer",
-        "accounts archive blocking muc offline pep roster shared_roster store",
+        "accounts archive blocking groups muc offline pep roster shared_roster store",
     ),
     (
         "origins",

@@ -108,6 +108,33 @@ fn reply(fixture: &mut Fixture, request: &str, kind: &str, content: &str) {
 }
 
 #[test]
+fn a_jingle_request_notifies_a_phone_that_can_still_get_it() {
+    for (action, closed, confirms, expected) in [
+        ("session-initiate", Some(false), false, 1),
+        ("session-initiate", None, false, 1),
+        ("session-initiate", None, true, 0),
+        ("session-initiate", Some(true), false, 0),
+        ("transport-info", Some(false), false, 0),
+    ] {
+        let mut fixture = registered();
+        if let Some(closed) = closed {
+            disconnect(&mut fixture, closed);
+        }
+
+        let jingle = format!("<jingle xmlns='urn:xmpp:jingle:1' action='{action}' sid='s'/>");
+        fixture.ask("ann", "set", &full("bob"), &jingle);
+        if confirms {
+            fixture.heard("bob");
+        }
+        assert_eq!(
+            notified(&mut fixture).len(),
+            expected,
+            "{action} {closed:?} {confirms}"
+        );
+    }
+}
+
+#[test]
 fn a_client_without_stream_or_session_is_woken_once_without_text_or_sender() {
     for closed in [false, true] {
         let mut fixture = registered();

@@ -16,6 +16,7 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::nearest::instead;
+use xmpp_node_client::progress::say;
 
 use self::options::Options;
 use self::shown::Shown;
@@ -216,6 +217,53 @@ async fn apply(
     }
 }
 
+fn warn_of_later_columns(list: &blocklist::List, blocks: bool) {
+    if list.later_columns.is_empty() {
+        return;
+    }
+
+    let domains = Vec::from_iter(list.later_columns.iter().map(String::as_str)).join(", ");
+    let undo = if blocks { "unblock" } else { "block" };
+    say(format_args!(
+        "Warning: these domains were taken from a later column of their row: {domains}\n\
+         Fix: if they are not meant, run `xmpp federation {undo}` with them, and add a header that \
+         names the right column `domain`\n"
+    ));
+}
+
+/// A long list takes several requests. If one fails, the earlier ones are reverted.
+async fn set_blocked(
+    client: &AdminClient,
+    domains: &[String],
+    blocks: bool,
+) -> Result<(), ClientError> {
+    let request = |domains: &[String], blocks| {
+        let domains = domains.to_vec();
+        match blocks {
+            true => Request::BlockDomains { domains },
+            false => Request::UnblockDomains { domains },
+        }
+    };
+
+    let chunks = domains.chunks(MAX_BLOCKED_PER_REQUEST);
+    for (index, chunk) in chunks.clone().enumerate() {
+        let Err(error) = client.call(&request(chunk, blocks)).await else {
+            continue;
+        };
+
+        for earlier in chunks.clone().take(index) {
+            if client.call(&request(earlier, !blocks)).await.is_err() {
+                say(format_args!(
+                    "Warning: only a part of the list was applied; repeat the command\n"
+                ));
+                break;
+            }
+        }
+        return Err(error);
+    }
+    Ok(())
+}
+
 impl Domains {
     async fn execute(
         mut self,
@@ -235,6 +283,7 @@ impl Domains {
                 let name = prompt::name_of(file);
                 return Err(Failure::Usage(format!("{name}: contains no domain")));
             }
+            warn_of_later_columns(&listed, blocks);
             self.domains.extend(listed.domains);
             skipped = listed.skipped;
         }
@@ -270,24 +319,8 @@ impl Domains {
         let given = self.domains.len();
         let mut changed = self.domains;
         changed.retain(|it| is_listed(it) != blocks);
-        for (index, domains) in changed.chunks(MAX_BLOCKED_PER_REQUEST).enumerate() {
-            let domains = domains.to_vec();
-            let request = match blocks {
-                true => Request::BlockDomains { domains },
-                false => Request::UnblockDomains { domains },
-            };
-            match client.call(&request).await {
-                Ok(_) => {}
-                Err(ClientError::Refused(mut error)) if index > 0 => {
-                    let count = index * MAX_BLOCKED_PER_REQUEST;
-                    error.message += &format!(
-                        "; the first {count} domains were changed, and you can repeat the command"
-                    );
-                    return Err(ClientError::Refused(error).into());
-                }
-                Err(error) => return Err(error.into()),
-            }
-        }
+        set_blocked(client, &changed, blocks).await?;
+
         let (verb, state) = if blocks {
             ("blocked", "already blocked")
         } else {

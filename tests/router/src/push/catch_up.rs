@@ -25,10 +25,12 @@ fn with_laptop() -> (Fixture, u64) {
 }
 
 fn marker(to: &str, kind: &str) -> String {
-    format!(
-        "<message from='{BOB}/laptop' to='{to}' type='{kind}'><displayed xmlns='{}' id='1'/></message>",
-        ns::CHAT_MARKERS
-    )
+    let displayed = format!("<displayed xmlns='{}' id='1'/>", ns::CHAT_MARKERS);
+    from_laptop(to, kind, &displayed)
+}
+
+fn from_laptop(to: &str, kind: &str, content: &str) -> String {
+    format!("<message from='{BOB}/laptop' to='{to}' type='{kind}'>{content}</message>")
 }
 
 fn request(fixture: &mut Fixture) {
@@ -42,7 +44,7 @@ fn is_silent(notification: &str) -> bool {
 }
 
 #[test]
-fn each_kind_of_read_marker_wakes_an_alerted_phone_once() {
+fn each_kind_of_read_marker_or_reply_wakes_an_alerted_phone_once() {
     let published = format!(
         "<iq from='{BOB}/laptop' to='{BOB}' type='set' id='1'>\
          <pubsub xmlns='http://jabber.org/protocol/pubsub'><publish node='urn:xmpp:mds:displayed:0'>\
@@ -52,6 +54,13 @@ fn each_kind_of_read_marker_wakes_an_alerted_phone_once() {
         marker(&full("ann"), "chat"),
         marker(ROOM, "groupchat"),
         published,
+        from_laptop(ANN, "chat", "<body>yes</body>"),
+        from_laptop(
+            ANN,
+            "chat",
+            "<encrypted xmlns='urn:xmpp:omemo:2'><payload/></encrypted>",
+        ),
+        from_laptop(ROOM, "groupchat", "<body>yes</body>"),
     ] {
         let (mut fixture, laptop) = with_laptop();
         write(&mut fixture, "<body>tea</body>");
@@ -66,6 +75,17 @@ fn each_kind_of_read_marker_wakes_an_alerted_phone_once() {
         fixture.harness.send(2, LAPTOP, laptop, &[&read, &other]);
         assert_eq!(after(&mut fixture, 30).len(), 0, "{read}");
     }
+}
+
+#[test]
+fn an_automatic_receipt_is_no_reply() {
+    let (mut fixture, laptop) = with_laptop();
+    write(&mut fixture, "<body>tea</body>");
+    one(notified(&mut fixture));
+
+    let receipt = from_laptop(ANN, "chat", "<received xmlns='urn:xmpp:receipts' id='1'/>");
+    fixture.harness.send(2, LAPTOP, laptop, &[&receipt]);
+    assert_eq!(after(&mut fixture, 30).len(), 0);
 }
 
 #[test]

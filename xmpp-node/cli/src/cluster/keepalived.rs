@@ -12,7 +12,7 @@ use xmpp_node_api::admin::call;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
-use self::configuration::{Check, Instance};
+use self::configuration::{Check, Instance, device};
 use crate::home::node_file::NodeFile;
 use crate::home::systemd::Unit;
 use crate::home::{Home, interfaces, local, process};
@@ -182,7 +182,7 @@ fn instance(
         it.ip().is_ipv4() == address.is_ipv4() && !it.is_loopback() && !all.contains(&it.ip())
     });
     let found = match named {
-        Some(name) => candidates.find(|it| it.name == name),
+        Some(name) => candidates.find(|it| it.name == name || device(&it.name) == name),
         None => candidates.find(|it| is_host_in_network(address, &it.addr)),
     };
 
@@ -198,7 +198,7 @@ fn instance(
     })?;
     Ok(Instance {
         address,
-        interface: interface.name.clone(),
+        interface: device(&interface.name).to_owned(),
         own: interface.ip(),
     })
 }

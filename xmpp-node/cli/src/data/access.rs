@@ -23,7 +23,7 @@ pub(super) fn confirm_changes(previous: &mut Previous, report: &mut Report) -> R
     if !given_back.0.is_empty() {
         let list = named_section("Changes that need a confirmation", given_back, usize::MAX);
         say(format_args!("{list}"));
-        prompt::confirmed(DOUBT, "grant", "--yes")?;
+        prompt::confirmed(DOUBT, "grant", "--current")?;
         previous.request.keep_withdrawn = false;
     }
 

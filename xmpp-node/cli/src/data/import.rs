@@ -49,6 +49,10 @@ pub(crate) struct ImportArguments {
     /// lifting a ban, enabling a user or restoring a replaced password.
     #[arg(long)]
     yes: bool,
+    /// Confirm only that the source is current, which allows changes that give access back. An
+    /// incomplete source still needs a confirmation. Use this for scheduled imports.
+    #[arg(long)]
+    current: bool,
     /// Keep the users, rooms, contacts, blocked addresses, shared groups and PEP nodes that the
     /// source had in an earlier import and now lacks. Use this for a partial export.
     #[arg(long)]
@@ -93,7 +97,7 @@ impl ImportArguments {
                 previous.keep_missing();
             }
             if level >= Level::WITHDRAWN_ACCESS {
-                previous.guard_access(&source, self.yes);
+                previous.guard_access(&source, self.yes || self.current);
             }
             previous.retire(client, true, &mut totals).await?;
         }

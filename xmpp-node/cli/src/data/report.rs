@@ -70,7 +70,7 @@ pub(super) struct Totals {
     pub(super) remarks: Remarks,
     /// What follows the source in the users and rooms of an earlier import.
     pub(super) changes: Names,
-    /// The changes that give access back and need `--yes`, by topic. They are differences too.
+    /// The changes that give access back and need `--current`, by topic. They are differences too.
     #[serde(skip)]
     pub(super) unconfirmed_access: Names,
     /// The existing users whom the import disables, by the reason.
@@ -261,7 +261,7 @@ impl Report {
             );
         }
         if !totals.unconfirmed_access.0.is_empty() {
-            text += &format!("\n{DOUBT}. If it is the current export, add --yes.\n");
+            text += &format!("\n{DOUBT}. If it is the current export, add --current.\n");
         }
         if self.dry_run && totals.user_space.is_some() {
             let needs = totals

@@ -5,6 +5,7 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
 use crate::confirm::{self, Erasure, InScripts};
+use crate::user::is_unknown;
 use crate::{Answer, Failure, Output, done, managed, prompt};
 
 pub(super) async fn remove(
@@ -36,6 +37,14 @@ pub(super) async fn remove(
         return Ok(answer);
     }
 
+    if let Some(loss) = loss_of_others(client, name).await? {
+        // With `--users`, the next question covers it.
+        match yes || users {
+            true => say(format_args!("Warning: {loss}\n")),
+            false => prompt::confirmed(&loss, "remove", "--yes")?,
+        }
+    }
+
     if users {
         let erasure = Erasure {
             warning: format!(
@@ -61,6 +70,16 @@ pub(super) async fn remove(
         }
     }
     Ok(answer)
+}
+
+/// Names the rooms that users of other domains lose. Nodes older than 0.6.0 cannot report them.
+async fn loss_of_others(client: &AdminClient, name: &str) -> Result<Option<String>, Failure> {
+    let name = name.to_owned();
+    let answer = client.request(call::CheckDomainRemoval { name }).await;
+    match answer.map_err(Failure::from) {
+        Err(failure) if is_unknown(&failure) => Ok(None),
+        answer => Ok(answer?.warning()),
+    }
 }
 
 /// `None` if the node cannot list them, which does not make the command fail.

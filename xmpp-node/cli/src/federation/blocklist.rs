@@ -14,6 +14,7 @@ mod tests;
 mod tree;
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use xmpp_core::jid::Jid;
 
@@ -23,6 +24,8 @@ pub(super) struct List {
     pub(super) domains: Vec<String>,
     /// The entries that are understood but block nothing, each with its line and the reason.
     pub(super) skipped: Vec<String>,
+    /// The domains that do not begin their row. They may be something else, such as a reporter.
+    pub(super) later_columns: BTreeSet<String>,
 }
 
 /// A remote domain in the form that the cluster stores. A leading `*.` is dropped, because
@@ -78,10 +81,29 @@ pub(super) fn covered<'a>(
 
 /// A domain in a file, where a stray word must not block a whole top-level domain.
 fn entry(text: &str) -> Result<String, String> {
+    if is_date(text) {
+        return Err("must be a domain, not a date or a number".to_owned());
+    }
+
     domain(text).and_then(|it| match it.contains('.') {
         true => Ok(it),
         false => Err("must be a domain with a dot, such as example.test".to_owned()),
     })
+}
+
+/// Whether a word is a date or a number that has the syntax of a domain, such as `02.01.2026` or
+/// `2.Jan`. No top-level domain begins with a digit, or is a month.
+fn is_date(word: &str) -> bool {
+    let word = word.trim().trim_end_matches('.');
+    let Some((start, top)) = word.rsplit_once('.') else {
+        return false;
+    };
+    if word.contains(['@', '/', '[']) || word.parse::<IpAddr>().is_ok() {
+        return false;
+    }
+
+    let is_month = || MONTHS.split(' ').any(|it| it == top.to_lowercase());
+    top.starts_with(char::is_numeric) || (start.chars().all(char::is_numeric) && is_month())
 }
 
 fn is_comment(line: &str) -> bool {
@@ -134,6 +156,9 @@ fn means_blocked(name: &str) -> Option<bool> {
     has(&BLOCKED).then_some(true)
 }
 
+/// As spreadsheets abbreviate them in English and German.
+const MONTHS: &str =
+    "jan feb mar m\u{e4}r mrz apr may mai jun jul aug sep sept oct okt nov dec dez";
 const BLOCKED: [&str; 7] = ["black", "block", "deny", "denied", "banned", "spam", "bad"];
 const WELCOME: [&str; 12] = [
     "white", "allow", "unblock", "trust", "friend", "partner", "good", "local", "admin", "except",

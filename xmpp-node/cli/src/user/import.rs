@@ -4,6 +4,7 @@
 //! file, [`MAX_LINE`] for a line.
 
 mod doubts;
+mod preflight;
 
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -43,8 +44,15 @@ struct Imported {
     doubts: Vec<String>,
 }
 
-/// The users of a file with their passwords, and the doubts about its lines.
-type Users = (Vec<(String, Zeroizing<String>)>, Vec<String>);
+/// A user in a file.
+struct Entry {
+    line: usize,
+    name: String,
+    password: Zeroizing<String>,
+}
+
+/// The users of a file, and the doubts about its lines.
+type Users = (Vec<Entry>, Vec<String>);
 
 /// Adds every user of a file. Existing users get the password of the file if `replace` is set, and
 /// are skipped otherwise.
@@ -68,13 +76,15 @@ pub(super) async fn import(
         false => Vec::new(),
     };
     let (users, doubts) = users(file, &text, &domains)?;
+    preflight::check(client, file, &users).await?;
+
     let mut imported = Imported {
         added: 0,
         replaced: 0,
         kept: Vec::new(),
         doubts,
     };
-    for (at, (name, password)) in users.iter().enumerate() {
+    for (at, Entry { name, password, .. }) in users.iter().enumerate() {
         match put(client, name, password, false).await {
             Ok(()) => imported.added += 1,
             Err(ClientError::Refused(error)) if error.code == ErrorCode::UserExists => {
@@ -94,7 +104,7 @@ pub(super) async fn import(
             Err(error) => {
                 let done = imported.added + imported.replaced;
                 say(format_args!(
-                    "{}: stopped at {name}, after {done} users\n",
+                    "{}: stopped at {name}, after {done} users; repeat the command to add the rest\n",
                     file.display()
                 ));
                 return Err(error.into());
@@ -189,7 +199,11 @@ fn users(file: &Path, text: &str, domains: &[DomainStatus]) -> Result<Users, Fai
             Ok((name, password)) => {
                 let doubt = doubts::doubt(&name, &password, users.is_empty());
                 doubts.extend(doubt.map(|doubt| format!("line {}: {doubt}", at + 1)));
-                users.push((name, password));
+                users.push(Entry {
+                    line: at + 1,
+                    name,
+                    password,
+                });
             }
         }
     }
@@ -275,7 +289,7 @@ mod tests {
         ) {
             Ok((users, _)) => Ok(users
                 .into_iter()
-                .map(|(name, password)| (name, password.to_string()))
+                .map(|it| (it.name, it.password.to_string()))
                 .collect()),
             Err(Failure::Usage(text)) => Err(text),
             Err(other) => panic!("{other:?}"),

@@ -18,7 +18,7 @@ pub(super) async fn remove(
 ) -> Result<Answer, Failure> {
     let erasure = Erasure {
         warning: format!(
-            "The user {name} will lose all contacts, keys and history (`xmpp user disable` keeps them)"
+            "The user {name} will lose all contacts, keys and history, and the files that the user has shared in chats and rooms will be deleted (`xmpp user disable` keeps them)"
         ),
         targets: &[ErasureTarget::User { name: name.clone() }],
         rooms: &[],

@@ -37,7 +37,7 @@ use super::offline::{self, Policy};
 use super::{carbons, presence, remote_requests};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Envelope, Iq, Module, NoCommand, Outcome, Target};
+use crate::module::{Envelope, Event, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Item, Level, Router, SessionId, User};
 use crate::stanza::{Kind, RoutedStanza};
@@ -108,7 +108,11 @@ fn route(
         .zip(to.resource())
         .and_then(|(it, resource)| it.sessions.get(resource).copied());
     if let Some(session) = bound {
-        return Some(to_client(cx, sender, session, stanza));
+        let outcome = to_client(cx, sender, session, stanza);
+        if stanza.kind == Kind::Iq && stanza.answerable && matches!(outcome, Outcome::Queued) {
+            cx.emit(Event::RequestQueued(session, stanza));
+        }
+        return Some(outcome);
     }
     let known = account.is_some();
     Some(match (stanza.kind, Policy::of(cx, stanza)) {

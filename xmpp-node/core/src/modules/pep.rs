@@ -22,6 +22,7 @@
 //! | `gateway` | what a gateway may do for a user |
 //! | `provisioning` | bookmarks and nicks that the server publishes for a user |
 //! | `profile` | the nickname and the avatar that a back end sets |
+//! | `display_name` | a user's display name in the vCard and the nickname |
 //! | `transfer` | imports and exports |
 //! | `vcard`, `avatar`, `rooms` | vCards of users, their photos as avatars, and both in rooms |
 //!
@@ -34,6 +35,7 @@ pub(super) mod bookmarks;
 mod config;
 mod directory;
 mod discovery;
+mod display_name;
 mod expiry;
 mod gateway;
 pub(super) mod markers;
@@ -196,6 +198,7 @@ impl Module for Pep {
             {
                 subscriptions::forget_domain(cx, domain);
             }
+            Event::DisplayNameChanged(user, old, new) => display_name::follow(cx, user, old, new),
             Event::InitialPresence(session) => send_subscribed_items(cx, session),
             Event::Interested(session, nodes) => send_last_items(cx, session, nodes),
             Event::RemoteInterested(owner, client, nodes) => {

@@ -136,7 +136,7 @@ impl Module for Push {
     type Session = ();
     type Command = Command;
 
-    /// Takes the answers of app servers, and notices read markers.
+    /// Takes the answers of app servers, and notices read markers and replies.
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
         let stanza = envelope.stanza;
         if stanza.kind == Kind::Message && !cx.state(THIS).users.is_empty() {
@@ -202,6 +202,9 @@ impl Module for Push {
         match event {
             Event::Tick => catch_up::on_tick(cx),
             Event::SubscriptionRequested(user) => catch_up::on_request(cx, user),
+            Event::RequestQueued(client, request) => {
+                recipients::notify_of_request(cx, client, request);
+            }
             // For the marker of a client, `Displayed` has come first and left nothing to do.
             Event::Read(user, with, _) => catch_up::on_read(cx, &user.to_jid(), with),
             Event::Displayed(session, conversation) => {
@@ -258,7 +261,7 @@ impl Module for Push {
         // Rooms take their messages before `outbound` sees them.
         if let Some((_, reader)) = author
             && !cx.state(THIS).users.is_empty()
-            && catch_up::is_marker(stanza)
+            && catch_up::clears_alerts(cx, reader, stanza)
         {
             catch_up::on_read(cx, reader, to.as_str());
         }

@@ -4,6 +4,7 @@
 //! SCRAM enter the log, sealed.
 
 mod changes;
+mod check;
 mod devices;
 mod invitations;
 mod link;
@@ -42,22 +43,8 @@ impl Node {
         let domain = name
             .split_once('@')
             .map_or(&*self.settings.domain, |(_, domain)| domain);
-        self.require_in_service("name", domain)?;
-        // A new password also ends the tie of a user to the directory.
-        let ends_tie = replace
-            && accounts::account(&self.streams.applied.router(), &address(&name, domain))
-                .is_some_and(|it| it.subject.is_some());
-        if !ends_tie && self.served(domain).is_some_and(|it| !it.settings.passwords) {
-            let text = format!("name: password login is disabled for {domain}");
-            return Err(
-                AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-                    "show the login methods with `xmpp domain list`, and change them with `xmpp \
-                     domain set`",
-                    "show the login methods with `xmpp domain list`, and change them in the \
-                     domain's entry of spec.domains of XmppCluster <cluster>",
-                )),
-            );
-        }
+        self.require_passwords(&name, domain, replace)?;
+
         let sealed = self
             .sealed_credentials(&address(&name, domain), &password)
             .await?;
@@ -95,6 +82,28 @@ impl Node {
             0 => self.keep_local(&address(&name, domain)).await,
             _ => Ok(()),
         }
+    }
+
+    /// Fails if the user's domain takes no password for this user.
+    fn require_passwords(&self, name: &str, domain: &str, replace: bool) -> Result<(), AdminError> {
+        self.require_in_service("name", domain)?;
+
+        // A new password also ends the tie of a user to the directory.
+        let ends_tie = replace
+            && accounts::account(&self.streams.applied.router(), &address(name, domain))
+                .is_some_and(|it| it.subject.is_some());
+        if !ends_tie && self.served(domain).is_some_and(|it| !it.settings.passwords) {
+            let text = format!("name: password login is disabled for {domain}");
+            return Err(
+                AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                    "show the login methods with `xmpp domain list`, and change them with `xmpp \
+                     domain set`",
+                    "show the login methods with `xmpp domain list`, and change them in the \
+                     domain's entry of spec.domains of XmppCluster <cluster>",
+                )),
+            );
+        }
+        Ok(())
     }
 
     /// The salts and keys of SCRAM for a password, sealed for the user with this address.

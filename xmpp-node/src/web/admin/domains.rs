@@ -203,8 +203,14 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     let erased = admin
         .erased(ErasureTarget::Domain { name: name.clone() }.into())
         .await?;
+    let check = call::CheckDomainRemoval { name: name.clone() };
+    let loss = match admin.may_change() {
+        true => admin.request(check).await?.warning(),
+        false => None,
+    };
     let fields = html! {
         (form.hidden("name"))
+        @if let Some(loss) = loss { p { strong { (loss) "." } } }
         @if page.users.is_empty() { p { "The domain has no users. Removing it deletes its settings and ends all of its sessions." } } @else {
             p {
                 "The domain has " strong { @if page.next.is_some() { "more than " } (count(page.users.len() as u64, "user")) }

@@ -29,6 +29,15 @@ pub(super) struct Instance {
 
 pub(super) fn text(check: &Check, instances: &[Instance]) -> Result<String, Failure> {
     refuse_equal_router_ids(instances)?;
+    if let Some(it) = instances.iter().find(|it| !is_plain(&it.interface)) {
+        return Err(Failure::refused(
+            format!(
+                "keepalived cannot use the interface name {}",
+                it.interface.escape_debug()
+            ),
+            "give the interface a name of letters, digits and `._-+@`, or choose another with --interface",
+        ));
+    }
 
     let program = word(&check.program)?;
     let dir = word(&check.dir)?;
@@ -61,6 +70,11 @@ vrrp_script xmpp_node {{
 }}
 {instances}"#
     ))
+}
+
+/// The interface of an address label such as `eth0:1`. The name of an interface has no colon.
+pub(super) fn device(label: &str) -> &str {
+    label.split_once(':').map_or(label, |(name, _)| name)
 }
 
 fn refuse_equal_router_ids(instances: &[Instance]) -> Result<(), Failure> {
@@ -128,10 +142,15 @@ fn number(address: IpAddr) -> u128 {
     }
 }
 
-/// A path as one word of a command. keepalived splits words and expands variables by its own rules.
+/// keepalived splits words, drops comments and expands variables by its own rules.
+fn is_plain(text: &str) -> bool {
+    text.chars()
+        .all(|it| it.is_alphanumeric() || "/._-+@".contains(it))
+}
+
+/// A path as one word of a command.
 fn word(path: &Path) -> Result<&str, Failure> {
-    let is_plain = |it: char| it.is_alphanumeric() || "/._-+@".contains(it);
-    let text = path.to_str().filter(|it| it.chars().all(is_plain));
+    let text = path.to_str().filter(|it| is_plain(it));
     text.ok_or_else(|| {
         Failure::refused(
             format!("keepalived cannot use the path {}", path.display()),
@@ -169,6 +188,25 @@ mod tests {
         for (second, is_accepted) in [([10, 0, 1, 7], true), ([10, 0, 1, 6], false)] {
             let both = [[10, 0, 0, 7], second].map(|it| instance([10, 0, 0, 1], it));
             assert_eq!(refuse_equal_router_ids(&both).is_ok(), is_accepted);
+        }
+    }
+
+    #[test]
+    fn an_interface_has_neither_a_label_nor_special_characters() {
+        let check = Check {
+            program: "/usr/bin/xmpp".into(),
+            dir: "/var/lib/xmpp".into(),
+            user: None,
+        };
+        let written = |label| {
+            let mut it = instance([10, 0, 0, 1], [10, 0, 0, 7]);
+            device(label).clone_into(&mut it.interface);
+            text(&check, &[it])
+        };
+
+        assert!(written("eth0.10:1").is_ok_and(|it| it.contains("interface eth0.10\n")));
+        for name in ["a#b", "a!b", "$a", "a\"b", "a{"] {
+            assert!(written(name).is_err(), "{name}");
         }
     }
 

@@ -3,7 +3,7 @@
 
 use std::net::IpAddr;
 
-use super::{List, entry, is_comment};
+use super::{List, entry, is_comment, is_date};
 
 /// The columns that a header names.
 struct Header {
@@ -33,11 +33,11 @@ pub(super) fn read(text: &str) -> Result<List, String> {
         } else if let Some(header) = header.as_ref().filter(|it| it.has_row(whole) && !is_blank) {
             let cells;
             (cells, length) = record(rest, header.delimiter);
-            header.row(&cells, &mut list.domains)
+            header.row(&cells, &mut list)
         } else if is_blank || is_comment(line) || line == "..." || line.starts_with("sep=") {
             Ok(None)
         } else {
-            row(line, &mut list.domains)
+            row(line, &mut list)
         };
         let skipped = read.map_err(|rule| format!("line {number} {rule}"))?;
         list.skipped
@@ -85,7 +85,7 @@ impl Header {
     }
 
     /// Adds the domains of a row, or returns why it blocks nothing.
-    fn row(&self, cells: &[String], domains: &mut Vec<String>) -> Result<Option<String>, String> {
+    fn row(&self, cells: &[String], list: &mut List) -> Result<Option<String>, String> {
         let mut surplus = cells.iter().skip(self.columns);
         if surplus.any(|it| is_like_domain(it)) {
             return Err("has a domain outside the columns of the header".to_owned());
@@ -97,23 +97,31 @@ impl Header {
             Some(severity) if is_harmless(severity) || severity.eq_ignore_ascii_case("none") => {
                 Ok(Some(format!("{} is marked {severity}", entry(cell)?)))
             }
-            _ => row(cell, domains),
+            _ if words(cell).all(is_date) => {
+                Err(format!("has no domain in column {}", self.domain + 1))
+            }
+            _ => row(cell, list),
         }
     }
 }
 
 /// Adds the domains of a line that has no header, or returns why an entry blocks nothing.
-fn row(line: &str, domains: &mut Vec<String>) -> Result<Option<String>, String> {
+fn row(line: &str, list: &mut List) -> Result<Option<String>, String> {
     let line = match without_comment(line).split_once([' ', '\t']) {
         Some(("-" | "*" | "\u{2022}", item)) => item.trim(),
-        Some((address, names)) if is_address(address) => return hosts(names, domains),
+        Some((address, names)) if is_address(address) => return hosts(names, &mut list.domains),
         _ => without_comment(line),
     };
 
     let mut cells = line.split(DELIMITERS).map(unquoted);
     let first = cells.next().unwrap_or_default();
-    let mut found = words(first).map(entry).collect::<Result<Vec<_>, _>>()?;
-    let name = found.first().cloned().map_or_else(|| entry(first), Ok)?;
+    let start = words(first).next().ok_or("has no domain in column 1")?;
+    if words(line).all(is_date) {
+        return Ok(Some(format!("{start} is a date or a number")));
+    }
+
+    let found = words(first).filter(|it| !is_date(it)).map(entry);
+    let mut found = found.collect::<Result<Vec<_>, _>>()?;
 
     // A further cell is a domain or a remark. Quotes keep a remark together.
     let is_quoted = |it: &char| line.replace(' ', "").contains(&format!("{it}\""));
@@ -135,14 +143,18 @@ fn row(line: &str, domains: &mut Vec<String>) -> Result<Option<String>, String> 
     if !further.iter().flat_map(|it| words(it)).all(is_like_domain) {
         return Err(AMBIGUOUS.to_owned());
     }
+    for word in further.into_iter().flat_map(words) {
+        found.push(entry(word)?);
+    }
+
+    let name = found.first().cloned().map_or_else(|| entry(start), Ok)?;
     if let Some(severity) = remarks.iter().find(|it| is_harmless(it)) {
         return Ok(Some(format!("{name} is marked {severity}")));
     }
 
-    for word in further.into_iter().flat_map(words) {
-        found.push(entry(word)?);
-    }
-    domains.append(&mut found);
+    let later = found.iter().skip(usize::from(!is_date(start)));
+    list.later_columns.extend(later.cloned());
+    list.domains.append(&mut found);
 
     let is_like_entry = |it: &&str| it.contains('@') || it.contains("://") || is_address(it);
     let mut in_remarks = remarks.into_iter().flat_map(words);
@@ -230,6 +242,7 @@ fn unquoted(text: &str) -> &str {
 fn is_like_domain(word: &str) -> bool {
     let top = word.trim_end_matches('.').rsplit_once('.');
     !word.contains(['@', '/', ' '])
+        && !is_date(word)
         && top.is_some_and(|(_, top)| top.starts_with(char::is_alphabetic) && top.len() > 1)
 }
 

@@ -94,6 +94,55 @@ fn an_address_in_the_place_of_a_further_domain_is_reported() {
 }
 
 #[test]
+fn a_domain_from_a_later_column_is_named_unless_a_header_chooses_it() {
+    for (text, later) in [
+        ("a.test,p.test\nb.test,p.test", "p.test"),
+        ("a.test p.test;j.smith", "j.smith p.test"),
+        ("02.01.2026;a.test", "a.test"),
+        ("date;domain\n02.01.2026;a.test", ""),
+        ("a.test,spam\n0.0.0.0 b.test", ""),
+    ] {
+        let list = parse(text).expect(text);
+        assert_eq!(Vec::from_iter(list.later_columns).join(" "), later);
+    }
+}
+
+#[test]
+fn a_date_is_never_a_domain() {
+    for date in [
+        "02.01.2026",
+        "2.1.26",
+        "2026.01.02.",
+        "02.Jan.2026",
+        "2.Jan",
+        "1.5",
+    ] {
+        for form in [
+            "D;a.test",
+            "\"D\",\"a.test\"",
+            "D a.test",
+            "a.test D",
+            "a.test,D",
+            "D\na.test",
+        ] {
+            let text = form.replace('D', date);
+            assert_eq!(read(&text).0, ["a.test"], "{text}");
+        }
+        for form in [
+            "D;spam;a.test",
+            "domain,x\nD,a.test",
+            "[\"D\"]",
+            "blocked = { \"D\" }",
+            "0.0.0.0 D",
+        ] {
+            let text = form.replace('D', date);
+            assert!(parse(&text).is_err(), "{text}");
+        }
+    }
+    assert_eq!(read("163.test\n192.0.2.1").0, ["163.test", "192.0.2.1"]);
+}
+
+#[test]
 fn only_host_names_without_a_dot_are_built_in() {
     assert_eq!(read("::1 ip6-loopback ip6-a.test").0, ["ip6-a.test"]);
 }

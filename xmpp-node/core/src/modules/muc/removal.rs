@@ -37,6 +37,31 @@ impl Router {
             .collect()
     }
 
+    /// The rooms that go with this domain of users, although they have members or occupants from
+    /// other domains.
+    #[must_use]
+    pub fn shared_rooms_ending_with(&self, domain: &str) -> Vec<String> {
+        let mut services = self.room_services_ending_with(domain);
+        services.retain(|it| !erasure::is_suspended(self, it));
+        let of_tenant = self.rooms_ending_with(domain);
+        let of_tenant: BTreeSet<&str> = of_tenant.iter().map(Jid::as_str).collect();
+
+        let ending = self.state(THIS).iter().filter(|(jid, _)| {
+            let service = self.room_service_at(jid.domain());
+            service.is_some_and(|it| services.contains(&it.domain))
+                || of_tenant.contains(jid.as_str())
+        });
+        let shared = ending.filter(|(_, room)| {
+            let mut affiliations = room.affiliations.iter();
+            affiliations.any(|(jid, it)| *it >= Affiliation::Member && domain_of(jid) != domain)
+                || room
+                    .occupants
+                    .values()
+                    .any(|it| it.address.domain() != domain)
+        });
+        shared.map(|(jid, _)| jid.to_string()).collect()
+    }
+
     /// Up to `most` removed users whom a room service lists, as when a manifest has put them back.
     #[must_use]
     pub fn removed_users_listed(&self, most: usize) -> Vec<String> {

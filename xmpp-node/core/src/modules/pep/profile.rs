@@ -100,7 +100,7 @@ fn renamed_card(router: &Router, user: BareJid<'_>, name: &str) -> Option<String
 }
 
 /// Keeps the vCard in memory however many items the user has, so that the next change can read it.
-fn put_card(cx: &mut Effects<'_>, user: BareJid<'_>, text: String) {
+pub(super) fn put_card(cx: &mut Effects<'_>, user: BareJid<'_>, text: String) {
     let item = Item {
         id: String::new(),
         time: clock::creation_time(cx),
@@ -115,9 +115,9 @@ fn last_item<'a>(router: &'a Router, user: BareJid<'_>, node: &str) -> Option<&'
     directory(router, user).node(node)?.items.last()
 }
 
-fn inline<'a>(router: &'a Router, user: BareJid<'_>, node: &str) -> Option<Child<'a>> {
+pub(super) fn inline<'a>(router: &'a Router, user: BareJid<'_>, node: &str) -> Option<Child<'a>> {
     parsed(last_item(router, user, node)?.inline()?)
 }
 
 /// The name of the node that holds the vCard.
-const CARD: &str = "";
+pub(super) const CARD: &str = "";

@@ -12,7 +12,7 @@ use super::config::Config;
 use super::directory::bare;
 use super::publishing::{check_space, detached, put, remove_items};
 use super::reading::Rows;
-use super::{PepError, Request, avatar, directory};
+use super::{PepError, Request, avatar, directory, display_name};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::erasure;
@@ -153,14 +153,24 @@ pub(super) fn get(
         let base64 = parsed(&data).map(|it| it.text()).unwrap_or_default();
         element("PHOTO").child(element("TYPE").text(media_type) + element("BINVAL").text(base64))
     });
+
+    let stored = card.as_deref().and_then(parsed);
+    let names = display_name::fields(router, owner, reader, stored.as_ref());
+
     // The same as for a user who does not exist (XEP-0054, 3.3).
-    if card.is_none() && photo.is_none() && reader != STRANGER && bare(reader) != owner.as_str() {
+    let is_empty = card.is_none() && photo.is_none() && names.is_none();
+    if is_empty && reader != STRANGER && bare(reader) != owner.as_str() {
         return Err(StanzaCondition::ServiceUnavailable.into());
     }
-    Ok(match card.as_deref().and_then(parsed) {
-        Some(card) => Xml::checked(&rebuilt(&card, |_| true, &photo.unwrap_or_default())),
-        None => element("vCard").ns(VCARD).children(photo),
-    })
+
+    let Some(stored) = stored else {
+        let fields = names.into_iter().chain(photo);
+        return Ok(element("vCard").ns(VCARD).children(fields));
+    };
+    let keeps_names = names.is_none();
+    let is_kept = |it: &Child<'_>| keeps_names || !display_name::is_name(it);
+    let more = names.unwrap_or_default() + photo.unwrap_or_default();
+    Ok(Xml::checked(&rebuilt(&stored, is_kept, &more)))
 }
 
 /// An element with the children that are `kept`, and `more`.

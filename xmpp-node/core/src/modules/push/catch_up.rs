@@ -1,5 +1,5 @@
 //! Wakes a phone silently, so that its app can show a contact request, or remove the alerts of a
-//! conversation that the user has read on another device.
+//! conversation that the user has read or answered on another device.
 //!
 //! Such a wake-up has its own timer, so it never delays or replaces an alert. Any other
 //! notification makes the app connect too, and cancels it.
@@ -10,10 +10,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::notifications::{self, WAKE_INTERVAL};
-use super::{ACK_TIMEOUT, THIS, change, find, is_on, of};
+use super::{ACK_TIMEOUT, THIS, change, find, is_notable, is_on, of};
 use crate::jid::{BareJid, Jid};
 use crate::ns;
-use crate::router::{Effects, Level, SessionId, checksum, checksum_numbers};
+use crate::router::{Effects, Level, Router, SessionId, checksum, checksum_numbers};
 use crate::stanza::RoutedStanza;
 
 /// What a device has to catch up on. Times are in milliseconds since 1970.
@@ -48,20 +48,26 @@ pub(super) fn note_unread(cx: &mut Effects<'_>, number: u64, from: &str) {
     }
 }
 
-/// Acts on a client's message, if it is a read marker (XEP-0333).
+/// Acts on a client's message, if it is a read marker or a reply.
 pub(super) fn on_sent(cx: &mut Effects<'_>, sender: SessionId, message: &RoutedStanza) {
-    let user = cx.session(sender).and_then(|it| it.name.entity());
-    let devices = user.map(|it| of(cx, it)).unwrap_or_default();
-    if devices.iter().any(|it| !it.catch_up.unread.is_empty())
-        && is_marker(message)
+    let client = cx.session(sender);
+    if client.is_some_and(|it| clears_alerts(cx, &it.name, message))
         && let Some((reader, to)) = cx.jid_of(sender).zip(message.to())
     {
         on_read(cx, &reader, &to);
     }
 }
 
-pub(super) fn is_marker(message: &RoutedStanza) -> bool {
-    message.has_child("displayed", ns::CHAT_MARKERS)
+/// Whether a message is a read marker (XEP-0333) or a reply, and its author may have alerts.
+pub(super) fn clears_alerts(router: &Router, author: &Jid, message: &RoutedStanza) -> bool {
+    let devices = author.entity().map(|it| of(router, it)).unwrap_or_default();
+    if devices.iter().all(|it| it.catch_up.unread.is_empty()) {
+        return false;
+    }
+
+    // What a back end sends in a user's name does not show that the user has read anything.
+    let counts_replies = router.level() >= Level::PUSH_REPLIES && !author.is_bare();
+    message.has_child("displayed", ns::CHAT_MARKERS) || (counts_replies && is_notable(message))
 }
 
 /// A client has read the conversation with this JID.

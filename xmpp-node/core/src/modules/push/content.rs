@@ -71,6 +71,29 @@ impl Content {
         })
     }
 
+    /// `None` unless the IQ begins a Jingle session (XEP-0166).
+    pub(super) fn of_request(request: &RoutedStanza) -> Option<Self> {
+        let jingle = request.children().next()?;
+        if !jingle.is("jingle", JINGLE) || jingle.value("action")? != "session-initiate" {
+            return None;
+        }
+
+        let has_media = |it: Child<'_>| it.children().any(|it| it.is("description", JINGLE_RTP));
+        let text = match jingle.children().any(has_media) {
+            true => "Incoming call",
+            false => "Incoming file",
+        };
+        Some(Self {
+            from: request.from()?.into_owned(),
+            is_groupchat: false,
+            text: text.to_owned(),
+            is_readable: false,
+            // It is timed like a message. A phone that has just accepted a proposal gets such a
+            // request too, and must not ring again.
+            call: None,
+        })
+    }
+
     /// The bare JID of the sender or the room, and the resource or nick.
     pub(super) fn sender(&self) -> (&str, Option<&str>) {
         let parts = self.from.split_once('/');
@@ -102,6 +125,7 @@ impl Call {
     }
 }
 
+const JINGLE: &str = "urn:xmpp:jingle:1";
 const JINGLE_MESSAGE: &str = "urn:xmpp:jingle-message:0";
 const JINGLE_RTP: &str = "urn:xmpp:jingle:apps:rtp:1";
 /// The part of a body that is searched for a mention.

@@ -112,10 +112,10 @@ impl Established {
         Ok(())
     }
 
-    /// Sets `from` to the full address. A client may leave `from` out or send its bare address, but
-    /// it may not speak for anybody else (RFC 6120, 8.1.2.1).
+    /// Sets `from` to the full address. A client may leave `from` out or name any resource of its
+    /// account, but it may not speak for anybody else (RFC 6120, 8.1.2.1).
     fn stamp(&self, stanza: &mut Stanza) -> Result<(), StreamError> {
-        let own = |from: &Jid| *from == self.name || from.as_str() == self.name.bare_str();
+        let own = |from: &Jid| from.bare_str() == self.name.bare_str();
         if stanza.from_fault.is_some() || !stanza.from.as_ref().is_none_or(own) {
             return Err(StreamError::new(StreamCondition::InvalidFrom));
         }

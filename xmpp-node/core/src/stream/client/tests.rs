@@ -429,6 +429,7 @@ fn p25_a_client_speaks_for_itself_alone() {
     for own in [
         "juliet@example.test",
         "juliet@example.test/balcony",
+        "juliet@example.test/garden",
         "JULIET@example.test",
     ] {
         let out = Run::bound().send(&format!("<presence from='{own}'/>"));
@@ -439,7 +440,7 @@ fn p25_a_client_speaks_for_itself_alone() {
     }
     for other in [
         "romeo@example.test",
-        "juliet@example.test/garden",
+        "juliet@other.test/balcony",
         "example.test",
         "@",
     ] {

@@ -6,6 +6,7 @@ use xmpp_node_api::admin::{AdminError, DisabledReason, ErasureTarget, Request, U
 
 use super::{SECTION, user};
 use crate::web::admin::form::{Form, Kind};
+use crate::web::admin::groups::names::Existing;
 use crate::web::admin::parts::{about, count, done, text};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
@@ -87,18 +88,19 @@ async fn password(admin: Admin, mut form: Form) -> Page {
 
 async fn groups(admin: Admin, mut form: Form) -> Page {
     let user = user(&admin, &form).await?;
+    let existing = Existing::read(&admin).await?;
     let request = |form: &Form| {
         Ok(Request::SetUser {
             name: user.jid.clone(),
             display_name: Some(form.trimmed("display_name")),
-            groups: Some(form.lines("groups")),
+            groups: Some(existing.chosen(form, user.jid.rsplit('@').next())?),
         })
     };
     if admin.submit(&mut form, request).await {
         return done("/user", &user.jid, "groups");
     }
     let fields = html! {
-        @if user.directory { p.note { "This user comes from a directory, which may overwrite these values." } }
+        @if user.directory { p.note { "This user comes from a directory, which may overwrite the display name. Groups from the directory can be changed only there." } }
         (form.field(Kind::Text, "display_name", "Display name", &user.display_name, "The members of the user's groups see this name."))
         (form.field(Kind::Lines, "groups", "Shared groups", &user.groups.join("\n"), "Enter one group per line. The members of a group have each other as contacts, and share its rooms."))
     };
@@ -286,7 +288,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     let name = user.jid.clone();
     let erased = admin.erased(ErasureTarget::User { name }.into()).await?;
     let fields = html! {
-        p { "This erases the user's contacts, message archive, files and offline messages. This cannot be undone." }
+        p { "This erases the user's contacts, message archive, files and offline messages. Files that the user has shared in chats and rooms are lost to everybody; disabling the user keeps them. This cannot be undone." }
         (erased)
         @if !user.roles.is_empty() { p.note { "Settings name this user as " (user.roles.join(", ")) ". Assign these roles to somebody else." } }
         p { "To keep the data, " a href=(about("/user/disable", &user.jid)) { "disable the user" } "." }

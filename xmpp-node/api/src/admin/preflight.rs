@@ -1,0 +1,53 @@
+//! What a node reports about a change before it is made.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Whether users could be added. Names are spelled as in the request.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct UserCheck {
+    /// The names that are available, each by itself.
+    pub available: Vec<String>,
+    /// The names that would be rejected, each with the reason. The remaining users exist.
+    pub rejected: BTreeMap<String, String>,
+    /// Number of users that the cluster can still add.
+    pub space: u64,
+}
+
+/// What the removal of a domain takes from users of other domains.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct DomainRemoval {
+    /// Up to 20 rooms that are removed with the domain, and have members or occupants from other
+    /// domains.
+    pub shared_rooms: Vec<String>,
+    /// Number of further such rooms.
+    pub more: u64,
+}
+
+impl DomainRemoval {
+    /// The report for all of these rooms.
+    #[must_use]
+    pub fn new(mut shared_rooms: Vec<String>) -> Self {
+        let more = shared_rooms.len().saturating_sub(LISTED_ROOMS) as u64;
+        shared_rooms.truncate(LISTED_ROOMS);
+        Self { shared_rooms, more }
+    }
+
+    /// A sentence without its full stop; `None` if nobody else loses a room.
+    #[must_use]
+    pub fn warning(&self) -> Option<String> {
+        let rooms = self.shared_rooms.join(", ");
+        let more = match self.more {
+            0 => String::new(),
+            more => format!(" and {more} more"),
+        };
+        (!rooms.is_empty())
+            .then(|| format!("Users of other domains will lose rooms that they use: {rooms}{more}"))
+    }
+}
+
+const LISTED_ROOMS: usize = 20;
