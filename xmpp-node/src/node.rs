@@ -11,6 +11,7 @@
 //!   dead.
 
 pub(crate) mod acme;
+pub(crate) mod adoption;
 pub mod copies;
 pub(crate) mod events;
 mod floating;

@@ -226,6 +226,7 @@ impl Node {
         self.spawn(tasks, Self::keep_shared_certificate);
         self.spawn(tasks, |node| Arc::clone(&node.outgoing).run());
         self.spawn(tasks, sync_directories);
+        self.spawn(tasks, crate::node::adoption::run);
         if managed::check_not_isolated().is_ok() {
             self.spawn(tasks, Self::follow_acme);
             self.spawn(tasks, Self::follow_webhooks);

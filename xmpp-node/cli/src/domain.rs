@@ -4,6 +4,7 @@
 pub(super) mod directory;
 mod reach;
 mod remove;
+mod self_service;
 mod shown;
 pub(super) mod tokens;
 
@@ -21,13 +22,14 @@ use xmpp_node_client::progress::say;
 
 use self::directory::DirectoryOptions;
 use self::reach::ReachOptions;
+use self::self_service::SelfServiceOptions;
 use self::shown::{render, ways};
 use self::tokens::{TokenOptions, described};
 use super::confirm;
 use super::kept;
 use super::setup::FirstDomain;
 use super::target::Target;
-use super::{Answer, Failure, Output, done, managed, prompt, typed_name};
+use super::{Answer, Failure, Output, managed, prompt, typed_name};
 
 /// Arguments of `xmpp domain`.
 // With `args_conflicts_with_subcommands`, `xmpp domain --node DIR list` would set the domain
@@ -117,6 +119,8 @@ struct Change {
     #[command(flatten)]
     reach: ReachOptions,
     #[command(flatten)]
+    self_service: SelfServiceOptions,
+    #[command(flatten)]
     tokens: TokenOptions,
     #[command(flatten)]
     directory: DirectoryOptions,
@@ -196,19 +200,41 @@ impl Change {
         before: Option<&DomainStatus>,
         output: Output,
     ) -> Result<Answer, Failure> {
-        let Some(closing) = self.reach.request(&self.domain, before)? else {
-            let text = self.put(client, before).await?;
-            return Answer::of(output, &Done {}, || format!("Success: {text}\n"));
-        };
+        let name = &self.domain;
+        let closing = self.reach.request(name, before)?;
+        let has_other_request = closing.is_some() || self.self_service.is_named();
+        let mut clauses = Vec::new();
 
         // `put_domain` would detach the first domain from the configuration files.
-        let subject = match before.is_none() || self.names_more_than_reach() {
-            true => self.put(client, before).await? + ", and",
-            false => self.domain.clone(),
-        };
-        let reached = reach::described(closing.reach, &closing.reach_also);
-        let text = format!("{subject} reaches {reached}");
-        let answer = done(client, output, &closing.clone().into(), &text).await;
+        if before.is_none() || self.names_login() || !has_other_request {
+            clauses.push(self.put(client, before).await?);
+        }
+        if let Some(closing) = closing {
+            clauses.push(self.set_reach(client, before, closing).await?);
+        }
+        if self.self_service.is_named() {
+            let clause = self.self_service.set(client, name, before).await;
+            if clause.is_err() && !clauses.is_empty() {
+                let stored = clauses.join(", and ");
+                say(format_args!(
+                    "Warning: a part of the change was stored: {name} {stored}\n"
+                ));
+            }
+            clauses.push(clause?);
+        }
+
+        let text = clauses.join(", and ");
+        Answer::of(output, &Done {}, || format!("Success: {name} {text}\n"))
+    }
+
+    /// Stores the reach, and returns what to say of the domain.
+    async fn set_reach(
+        &self,
+        client: &AdminClient,
+        before: Option<&DomainStatus>,
+        closing: call::SetReach,
+    ) -> Result<String, Failure> {
+        let answer = client.request(closing.clone()).await;
 
         // Removing a new domain again could take existing rooms below it out of service.
         if answer.is_ok() {
@@ -220,10 +246,13 @@ impl Change {
                  --reach domain` before you add users\n"
             ));
         }
-        answer
+        answer?;
+
+        let reached = reach::described(closing.reach, &closing.reach_also);
+        Ok(format!("reaches {reached}"))
     }
 
-    fn names_more_than_reach(&self) -> bool {
+    fn names_login(&self) -> bool {
         (self.passwords, self.anonymous, self.resources) != (None, None, None)
             || self.certificate_file.is_some()
             || self.no_certificate
@@ -233,7 +262,7 @@ impl Change {
             || self.directory.is_named()
     }
 
-    /// Stores all settings but the reach, and returns what to say.
+    /// Stores how clients log in, and returns what to say of the domain.
     async fn put(
         &self,
         client: &AdminClient,
@@ -256,16 +285,12 @@ impl Change {
         let (request, text) = self.request(before, &current.unwrap_or_default())?;
         let mut kept = Vec::new();
         if let Request::PutDomain { domain, .. } = &request {
+            let directory = domain.directory.as_ref();
+            kept::warn(directory.into_iter().flat_map(|it| self.directory.kept(it)));
             self.directory
-                .check(client, &domain.name, domain.directory.as_ref())
+                .check(client, &domain.name, directory)
                 .await?;
             kept.extend(domain.tokens.iter().filter_map(|it| self.tokens.kept(it)));
-            kept.extend(
-                domain
-                    .directory
-                    .iter()
-                    .flat_map(|it| self.directory.kept(it)),
-            );
         }
 
         client.call(&request).await?;
@@ -373,8 +398,7 @@ impl Change {
             .map(Directory::described)
             .or_else(|| kept_directory.map(|it| it.place.clone()));
         let text = format!(
-            "{} accepts {}",
-            domain.name,
+            "accepts {}",
             ways(directory, domain.passwords, anonymous, tokens)
         );
         Ok((

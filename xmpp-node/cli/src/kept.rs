@@ -32,7 +32,8 @@ impl Kept {
     }
 }
 
-/// Prints a warning for each value on standard error. Call it after the change has succeeded.
+/// Prints a warning for each value on standard error. Call it after the change has succeeded, but
+/// before the check of a directory, which already sends secrets with the kept values.
 pub(crate) fn warn(all: impl IntoIterator<Item = Kept>) {
     for Kept { effect, option } in all {
         say(format_args!(

@@ -19,6 +19,7 @@ mod oidc;
 mod provisioning;
 mod sync;
 mod users;
+mod vacancies;
 
 use std::time::Duration;
 
@@ -29,7 +30,7 @@ use tokio::time::timeout;
 use tracing::{info, warn};
 use xmpp_base::runtime::workers::Requester;
 use xmpp_core::modules::accounts::local_accounts::Mark;
-use xmpp_core::modules::shared_roster::{GROUPS, Membership};
+use xmpp_core::modules::shared_roster::Source;
 use xmpp_core::router::Router;
 use xmpp_core::scram::Password;
 use xmpp_core::stream::{self, Login};
@@ -38,6 +39,7 @@ use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use self::conflicts::Conflicts;
+use self::groups::SharedGroup;
 use self::users::Departure;
 pub(crate) use self::users::{MaxUsers, Users};
 
@@ -50,6 +52,8 @@ const CONFLICT_LIFETIME: Duration = Duration::from_hours(7 * 24);
 pub(crate) struct Directory {
     pub(crate) domain: String,
     kind: Kind,
+    /// Whether it can report groups. A hook decides that at each login.
+    pub(crate) shares_groups: bool,
     /// What the subjects of its persons begin with.
     subject_prefix: String,
     calls: Semaphore,
@@ -92,8 +96,8 @@ struct Person {
     /// When its entry was last modified, in seconds since 1970.
     modified: Option<u64>,
     /// `None` if the directory says nothing of shared groups.
-    membership: Option<Membership>,
-    /// Its name for the group of all users, as the directory has it; empty if it has none.
+    groups: Option<Vec<SharedGroup>>,
+    /// Its name as the directory has it; empty if it has none.
     display_name: String,
 }
 
@@ -129,6 +133,11 @@ impl Directory {
         Ok(Self {
             domain: domain.to_owned(),
             kind,
+            shares_groups: match settings {
+                admin::Directory::Ldap(it) => it.shared_groups.is_some(),
+                admin::Directory::Oidc(it) => !it.shared_groups.is_empty(),
+                admin::Directory::Hook(_) => true,
+            },
             subject_prefix: identity::subject_prefix(settings).to_owned(),
             conflicts: Conflicts::new(lifetime),
             calls: Semaphore::new(CALLS),
@@ -138,6 +147,15 @@ impl Directory {
                 ..DirectoryStatus::default()
             }),
         })
+    }
+
+    /// The source of the memberships that it gives.
+    pub(crate) const fn source(&self) -> Source {
+        match self.kind {
+            Kind::Ldap(_) => Source::Ldap,
+            Kind::Oidc(_) => Source::Oidc,
+            Kind::Hook(_) => Source::Hook,
+        }
     }
 
     /// What clients may send.
@@ -250,21 +268,6 @@ fn fault(field: &str, what: impl AsRef<str>, fix: &str) -> DirectoryFault {
         what: clean(what.as_ref(), 500),
         fix: fix.to_owned(),
     }
-}
-
-/// Any names from a directory, within the bounds of a roster. A user without groups needs no name.
-fn membership<'a>(name: &str, groups: impl IntoIterator<Item = &'a str>) -> Membership {
-    let groups: std::collections::BTreeSet<String> = groups
-        .into_iter()
-        .map(|it| clean(it, 255))
-        .filter(|it| !it.is_empty())
-        .collect();
-    let name = if groups.is_empty() {
-        String::new()
-    } else {
-        clean(name, 255)
-    };
-    Membership::new(&name, groups.into_iter().take(GROUPS)).unwrap_or_default()
 }
 
 fn clean(text: &str, characters: usize) -> String {

@@ -188,6 +188,7 @@ impl StreamContext {
             contact: &self.contact,
             max_users: self.domains.max_users,
             domain: &directory.domain,
+            source: directory.source(),
         }
     }
 

@@ -269,6 +269,24 @@ pub struct DirectoryReport {
     #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub open_accounts: Option<OpenAccounts>,
+    /// Up to 100 groups that have rooms, but get no members from the directory.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub vacant_groups: Vec<VacantGroup>,
+}
+
+/// A group that has rooms, but gets no members from the directory.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct VacantGroup {
+    /// The name of the group.
+    pub name: String,
+    /// The addresses of its rooms.
+    pub rooms: Vec<String>,
+    /// Whether the directory had this group. If not, the group is empty, and the directory's next
+    /// new group with this name gets its rooms.
+    pub has_left: bool,
 }
 
 /// Enabled accounts that are not linked to the directory yet. Each goes, with its history, to the

@@ -326,6 +326,13 @@ impl DirectoryOptions {
                 inline(&open.to_string())
             ));
         }
+        for group in report.vacant_groups.iter().filter(|it| !it.has_left) {
+            say(format_args!(
+                "Warning: the group {} has no members, so a directory group with this name gets its rooms: {}\n",
+                inline(&group.name),
+                inline(&group.rooms.join(", "))
+            ));
+        }
         report.faults.first().map_or(Ok(()), |fault| {
             Err(Failure::refused(
                 format!("nothing was changed: {fault}"),

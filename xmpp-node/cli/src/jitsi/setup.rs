@@ -146,6 +146,9 @@ impl Setup {
                 );
                 confirm::reset_of_settings(&warning, self.yes)?;
             }
+            if directory.is_some() {
+                crate::kept::warn(std::mem::take(&mut kept));
+            }
             self.directory
                 .check(&client, &outcome.domain, directory.as_ref())
                 .await?;

@@ -1,5 +1,7 @@
 //! Findings from the trials of directories.
 
+use xmpp_node_api::admin::VacantGroup;
+
 use crate::code::Code;
 use crate::facts::{Facts, TriedDirectory};
 use crate::finding::{Finding, Severity};
@@ -12,6 +14,8 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let mut found = Vec::new();
     for tried in &facts.directories {
         found.extend(open_accounts(tried));
+        let vacant = tried.report.vacant_groups.iter();
+        found.extend(vacant.map(|it| vacant_group(&tried.domain, it)));
         for (faults, severity) in [
             (&tried.report.faults, Severity::Fault),
             (&tried.report.warnings, Severity::Warning),
@@ -44,6 +48,41 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     }
     found.sort_by_key(|it| it.severity);
     found
+}
+
+/// An open group is only a notice, because rooms can be prepared for a group of the directory.
+fn vacant_group(domain: &str, group: &VacantGroup) -> Finding {
+    let (code, severity, what, step) = match group.has_left {
+        true => (
+            Code::GroupLeftDirectory,
+            Severity::Warning,
+            "has rooms, but has left the directory or has no members there",
+            "unless the group will return, give its rooms to its successor, and remove it",
+        ),
+        false => (
+            Code::GroupOpen,
+            Severity::Notice,
+            "has no members, so the directory's next new group with this name gets its rooms",
+            "if you do not want that, remove the group",
+        ),
+    };
+
+    let name = &group.name;
+    let quoted = name.replace('\'', r"'\''");
+    let fix = Fix::new(format!("{step} with "))
+        .and(plugin(&format!(
+            "group remove '{quoted}' --domain {domain}"
+        )))
+        .and(Fix::either(
+            "",
+            ", or from spec.groups if it is listed there",
+        ));
+
+    let object = format!("group {name} of {domain}");
+    let what = format!("the {object} {what}");
+    Finding::new(code, severity, object, what)
+        .with_evidence_line(format!("rooms: {}", group.rooms.join(", ")))
+        .with_fix(fix)
 }
 
 /// This is a notice, because it is the normal state until each user has logged in once.

@@ -14,8 +14,10 @@ impl Node {
         if let Some(settings) = directory {
             let directory = Directory::new(&domain, &settings)
                 .map_err(|fault| AdminError::new(ErrorCode::Invalid, fault.to_string()))?;
-            let report = directory.try_out().await;
-            return Ok(self.with_open_accounts(report, &directory).await);
+            let mut report = directory.try_out().await;
+            let stranded = directory.stranded_groups(&self.streams.applied.router());
+            report.warnings.extend(stranded);
+            return Ok(self.with_unclaimed(report, &directory).await);
         }
         let served = self
             .served(&domain)
@@ -31,16 +33,19 @@ impl Node {
             ))
         })?;
         let report = directory.try_out_in_use().await;
-        Ok(self.with_open_accounts(report, directory).await)
+        Ok(self.with_unclaimed(report, directory).await)
     }
 
-    async fn with_open_accounts(
+    /// Adds the accounts and the groups that belong to nobody in the directory.
+    async fn with_unclaimed(
         &self,
         report: DirectoryReport,
         directory: &Directory,
     ) -> DirectoryReport {
         let users = self.streams.users(directory);
+        let vacant_groups = directory.vacant_groups(&self.streams.applied.router());
         DirectoryReport {
+            vacant_groups,
             open_accounts: directory.open_accounts(&users).await,
             ..report
         }

@@ -7,7 +7,7 @@ use xmpp_base::runtime::managed;
 use xmpp_base::system;
 use xmpp_core::modules::jitsi;
 use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS};
-use xmpp_node_api::admin::{AdminError, Directory, Domain, DomainPart, ErrorCode};
+use xmpp_node_api::admin::{AdminError, Directory, Domain, DomainPart, DomainRemoval, ErrorCode};
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
 
@@ -20,6 +20,15 @@ use crate::node::Node;
 const REMOVALS: usize = 16;
 
 impl Node {
+    pub(super) fn check_domain_removal(&self, name: &str) -> Result<DomainRemoval, AdminError> {
+        if !self.streams.applied.router().is_local(name) {
+            return Err(self.unknown_domain(name));
+        }
+
+        let rooms = self.streams.applied.router().shared_rooms_ending_with(name);
+        Ok(DomainRemoval::new(rooms))
+    }
+
     pub(super) fn served(&self, name: &str) -> Option<Arc<Served>> {
         self.streams
             .domains
@@ -105,6 +114,10 @@ impl Node {
             return Ok(());
         };
         let name = &new.settings.name;
+        self.adopt_groups(name)
+            .await
+            .map_err(|error| self.level_failure(error, Level::GROUP_SOURCES))?;
+
         let key = self
             .streams
             .sealing

@@ -10,7 +10,7 @@ use xmpp_core::scram::Password;
 use xmpp_node_api::admin::{self, DirectoryFault};
 use xmpp_node_api::config::Fault;
 
-use super::{Answer, Person, authorities, fault, membership};
+use super::{Answer, Person, SharedGroup, authorities, fault};
 use crate::auth::http_client::{HttpClient, body, causes};
 
 pub(super) struct Hook {
@@ -136,9 +136,9 @@ impl Hook {
                 subject: subject(user_id)?,
                 aliases: Vec::new(),
                 modified: None,
-                display_name: name.clone().unwrap_or_default(),
-                membership: groups
-                    .map(|it| membership(&name.unwrap_or_default(), it.iter().map(String::as_str))),
+                display_name: name.unwrap_or_default(),
+                groups: groups
+                    .map(|all| SharedGroup::select(all.iter().map(|it| SharedGroup::of_value(it)))),
             })),
             Reply::No => Ok(Answer::No(String::new())),
             Reply::Gone => Ok(Answer::Gone),

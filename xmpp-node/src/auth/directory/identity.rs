@@ -150,7 +150,7 @@ mod tests {
             subject: subjects[0].to_owned(),
             aliases: subjects[1..].iter().map(|it| (*it).to_owned()).collect(),
             modified: Some(100),
-            membership: None,
+            groups: None,
             display_name: String::new(),
         }
     }

@@ -62,7 +62,7 @@ impl Directory {
             subject,
             aliases: Vec::new(),
             modified: None,
-            membership: None,
+            groups: None,
             display_name: String::new(),
         })
     }

@@ -9,8 +9,8 @@ use tracing::info;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts::local_accounts::{self, Mark};
 use xmpp_core::modules::accounts::{self, Account, DisabledBy};
-use xmpp_core::modules::origins;
-use xmpp_core::modules::shared_roster::{self, Membership};
+use xmpp_core::modules::shared_roster::{self, Membership, Source};
+use xmpp_core::modules::{groups, origins};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_core::stream::Login;
 use xmpp_node_api::admin::DirectoryConflictKind;
@@ -20,6 +20,7 @@ use xmpp_replication::proposals::Proposals;
 
 use super::Person;
 use super::conflicts::Applicant;
+use super::groups::{Update, membership};
 use super::identity::{former_name, id_of};
 
 /// How long the cluster may take for a command.
@@ -45,6 +46,8 @@ pub(crate) struct Users<'a> {
     pub(crate) contact: &'a LeaderContact,
     pub(crate) max_users: MaxUsers,
     pub(crate) domain: &'a str,
+    /// The kind of the domain's directory.
+    pub(crate) source: Source,
 }
 
 /// Why a change was not made.
@@ -151,12 +154,12 @@ impl Users<'_> {
     }
 
     pub(super) fn subject(&self, local: &str) -> Option<Box<str>> {
-        self.state(local).0?.subject
+        self.account(local)?.subject
     }
 
     /// Whether the user is disabled for a reason that the directory cannot lift.
     pub(super) fn is_disabled_here(&self, local: &str) -> bool {
-        let disabled = self.state(local).0.and_then(|it| it.disabled);
+        let disabled = self.account(local).and_then(|it| it.disabled);
         disabled.is_some_and(|it| it != DisabledBy::Directory)
     }
 
@@ -171,7 +174,7 @@ impl Users<'_> {
 
     /// The mark of a local account that must be disabled if the entry of its owner is closed.
     pub(super) fn watched_mark(&self, local: &str) -> Option<Mark> {
-        let account = self.state(local).0?;
+        let account = self.account(local)?;
         // Lower levels do not record that an administrator has enabled the account again.
         let is_watched = self.level() >= Level::DISABLED_REASONS
             && account.subject.is_none()
@@ -204,18 +207,19 @@ impl Users<'_> {
 
     /// Whether the state of a name differs from what the directory lists for it.
     pub(super) fn differs(&self, local: &str, listed: Option<&Person>) -> bool {
-        let (account, membership) = self.state(local);
-        let has_groups = |it: &Person| self.groups(it).is_some_and(|it| !it.groups.is_empty());
-        match (account, listed) {
+        let Ok(user) = self.jid(local) else {
+            return false;
+        };
+
+        match (self.account(local), listed) {
             // Others are added at their first log-in.
-            (None, listed) => listed.is_some_and(has_groups),
+            (None, listed) => listed.is_some_and(|it| it.has_groups(&self.applied.router(), &user)),
             (Some(account), None) => {
                 account.subject.is_some()
-                    && (self.lacks_departure(&account) || !membership.groups.is_empty())
+                    && (self.lacks_departure(&account) || self.update(&user, None).is_some())
             }
             (Some(account), Some(person)) => {
-                !is_admitted(&account, person)
-                    || self.groups(person).is_some_and(|it| it != membership)
+                !is_admitted(&account, person) || self.update(&user, listed).is_some()
             }
         }
     }
@@ -225,7 +229,7 @@ impl Users<'_> {
         let person = &applicant.person;
         // The command fails if the subject changes after this point.
         let user = self.jid(&person.local)?;
-        let (account, membership) = self.state(&person.local);
+        let account = self.account(&person.local);
         let conflict = applicant.conflict(&self.applied.router(), self.domain);
         if let Some(conflict) = conflict {
             return Err(conflict.kind.into());
@@ -251,16 +255,7 @@ impl Users<'_> {
             }
             info!(%user, "admitted a user of the directory");
         }
-        match self.groups(person).filter(|it| *it != membership) {
-            Some(new) => {
-                self.propose(
-                    shared_roster::Command::Set(user, new).into(),
-                    UpdateError::GroupFull,
-                )
-                .await
-            }
-            None => Ok(()),
-        }
+        self.set_groups(&user, Some(person)).await
     }
 
     /// Adds a user, or replaces the subject `expected`. Enables the user if the directory has
@@ -282,15 +277,14 @@ impl Users<'_> {
             .await
     }
 
-    /// Disables a user that has left the directory, and takes it out of its groups. One that never
-    /// belonged to it stays as it is.
+    /// Disables a user that has left the directory, and takes it out of the directory's groups. One
+    /// that never belonged to it stays as it is.
     pub(super) async fn disable(
         &self,
         local: &str,
         departure: Departure,
     ) -> Result<(), UpdateError> {
-        let (account, membership) = self.state(local);
-        let Some(account) = account.filter(|it| it.subject.is_some()) else {
+        let Some(account) = self.account(local).filter(|it| it.subject.is_some()) else {
             return Ok(());
         };
 
@@ -308,14 +302,7 @@ impl Users<'_> {
                 }
             }
         }
-        if !membership.groups.is_empty() {
-            self.propose(
-                shared_roster::Command::Set(user, Membership::default()).into(),
-                UpdateError::Undecided,
-            )
-            .await?;
-        }
-        Ok(())
+        self.set_groups(&user, None).await
     }
 
     /// Disables a local account whose entry was closed before it could be linked.
@@ -343,19 +330,52 @@ impl Users<'_> {
         }
     }
 
-    fn groups(&self, person: &Person) -> Option<Membership> {
-        person.wanted_membership(&self.applied.router(), &self.address(&person.local))
+    /// Without a `person`, the user has left the directory.
+    fn update(&self, user: &Jid, person: Option<&Person>) -> Option<Update> {
+        let router = self.applied.router();
+        match person {
+            Some(person) => person.update(&router, user, self.source),
+            None => Update::of_departure(&router, user, self.source),
+        }
     }
 
-    fn state(&self, local: &str) -> (Option<Account>, Membership) {
-        let address = self.address(local);
-        let router = self.applied.router();
-        (
-            accounts::account(&router, &address).cloned(),
-            shared_roster::membership(&router, &address)
-                .cloned()
-                .unwrap_or_default(),
-        )
+    async fn set_groups(&self, user: &Jid, person: Option<&Person>) -> Result<(), UpdateError> {
+        if let Some(Update::Replace(new)) = self.update(user, person) {
+            self.replace_groups(user, new).await?;
+        }
+
+        // The level may have risen meanwhile.
+        match self.update(user, person) {
+            Some(Update::Sync(it)) => self.propose(it.into(), UpdateError::GroupFull).await,
+            Some(Update::Replace(_)) | None => Ok(()),
+        }
+    }
+
+    async fn replace_groups(&self, user: &Jid, new: Membership) -> Result<(), UpdateError> {
+        let old = membership(&self.applied.router(), user);
+        let command = shared_roster::Command::Set(user.clone(), new.clone());
+        self.propose(command.into(), UpdateError::GroupFull).await?;
+        if self.level() < Level::GROUP_SOURCES {
+            return Ok(());
+        }
+
+        // If the level rose first, the command counted as an administrator's, and the directory
+        // could never end these memberships.
+        for group in new.groups {
+            if !old.groups.contains(&group) {
+                let command = groups::Command::Revoke {
+                    user: user.clone(),
+                    group,
+                    sources: [Source::Hand].into(),
+                };
+                self.propose(command.into(), UpdateError::Undecided).await?;
+            }
+        }
+        Ok(())
+    }
+
+    fn account(&self, local: &str) -> Option<Account> {
+        accounts::account(&self.applied.router(), &self.address(local)).cloned()
     }
 
     fn address(&self, local: &str) -> String {

@@ -17,6 +17,10 @@ impl DirectoryOptions {
             Directory::Oidc(it) => (self.oidc.kept(it), &it.ca, !it.shared_groups.is_empty()),
             Directory::Hook(it) => (Vec::new(), &it.ca, false),
         };
+        if self.hook.hook_url.is_some() && self.hook.hook_secret_file.is_none() {
+            let effect = "the previous bearer token is sent to --hook-url";
+            kept.push(Kept::new(effect, "--hook-secret-file"));
+        }
         if ca.is_some() && self.directory_ca_file.is_none() {
             let effect = "the previous CA is still trusted for the directory server";
             kept.push(Kept::new(effect, "--no-directory-ca"));

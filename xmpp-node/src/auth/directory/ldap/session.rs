@@ -23,7 +23,7 @@ use self::groups::Groups;
 pub(in crate::auth::directory) use self::ids::{Entry, is_chosen_id};
 use self::unusable::Unusable;
 use super::{Ldap, faults};
-use crate::auth::directory::{Person, membership};
+use crate::auth::directory::{Person, SharedGroup};
 
 const ENTRIES: usize = 1_000_000;
 /// The usual limit of OpenLDAP.
@@ -84,9 +84,6 @@ impl Session<'_> {
         if !groups.may_log_in {
             return Ok(Found::Nobody);
         }
-        let membership = groups
-            .shared
-            .map(|it| membership(shown(entry), it.iter().map(String::as_str)));
         Ok(Found::One(
             entry.dn.clone(),
             Person {
@@ -95,7 +92,7 @@ impl Session<'_> {
                 modified: ids::modified(entry),
                 display_name: shown(entry).to_owned(),
                 subject,
-                membership,
+                groups: groups.shared.map(SharedGroup::select),
             },
         ))
     }
@@ -143,9 +140,10 @@ impl Session<'_> {
             if let Some(local) = self.admitted(&entry, login.as_ref(), &mut unusable)
                 && let Some(subject) = self.subject(&entry)
             {
-                let membership = shared
-                    .as_ref()
-                    .map(|it| membership(shown(&entry), it.of(&entry, self.uid(&entry, &local))));
+                let groups = shared.as_ref().map(|it| {
+                    let own = it.of(&entry, self.uid(&entry, &local));
+                    SharedGroup::select(own.into_iter().cloned())
+                });
                 all.insert(
                     local.clone(),
                     Person {
@@ -154,7 +152,7 @@ impl Session<'_> {
                         modified: ids::modified(&entry),
                         display_name: shown(&entry).to_owned(),
                         subject,
-                        membership,
+                        groups,
                     },
                 );
             }

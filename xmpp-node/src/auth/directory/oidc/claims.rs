@@ -8,11 +8,10 @@ use std::borrow::Cow;
 
 use serde_json::{Map, Value};
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::shared_roster::Membership;
 use xmpp_node_api::admin::Oidc;
 
 use crate::auth::directory::escaping::escaped;
-use crate::auth::directory::{Person, clean, membership};
+use crate::auth::directory::{Person, SharedGroup, clean};
 use crate::auth::jwt::TokenError;
 
 /// The tokens of this issuer may name it without the scheme.
@@ -68,7 +67,7 @@ impl Claims<'_> {
 
     /// The person that has this localpart. `linked` is the subject of the account with that name.
     pub(super) fn person(&self, local: String, linked: Option<&str>) -> Result<Person, Mismatch> {
-        let membership = self.membership()?;
+        let groups = self.groups()?;
         let chosen = self.id_claim();
         let former = linked.and_then(|it| self.claim_of(it));
         let proof = former.filter(|it| *it != chosen).map(|former| {
@@ -94,7 +93,7 @@ impl Claims<'_> {
             subject,
             aliases,
             modified: None,
-            membership,
+            groups,
             display_name: self
                 .text(&self.settings.display_claim)
                 .unwrap_or_default()
@@ -167,7 +166,7 @@ impl Claims<'_> {
     }
 
     /// Checks the login groups, and returns the shared groups. `None` leaves them unchanged.
-    fn membership(&self) -> Result<Option<Membership>, Mismatch> {
+    fn groups(&self) -> Result<Option<Vec<SharedGroup>>, Mismatch> {
         let Oidc {
             groups_claim: claim,
             login_groups,
@@ -195,8 +194,7 @@ impl Claims<'_> {
         let groups = groups.or_else(|| clears.then(Vec::new));
         Ok(groups.filter(|_| !shared_groups.is_empty()).map(|groups| {
             let shared = groups.into_iter().filter(|it| is_in(shared_groups, it));
-            let name = self.text(&self.settings.display_claim);
-            membership(name.unwrap_or_default(), shared)
+            SharedGroup::select(shared.map(SharedGroup::of_value))
         }))
     }
 

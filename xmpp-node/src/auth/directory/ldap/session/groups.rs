@@ -16,7 +16,8 @@ use std::fmt::Write as _;
 use ldap3::{LdapError, Scope, SearchEntry, ldap_escape};
 use xmpp_node_api::admin::DirectoryFault;
 
-use super::{ENTRIES, Session, values};
+use super::{ENTRIES, Session, ids, values};
+use crate::auth::directory::SharedGroup;
 use crate::auth::directory::ldap::faults;
 use crate::auth::directory::ldap::names::{group_names, member_condition, normal_dn};
 
@@ -27,14 +28,13 @@ pub(super) const ATTRIBUTES: [&str; 2] = ["objectSid", "primaryGroupID"];
 pub(super) struct UserGroups {
     pub(super) may_log_in: bool,
     /// `None` without the setting.
-    pub(super) shared: Option<Vec<String>>,
+    pub(super) shared: Option<Vec<SharedGroup>>,
 }
 
 /// The groups that match a filter, and those that are nested in them.
 #[derive(Default)]
 pub(super) struct Groups {
-    /// The names of those that match.
-    names: Vec<String>,
+    matching: Vec<SharedGroup>,
     /// The DNs of all, beginning with those that match. The maps have indexes into it.
     dns: Vec<Vec<String>>,
     by_member: HashMap<Vec<String>, Vec<usize>>,
@@ -44,8 +44,8 @@ pub(super) struct Groups {
 }
 
 impl Groups {
-    /// The names of the matching groups to which a user belongs.
-    pub(super) fn of(&self, user: &SearchEntry, uid: &str) -> Vec<&str> {
+    /// The matching groups to which a user belongs.
+    pub(super) fn of(&self, user: &SearchEntry, uid: &str) -> Vec<&SharedGroup> {
         let parents = |dn: &[String]| self.by_member.get(dn).into_iter().flatten().copied();
         let mut found: BTreeSet<usize> = parents(&normal_dn(&user.dn)).collect();
         if self.is_active_directory {
@@ -56,13 +56,13 @@ impl Groups {
             }
         }
         found.extend(self.by_uid.get(&uid.to_lowercase()).into_iter().flatten());
-        let names = found.into_iter().filter_map(|it| self.names.get(it));
-        names.map(String::as_str).collect()
+        let matching = found.into_iter().filter_map(|it| self.matching.get(it));
+        matching.collect()
     }
 
     /// The number of groups that match.
     pub(super) fn count(&self) -> usize {
-        self.names.len()
+        self.matching.len()
     }
 
     /// The number of direct members of each matching group that has any.
@@ -76,7 +76,7 @@ impl Groups {
         }
         // A group may list each member in both ways.
         let sizes = sizes.into_iter().map(|(dns, uids)| usize::max(dns, uids));
-        let named = self.names.iter().map(String::as_str).zip(sizes);
+        let named = self.matching.iter().map(|it| it.name.as_str()).zip(sizes);
         named.filter(|(_, size)| *size > 0).collect()
     }
 
@@ -142,18 +142,18 @@ impl Session<'_> {
             .filter(|_| groups.may_log_in)
         {
             let own = self.groups_with(base, filter, &conditions, &["cn"]).await?;
-            groups.shared = Some(self.names_of(filter, own).await?);
+            groups.shared = Some(self.as_listed(filter, own).await?);
         }
         Ok(groups)
     }
 
-    /// The names that a listing gives these groups. They depend on the other groups with the same
+    /// These groups as a listing has them. Their names depend on the other groups with the same
     /// `cn`.
-    async fn names_of(
+    async fn as_listed(
         &self,
         filter: &str,
         mut groups: Vec<SearchEntry>,
-    ) -> Result<Vec<String>, DirectoryFault> {
+    ) -> Result<Vec<SharedGroup>, DirectoryFault> {
         let cns = groups.iter().filter_map(|it| values(it, "cn").first());
         let conditions: Vec<_> = cns.map(|it| equals("cn", it)).collect();
         let mut namesakes = self
@@ -162,7 +162,7 @@ impl Session<'_> {
         namesakes.retain(|it| groups.iter().all(|own| own.dn != it.dn));
         let own = groups.len();
         groups.append(&mut namesakes);
-        Ok(names(&groups).into_iter().take(own).collect())
+        Ok(described(&groups).into_iter().take(own).collect())
     }
 
     /// The DNs of all groups that contain a user, directly or not. They may be outside the base for
@@ -196,7 +196,7 @@ impl Session<'_> {
             .search_groups(self.group_base(), filter, &WITH_MEMBERS)
             .await?;
         let mut all = Groups {
-            names: names(&level),
+            matching: described(&level),
             is_active_directory: domain.is_some(),
             ..Groups::default()
         };
@@ -306,7 +306,8 @@ impl Session<'_> {
         filter: &str,
         attributes: &[&str],
     ) -> Result<Vec<SearchEntry>, DirectoryFault> {
-        let attributes = attributes.iter().map(|it| (*it).to_owned()).collect();
+        let attributes = attributes.iter().chain(&ids::ATTRIBUTES);
+        let attributes = attributes.map(|it| (*it).to_owned()).collect();
         let mut all = Vec::new();
         let done = self
             .search(base, filter, attributes, ENTRIES, |it| all.push(it))
@@ -321,7 +322,7 @@ impl Session<'_> {
     }
 }
 
-fn names(groups: &[SearchEntry]) -> Vec<String> {
+fn described(groups: &[SearchEntry]) -> Vec<SharedGroup> {
     let named: Vec<_> = groups
         .iter()
         .map(|it| {
@@ -331,7 +332,10 @@ fn names(groups: &[SearchEntry]) -> Vec<String> {
             )
         })
         .collect();
-    group_names(&named)
+
+    let all = groups.iter().zip(&named).zip(group_names(&named));
+    all.map(|((entry, (_, cn)), name)| SharedGroup::new(ids::of_group(entry), cn, &name))
+        .collect()
 }
 
 /// The naming context that contains `base`, if this root entry is that of Active Directory.
@@ -416,8 +420,9 @@ mod tests {
 
     #[test]
     fn only_active_directory_has_nested_and_primary_groups() {
+        let [all, direct] = ["all", "direct"].map(SharedGroup::of_value);
         let mut groups = Groups {
-            names: vec!["all".to_owned(), "direct".to_owned()],
+            matching: vec![all.clone(), direct.clone()],
             ..Groups::default()
         };
         for group in [
@@ -443,11 +448,11 @@ mod tests {
             "cn=cat",
             &[("objectSid", "others1234"), ("primaryGroupID", "513")],
         );
-        assert_eq!(groups.of(&ann, "ann"), ["direct"]);
+        assert_eq!(groups.of(&ann, "ann"), [&direct]);
         assert!(groups.of(&bob, "bob").is_empty());
         groups.is_active_directory = true;
-        assert_eq!(groups.of(&ann, "ann"), ["all", "direct"]);
-        assert_eq!(groups.of(&bob, "bob"), ["all"]);
+        assert_eq!(groups.of(&ann, "ann"), [&all, &direct]);
+        assert_eq!(groups.of(&bob, "bob"), [&all]);
         assert!(groups.of(&foreign, "cat").is_empty());
     }
 

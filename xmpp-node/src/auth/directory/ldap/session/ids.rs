@@ -10,6 +10,7 @@ use xmpp_node_api::admin::DirectoryFault;
 
 use super::{MATCHES, Session, closed, values};
 use crate::auth::directory::fault;
+use crate::auth::directory::ldap::names::normal_dn;
 
 /// The attributes in which servers keep an id, in order of preference: Active Directory, `FreeIPA`,
 /// RFC 4530, 389 Directory Server, eDirectory, IBM and Oracle.
@@ -77,6 +78,15 @@ pub(in crate::auth::directory) fn is_chosen_id(subject: &str) -> bool {
 /// The other subjects of an entry. They identify its account after a change of the attribute.
 pub(super) fn aliases(entry: &SearchEntry, subject: &str) -> Vec<String> {
     standard(entry).filter(|it| it != subject).collect()
+}
+
+/// The ids of a group. The last one is its DN, for servers that show no other.
+pub(super) fn of_group(entry: &SearchEntry) -> impl Iterator<Item = String> {
+    let parts = normal_dn(&entry.dn).into_iter();
+    let parts: Vec<_> = parts
+        .map(|it| it.replace('\\', r"\\").replace(',', r"\,"))
+        .collect();
+    standard(entry).chain([format!("ldap:dn {}", parts.join(","))])
 }
 
 /// When an entry was last modified or renamed, in seconds since 1970.

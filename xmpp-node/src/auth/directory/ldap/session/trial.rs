@@ -131,7 +131,7 @@ impl Session<'_> {
             .iter()
             .flat_map(|it| it.of(entry, self.uid(entry, &local)))
         {
-            *census.sizes.entry(group).or_default() += 1;
+            *census.sizes.entry(&group.name).or_default() += 1;
         }
     }
 

@@ -143,22 +143,22 @@ fn only_a_list_of_groups_changes_the_shared_groups() {
         (
             false,
             json!({ "groups": ["staff", "sales"], "name": "Ann\u{7}" }),
-            Some(membership("Ann", ["sales"])),
+            Some(vec![SharedGroup::of_value("sales")]),
         ),
         (
             false,
             json!({ "groups": "sales" }),
-            Some(membership("", ["sales"])),
+            Some(vec![SharedGroup::of_value("sales")]),
         ),
-        (false, json!({ "groups": [] }), Some(Membership::default())),
+        (false, json!({ "groups": [] }), Some(Vec::new())),
         (false, json!({}), None),
-        (true, json!({}), Some(Membership::default())),
+        (true, json!({}), Some(Vec::new())),
         (true, json!({ "hasgroups": true }), None),
         (true, json!({ "_claim_names": { "groups": "src1" } }), None),
     ] {
         let settings = json!({ "shared_groups": ["sales"], "clear_groups_without_claim": clears });
         let person = read(settings, changes.clone(), None).expect("a user");
-        assert_eq!(person.membership, expected, "{changes}");
+        assert_eq!(person.groups, expected, "{changes}");
     }
 }
 
