@@ -155,6 +155,42 @@ def test_the_hook_in_an_applications_secret_survives_a_reverted_typo(cluster: Cl
     cluster.change(applications=None)
 
 
+def test_reach_search_and_private_rooms_follow_the_manifest_and_can_be_reverted(cluster: Cluster) -> None:
+    def allowed() -> list[bool]:
+        with session(cluster) as ann:
+            requests = {f"search.{DOMAIN}": "jabber:iq:search", "shop.test": "http://jabber.org/protocol/disco#info"}
+            answers = [exchange(ann, f"type='get' to='{to}'", f"<query xmlns='{namespace}'/>")[-1] for to, namespace in requests.items()]
+        return [it.get("type") == "result" for it in answers]
+
+    def private_rooms() -> list[bool]:
+        return [it["application"].get("private_rooms", False) for it in cluster.xmpp("app", "list")]
+
+    for is_on in (True, False):
+        settings = {"reach": "Domain", "search": True} if is_on else {}
+        shop = {"name": "shop", "scopes": ["rooms"]} | ({"privateRooms": True} if is_on else {})
+        cluster.change(domains=[{"name": DOMAIN, **settings}, {"name": "shop.test"}], applications=[shop])
+        cluster.becomes_whole(1)
+        assert allowed() == [is_on, not is_on]
+        assert private_rooms() == [is_on]
+
+    cluster.change(domains=None, applications=None)
+    cluster.becomes_whole(1)
+
+
+def test_a_manifest_ends_only_its_own_memberships(cluster: Cluster) -> None:
+    def declare(*members: str) -> list[str]:
+        cluster.change(groups=[{"name": "Sales", "members": members}])
+        cluster.becomes_whole(1)
+        return [it["jid"] for it in cluster.xmpp("group", "show", "Sales")["members"]]
+
+    assert declare("ann", "bob") == [f"ann@{DOMAIN}", f"bob@{DOMAIN}"]
+    cluster.xmpp("group", "set", "Sales", "--add-member", "bob")
+    assert declare() == [f"bob@{DOMAIN}"]
+
+    cluster.xmpp("group", "set", "Sales", "--remove-member", "bob")
+    cluster.change(groups=None)
+
+
 def test_limits_and_budgets_follow_the_manifest_and_a_faulty_directory_is_not_applied(cluster: Cluster) -> None:
     def budget() -> int:
         return cluster.xmpp("cluster", "limits")["budgets"]["roster"]["limit"]

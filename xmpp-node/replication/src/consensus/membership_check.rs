@@ -41,6 +41,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{join_all, join3};
 use openraft::async_runtime::WatchReceiver as _;
+use xmpp_base::runtime::pod_address::PodAddress;
 
 use self::memory::{Answer, LEFT_BEHIND, Memory, Question};
 pub(super) use self::witnesses::Witnesses;
@@ -55,6 +56,9 @@ pub(super) const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 const TWIN: Duration = Duration::from_millis(150);
 /// How long a starting member waits for silent members, which may know more than those that answer.
 const GRACE: Duration = Duration::from_secs(1);
+/// The same for the first start of a copied cluster, whose volumes may have different ages and
+/// whose pods start at different times.
+const GRACE_OF_COPY: Duration = Duration::from_secs(180);
 /// How long a member that knows no others waits for [`Witnesses`]: they dial it twice a second, and
 /// ask as often.
 const ALONE: Duration = Duration::from_millis(1250);
@@ -216,9 +220,11 @@ impl Consensus {
                 self.started.elapsed() >= ALONE + 4 * self.longest_round_trip()
             }
             1 => self.started.elapsed() >= ALONE,
-            all => {
-                replies.len() + 1 >= all || self.started.elapsed() >= self.times().patience(GRACE)
+            all if replies.len() + 1 >= all => true,
+            _ if through.is_none() && self.is_new_copy(&members) => {
+                self.started.elapsed() >= GRACE_OF_COPY
             }
+            _ => self.started.elapsed() >= self.times().patience(GRACE),
         };
         let why = self.runs.outdated();
         if why.is_none() && complete {
@@ -237,6 +243,16 @@ impl Consensus {
         } else {
             MembershipState::Unknown
         }
+    }
+
+    /// Whether the membership still places this node in another `XmppCluster`. The first leader of
+    /// a copy corrects that.
+    fn is_new_copy(&self, members: &[(u64, Member)]) -> bool {
+        let own = members.iter().find(|(id, _)| *id == self.local.id);
+        let recorded = own.and_then(|(_, member)| PodAddress::parse(&member.peer));
+        recorded
+            .zip(PodAddress::parse(&self.local.advertise))
+            .is_some_and(|(recorded, present)| recorded.namespace != present.namespace)
     }
 
     /// The ids of nodes that take this one for a member, and that it does not know.
