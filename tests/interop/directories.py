@@ -105,11 +105,11 @@ class Slapd(Program):
 
 
 class Issuer(Program):
-    """It has a new key after each start."""
+    """It has a new key after each start. `page` is the address of a web client."""
 
-    def __init__(self, authority: Authority, port: int) -> None:
+    def __init__(self, authority: Authority, port: int, *page: str) -> None:
         self.url, self.ca = f"https://127.0.0.1:{port}", authority.certificate
-        command = ["node", npm(HERE / "bots/oidc") / "issuer.mjs", str(port), *authority.issue("issuer", "IP:127.0.0.1")]
+        command = ["node", npm(HERE / "bots/oidc") / "issuer.mjs", str(port), *authority.issue("issuer", "IP:127.0.0.1"), *page]
         super().__init__(command, authority.directory / "issuer.log", port)
 
     def token(self, client: str = "xmpp", **claims: object) -> str:

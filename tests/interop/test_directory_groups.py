@@ -53,7 +53,7 @@ def members(node: Installation, name: str, domain: str = DOMAIN) -> dict[str, li
 
 
 def readers(node: Installation, room: str) -> list[str]:
-    return sorted(it.split("@")[0] for it in node.ask("show_room", name=room)["affiliations"])
+    return sorted(it["jid"].split("@")[0] for it in node.ask("show_room", name=room)["affiliations"])
 
 
 def give_room(node: Installation, team: str) -> None:
@@ -94,7 +94,7 @@ async def test_rooms_follow_the_ids_of_ldap_groups(harness: Harness, cluster: Cl
         node.printed(f"group add team-{name} --room {name} {more}")
     slapd.change(group("team-board", "member", "cat"))
 
-    assert "team-later has no members" in node.run(f"domain set {DOMAIN} {ldap} --shared-groups cn=team-*").stderr
+    assert "team-later has no members" in node.run(f"domain set {DOMAIN} --passwords {ldap} --shared-groups cn=team-*").stderr
     for team in TEAMS:
         give_room(node, team)
     node.printed("group set team-sales --add-member dan")
@@ -129,7 +129,8 @@ async def test_rooms_follow_the_ids_of_ldap_groups(harness: Harness, cluster: Cl
     assert [readers(node, "sales"), readers(node, "audit")] == [["ann", "dan"], ["cat"]]
 
     # The check fails, because this port belongs to LDAP.
-    switch = node.run(f"domain set {DOMAIN} --oidc-issuer https://127.0.0.1:{slapd.port + 1} --oidc-audience a --shared-groups *")
+    oidc = f"--oidc-issuer https://127.0.0.1:{slapd.port + 1} --oidc-audience a --shared-groups *"
+    switch = node.run(f"domain set {DOMAIN} --passwords {oidc}")
     assert "will lose their rooms: team-audit, team-hidden, team-later, team-trade" in switch.stderr
 
 
@@ -139,7 +140,8 @@ async def test_the_value_of_a_hook_is_the_id_of_a_group(harness: Harness, secret
     try:
         async with harness.node() as server:
             node = administered(harness, server)
-            node.printed(f"domain set {DOMAIN} --hook-url {hook.url} --hook-secret-file {secret} --directory-ca-file {authority.certificate}")
+            options = f"--hook-url {hook.url} --hook-secret-file {secret} --directory-ca-file {authority.certificate}"
+            node.printed(f"domain set {DOMAIN} --passwords {options}")
 
             async def log_in(user: str, **answer: object) -> str:
                 hook.answers[user] = {"result": "yes"} | answer
@@ -170,7 +172,7 @@ def test_an_upgrade_from_0_5_gives_ldap_only_its_own_memberships(harness: Harnes
         for name in ("bot", "ann@plain.test"):
             node.ask("put_user", name=name, password="local password")
         node.printed("group add team-audit --domain plain.test --member ann")
-        node.printed(f"domain set plain.test {ldap}")
+        node.printed(f"domain set plain.test --passwords {ldap}")
         node.printed(f"domain set {DOMAIN} --passwords {ldap} --shared-groups cn=team-*")
         for team in TEAMS:
             give_room(node, team)
@@ -205,7 +207,7 @@ def test_an_upgrade_from_0_5_gives_ldap_only_its_own_memberships(harness: Harnes
         assert state() == before
 
         node.restart()
-        node.printed("domain set plain.test --shared-groups cn=team-*")
+        node.printed("domain set plain.test --passwords --shared-groups cn=team-*")
         slapd.member("delete", "bob", "team-sales")
         rename(slapd, "team-sales", "team-trade")
         recreate(slapd, "team-audit", "cat")
@@ -221,7 +223,7 @@ async def test_a_kept_tls_mode_is_named_before_the_password_is_sent(harness: Har
     log = harness.directory / "stderr"
 
     async with harness.node() as server:
-        for command in (f"domain set {DOMAIN}", jitsi):
+        for command in (f"domain set {DOMAIN} --passwords", jitsi):
             administered(harness, server).run(f"{command} {ldap}")
 
             with socket.create_server(("127.0.0.1", 0)) as other, log.open("w") as stderr:

@@ -147,6 +147,10 @@ pub struct OidcSpec {
     /// Removes a user from all shared groups if the token has no groups claim. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub clear_groups_without_claim: bool,
+    /// The ID of the public client as which the web client logs users in. It must be one of
+    /// `audiences`. Requires cluster level 8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_id: Option<String>,
 }
 
 /// A web service that checks passwords.

@@ -40,6 +40,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 
 use self::conflicts::Conflicts;
 use self::groups::SharedGroup;
+pub(crate) use self::oidc::Endpoints;
 use self::users::Departure;
 pub(crate) use self::users::{MaxUsers, Users};
 
@@ -155,6 +156,19 @@ impl Directory {
             Kind::Ldap(_) => Source::Ldap,
             Kind::Oidc(_) => Source::Oidc,
             Kind::Hook(_) => Source::Hook,
+        }
+    }
+
+    /// Whether users who leave are disabled without an attempt to log in.
+    pub(crate) fn notices_departures(&self) -> bool {
+        self.kind.sync_period().is_some()
+    }
+
+    /// `None` unless it is an issuer of OpenID Connect that this node has reached.
+    pub(crate) fn endpoints(&self) -> Option<Endpoints> {
+        match &self.kind {
+            Kind::Oidc(it) => it.endpoints(),
+            Kind::Ldap(_) | Kind::Hook(_) => None,
         }
     }
 

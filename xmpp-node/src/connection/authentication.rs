@@ -12,6 +12,7 @@
 //! get no newer one.
 
 pub(super) mod anonymous;
+mod browser;
 mod credentials;
 mod devices;
 mod handshake;
@@ -37,6 +38,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 
 use super::{Connection, Machine, phones};
 use crate::auth::jwt::TokenError;
+pub(super) use browser::BrowserToken;
 use credentials::Attempt;
 pub(super) use devices::Recording;
 use handshake::{Handshake, Proof};
@@ -226,6 +228,12 @@ impl Connection {
 
     /// The stream machine has checked a client's proof.
     pub(super) fn authentication_ended(&mut self, user: &str, mechanism: &str, succeeded: bool) {
+        // A token cannot be guessed, and after a holiday a whole office presents expired ones.
+        let ended = self.browser.take_if(|it| *it == BrowserToken::Ended);
+        if ended.is_some() && !succeeded {
+            return;
+        }
+
         let is_token = || {
             let takes_tokens = matches!(
                 self.host.directory_offer(),

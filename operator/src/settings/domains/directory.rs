@@ -74,6 +74,7 @@ pub(super) fn directory(
                 name_domains: asked.name_domains,
                 required_claims: asked.required_claims,
                 clear_groups_without_claim: asked.clear_groups_without_claim,
+                client_id: asked.client_id,
                 login_groups: asked.login_groups,
                 shared_groups: asked.shared_groups,
             }))

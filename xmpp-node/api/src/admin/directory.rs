@@ -171,6 +171,11 @@ pub struct Oidc {
     /// default, the groups are kept. Requires level 6.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub clear_groups_without_claim: bool,
+    /// The ID of the public client as which the web client logs users in. It must be one of
+    /// `audiences`. Requires level 8.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_id: Option<String>,
 }
 
 impl Default for Oidc {
@@ -188,6 +193,8 @@ impl Default for Oidc {
             name_domains: Vec::new(),
             required_claims: BTreeMap::new(),
             clear_groups_without_claim: false,
+            #[cfg(feature = "internal")]
+            client_id: None,
         }
     }
 }

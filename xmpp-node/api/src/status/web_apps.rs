@@ -53,6 +53,10 @@ pub struct WebClientStatus {
     pub version: Option<String>,
     /// Whether the library for OMEMO is installed on this node.
     pub omemo: bool,
+    /// The domains whose users cannot log in to it with OpenID Connect, for lack of a client ID.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub without_client_id: Vec<String>,
 }
 
 #[cfg(feature = "v0_5")]

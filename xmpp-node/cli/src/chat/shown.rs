@@ -208,6 +208,12 @@ fn web_client(client: &WebClientStatus) -> Vec<(&'static str, String)> {
     };
 
     let mut rows = vec![("Web client", state)];
+    if client.enabled {
+        rows.extend(client.without_client_id.iter().map(|domain| {
+            let text = format!("off for {domain}, whose OpenID Connect settings lack a client ID");
+            ("Single sign-on", text)
+        }));
+    }
     rows.extend(client.organization.clone().map(|it| ("Organization", it)));
     rows
 }

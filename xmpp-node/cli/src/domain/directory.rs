@@ -115,6 +115,10 @@ struct OidcOptions {
     /// Accepted value of the token's `aud` (audience) claim. Can be repeated.
     #[arg(long, value_name = "TEXT")]
     oidc_audience: Vec<String>,
+    /// ID of the public client as which the web client logs users in. It must also be an
+    /// audience. An empty value removes it.
+    #[arg(long, value_name = "ID")]
+    oidc_client_id: Option<String>,
     /// Token claim that contains the user's name or address [default: `preferred_username`].
     #[arg(long, value_name = "CLAIM")]
     oidc_name_claim: Option<String>,
@@ -264,6 +268,9 @@ impl DirectoryOptions {
             &mut oidc.clear_groups_without_claim,
             given.oidc_clear_groups_without_claim,
         );
+        if let Some(id) = &given.oidc_client_id {
+            oidc.client_id = (!id.is_empty()).then(|| id.clone());
+        }
         if let Some(claim) = &given.oidc_id_claim {
             // Members of earlier releases can read only the default.
             oidc.id_claim = (claim != "sub").then(|| claim.clone());

@@ -9,7 +9,8 @@
 //! disabled. The tokens of a directory's user end [`DIRECTORY_LIFETIME`] after the directory has
 //! checked the user.
 //!
-//! A device has one resource at most. Its push registration belongs to that resource.
+//! A device has one resource at most. Its push registration belongs to that resource. Only
+//! the web client has one for each tab; see [`tab_prefix`].
 //!
 //! Bounds: a device has two tokens, and a user has [`DEVICES`] devices. A further one replaces the
 //! device that has not logged in for the longest time, preferably one without a session. A device
@@ -79,6 +80,9 @@ pub enum Command {
     },
     /// Removes a device with its tokens, its session and its push registration.
     Revoke(Jid, DeviceId),
+    /// Like [`Self::LogIn`], for a browser in a domain that notices by itself who leaves its
+    /// directory. The token lasts longer, because a browser does not keep the password.
+    LogInBrowser(Box<Login>),
 }
 
 /// The login of a device.
@@ -121,6 +125,12 @@ pub fn tokens(router: &Router, user: &str, id: DeviceId) -> Vec<Token> {
         .flat_map(|it| it.tokens.iter().copied())
         .filter(|it| it.is_of_directory == is_of_directory)
         .collect()
+}
+
+/// What the resources begin with that nodes give to the tabs of a browser.
+#[must_use]
+pub fn tab_prefix(id: DeviceId) -> String {
+    format!("tab.{id}.")
 }
 
 /// The devices of a user.
@@ -199,7 +209,11 @@ impl Module for Devices {
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
-            Command::LogIn(login) => log_in(cx, *login),
+            Command::LogIn(login) => log_in(cx, *login, DIRECTORY_LIFETIME),
+            Command::LogInBrowser(_) if cx.level() < Level::BROWSER_LOGINS => {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::LogInBrowser(login) => log_in(cx, *login, BROWSER_LIFETIME),
             Command::Link {
                 user,
                 generation,
@@ -231,12 +245,12 @@ impl Module for Devices {
     fn session_of(command: &Command) -> Option<SessionId> {
         match command {
             Command::Link { session, .. } => Some(*session),
-            Command::LogIn(_) | Command::Revoke(..) => None,
+            Command::LogIn(_) | Command::LogInBrowser(_) | Command::Revoke(..) => None,
         }
     }
 }
 
-fn log_in(cx: &mut Effects<'_>, login: Login) -> Result<(), ConfigureError> {
+fn log_in(cx: &mut Effects<'_>, login: Login, directory_lifetime: u64) -> Result<(), ConfigureError> {
     let user = accounts::registered(cx, &login.user)?;
     let id = login.agent.id;
     let present = tokens(cx, user.as_str(), id);
@@ -258,7 +272,7 @@ fn log_in(cx: &mut Effects<'_>, login: Login) -> Result<(), ConfigureError> {
     let is_of_directory = is_of_directory(cx, user.as_str());
     let expires = match (is_of_directory, login.used) {
         (false, _) => cx.now() + LIFETIME,
-        (true, None) => cx.now() + DIRECTORY_LIFETIME,
+        (true, None) => cx.now() + directory_lifetime,
         (true, Some(_)) => used.map_or(0, |it| it.expires),
     };
     let issued = login.issued.map(|(nonce, mechanism)| Token {
@@ -368,6 +382,17 @@ fn revoke(cx: &mut Effects<'_>, user: BareJid<'_>, id: DeviceId) -> Result<(), C
     if let Some(resource) = device.resource {
         end(cx, user, &resource);
     }
+
+    if cx.level() >= Level::BROWSER_LOGINS {
+        let prefix = tab_prefix(id);
+        push::unregister(cx, user, |it| it.starts_with(&prefix));
+        for session in cx.sessions_of(user) {
+            let resource = cx.session(session).and_then(|it| it.name.resource());
+            if resource.is_some_and(|it| it.starts_with(&prefix)) {
+                cx.end_client(session);
+            }
+        }
+    }
     Ok(())
 }
 
@@ -413,5 +438,7 @@ const HOUR: u64 = 3_600_000;
 const LIFETIME: u64 = 30 * 24 * HOUR;
 /// The cluster does not learn of a new password in a directory.
 const DIRECTORY_LIFETIME: u64 = 8 * HOUR;
+/// See [`Command::LogInBrowser`].
+const BROWSER_LIFETIME: u64 = 7 * 24 * HOUR;
 /// The bytes that a device counts for, besides its texts.
 const OVERHEAD: u64 = 256;

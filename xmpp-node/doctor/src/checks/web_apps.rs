@@ -21,6 +21,9 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     let mut found: Vec<Finding> = differences(&nodes).collect();
     found.extend(too_early(&nodes));
     found.extend(nodes.iter().filter_map(missing_client));
+    let clients = nodes.iter().filter_map(|(_, offer)| offer.client.as_ref());
+    let domains = clients.filter(|it| it.enabled).flat_map(|it| &it.without_client_id);
+    found.extend(domains.map(|it| missing_client_id(it)));
     let limits = nodes.iter().flat_map(|(_, offer)| &offer.limits);
     found.extend(limits.filter_map(nearly_full));
     found.extend(facts.relays.iter().flat_map(relay));
@@ -79,6 +82,22 @@ fn missing_client((status, offer): &(&NodeStatus, &WebAppStatus)) -> Option<Find
     );
     let finding = finding.with_evidence_line("browsers get status 503 for /chat/ from this node");
     Some(finding.with_fix(crate::setup::install_web_client()))
+}
+
+fn missing_client_id(domain: &str) -> Finding {
+    let fix = Fix::new("register the web client at the issuer as a public client, and ").and(Fix::either(
+        format!("run `xmpp domain set {domain} --oidc-client-id ID`"),
+        "set directory.oidc.clientId in the domain's entry of spec.domains",
+    ));
+
+    Finding::new(
+        Code::WebClientIdMissing,
+        Severity::Warning,
+        format!("domain {domain}"),
+        format!("the users of {domain} cannot log in to the web client with OpenID Connect"),
+    )
+    .with_evidence_line("the domain's OpenID Connect settings have no client ID")
+    .with_fix(fix)
 }
 
 /// Finds log-in without a password that the level of the cluster does not allow yet.

@@ -98,6 +98,12 @@ impl Node {
             let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
             return Err(self.level_failure(too_low, Level::P521_KEYS));
         }
+        if self.streams.applied.router().level() < Level::BROWSER_LOGINS
+            && matches!(&new.directory, Some(Directory::Oidc(it)) if it.client_id.is_some())
+        {
+            let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
+            return Err(self.level_failure(too_low, Level::BROWSER_LOGINS));
+        }
         let is_new = new.certificate != old.certificate;
         let served = Served::new(new).map_err(|fault| invalid(fault.to_string()))?;
         match served.certificate {

@@ -23,6 +23,7 @@ use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use self::claims::{Claims, GOOGLE, Mismatch};
+pub(crate) use self::issuer::Endpoints;
 use self::issuer::Issuer;
 use super::{Directory, Kind, Person, Users, fault};
 use crate::auth::jwt::{TokenError, Tokens};
@@ -128,6 +129,10 @@ impl Oidc {
         self.issuer.discovery()
     }
 
+    pub(super) fn endpoints(&self) -> Option<Endpoints> {
+        self.issuer.endpoints()
+    }
+
     /// Why the last request to the issuer has failed. A login with cached keys says nothing about
     /// that.
     pub(super) fn fault(&self) -> Option<DirectoryFault> {
@@ -148,6 +153,13 @@ impl Oidc {
                 report.warnings.push(fault);
             }
             Err(fault) => report.faults.push(fault),
+        }
+        if self.settings.client_id.is_some() && !report.found.is_empty() && self.endpoints().is_none() {
+            report.warnings.push(fault(
+                "oidc.client_id",
+                "the issuer publishes no authorization_endpoint and token_endpoint with HTTPS, so the web client cannot log in",
+                "enable the authorization code flow at the issuer",
+            ));
         }
         if self.lacks_id.load(Ordering::Relaxed) {
             let claim = self.settings.id_claim.as_deref().unwrap_or("sub");

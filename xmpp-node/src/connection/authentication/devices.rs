@@ -37,6 +37,11 @@ pub(in crate::connection) struct Recording {
 
 impl Connection {
     pub(in crate::connection) fn serve_device(&mut self, Request { user, step }: Request) {
+        // Otherwise the token of a browser could be exchanged for one with a new lifetime.
+        if self.browser.is_some() && !matches!(step, Step::Link { device: None, .. }) {
+            return self.close(StreamError::new(StreamCondition::NotAuthorized));
+        }
+
         let jid = Jid::from_normalized(&address(&user, &self.context.server.domain));
         let is_served = jid.is_ok_and(|jid| self.device_step(&user, jid, step).is_ok());
         if !is_served {
@@ -106,17 +111,9 @@ impl Connection {
             (generation, devices::tokens(&router, &user, device))
         };
 
-        // A token does not outlast the login method by which it was obtained.
-        let has_method = |token: &Token| {
-            if token.is_of_directory {
-                self.host.directory.is_some()
-            } else {
-                self.host.settings.passwords
-            }
-        };
         let known = tokens
             .iter()
-            .filter(|it| it.mechanism == mechanism && has_method(it))
+            .filter(|it| it.mechanism == mechanism && self.has_method_of(it))
             .map(|it| KnownToken {
                 nonce: it.nonce,
                 secret: secret(&self.context, &user, device, it.nonce),
@@ -125,6 +122,15 @@ impl Connection {
 
         let answer = Answer::Tokens(generation, known.collect());
         self.input(Input::Device(answer));
+    }
+
+    /// A token does not outlast the login method by which it was obtained.
+    pub(super) fn has_method_of(&self, token: &Token) -> bool {
+        if token.is_of_directory {
+            self.host.directory.is_some()
+        } else {
+            self.host.settings.passwords
+        }
     }
 
     fn record(
@@ -147,8 +153,11 @@ impl Connection {
             invalidate: change.invalidate,
             issued: change.issue.map(|mechanism| (nonce, mechanism)),
         };
-        let command = Command::LogIn(Box::new(login)).into();
-        let request = self.context.proposals.propose(&command);
+        let command = match self.is_lasting_browser(&login.agent) {
+            true => Command::LogInBrowser(Box::new(login)),
+            false => Command::LogIn(Box::new(login)),
+        };
+        let request = self.context.proposals.propose(&command.into());
 
         self.recording = Some(Box::new(Recording {
             user,
@@ -187,7 +196,7 @@ pub(super) fn key(context: &StreamContext) -> Password {
 }
 
 /// The token with this nonce. Only the holders of the sealing key can compute it.
-fn secret(context: &StreamContext, user: &str, device: DeviceId, nonce: u64) -> Password {
+pub(super) fn secret(context: &StreamContext, user: &str, device: DeviceId, nonce: u64) -> Password {
     let token = derived(context, &format!("token {nonce} of {user}/{device}"));
     Password::new(BASE64_URL_SAFE_NO_PAD.encode(token))
 }

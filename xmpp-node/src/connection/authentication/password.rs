@@ -10,13 +10,17 @@ use xmpp_core::stream::Login;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::credentials::{Attempt, Found, count_attempt};
-use super::{Done, Pending, QUEUE_TIMEOUT};
+use super::{Done, Pending, QUEUE_TIMEOUT, browser};
 use crate::auth::passwords::prepared;
 use crate::connection::Connection;
 
 impl Connection {
     /// The client's time to authenticate stands still meanwhile.
     pub(super) fn check_password(&mut self, user: String, found: Found, password: Password) {
+        if let Some(token) = browser::token_in(&password) {
+            return self.check_browser_token(&user, token);
+        }
+
         let requester = self.requester.clone();
         let now = Instant::now();
         let left = self.negotiate_by.saturating_duration_since(now);

@@ -32,6 +32,7 @@ pub(super) struct Issuer {
     /// The response from which `keys` were read. Reading it again would repeat the warnings about
     /// skipped keys.
     published: Mutex<Vec<u8>>,
+    endpoints: Mutex<Option<Endpoints>>,
     /// Why the last fetch has failed.
     fault: Mutex<Option<DirectoryFault>>,
     /// Is locked during a fetch.
@@ -52,6 +53,17 @@ struct Configuration {
     jwks_uri: String,
 }
 
+/// What a browser needs of an issuer's configuration.
+#[derive(Debug, Clone, Deserialize)]
+pub(crate) struct Endpoints {
+    #[serde(rename = "authorization_endpoint")]
+    pub(crate) authorization: String,
+    #[serde(rename = "token_endpoint")]
+    pub(crate) token: String,
+    #[serde(default, rename = "scopes_supported")]
+    pub(crate) scopes: Vec<String>,
+}
+
 impl Issuer {
     pub(super) fn new(settings: &admin::Oidc) -> Result<Self, Fault> {
         let authorities = authorities("oidc.ca", settings.ca.as_deref())?;
@@ -60,6 +72,7 @@ impl Issuer {
             client: HttpClient::new(&settings.issuer, authorities, 3),
             keys: Mutex::default(),
             published: Mutex::default(),
+            endpoints: Mutex::default(),
             fault: Mutex::default(),
             last: tokio::sync::Mutex::default(),
             doubted: tokio::sync::Mutex::default(),
@@ -79,7 +92,12 @@ impl Issuer {
         self.fault.lock().clone()
     }
 
+    pub(super) fn endpoints(&self) -> Option<Endpoints> {
+        self.endpoints.lock().clone()
+    }
+
     pub(super) fn inherit_keys(&self, former: &Self) {
+        *self.endpoints.lock() = former.endpoints();
         *self.keys.lock() = former.cached();
         self.published.lock().clone_from(&former.published.lock());
     }
@@ -159,6 +177,14 @@ impl Issuer {
             let what = format!("the provider reports the issuer {}", found.issuer);
             return Err(fault("oidc.issuer", what, fix));
         }
+
+        // Only an issuer on loopback can have a URL without TLS.
+        let is_safe = |url: &str| {
+            url.starts_with("https://") || url.starts_with("http://") && self.url.starts_with("http://")
+        };
+        let endpoints = serde_json::from_slice::<Endpoints>(&page).ok();
+        *self.endpoints.lock() = endpoints.filter(|it| is_safe(&it.authorization) && is_safe(&it.token));
+
         let set = self.get(&found.jwks_uri).await;
         set.map_err(|it| without_keys(&it))
     }

@@ -122,6 +122,12 @@ fn oidc(oidc: &Oidc) -> Result<(), Fault> {
         )?;
         list.iter().try_for_each(|it| text(field, it))?;
     }
+    #[cfg(feature = "internal")]
+    require(
+        oidc.client_id.iter().all(|it| oidc.audiences.contains(it)),
+        "client_id",
+        "must also be one of the audiences, because it is the audience of the web client's tokens",
+    )?;
     text("name_claim", &oidc.name_claim)?;
     text("display_claim", &oidc.display_claim)?;
     text("groups_claim", &oidc.groups_claim)?;

@@ -1,0 +1,232 @@
+// Keeps the login without the password: Converse.js stores a SCRAM key, and in a domain with a directory we store a token.
+
+import * as openid from "./openid.js";
+import { settings, wrap } from "./page.js";
+import * as tokens from "./tokens.js";
+import { field, form, h } from "./ui.js";
+
+const TOKEN = "login-token";
+const EXPIRED = "login-expired";
+const ENDED = "Your login has ended. Please log in again.";
+const hasArrived = new URLSearchParams(location.search).has("state");
+
+/** @typedef {tokens.Token & {isSingleSignOn?: boolean}} Login */
+
+/**
+ * The token of this tab.
+ * @type {Login | null}
+ */
+let token = stored();
+
+/**
+ * The outcome of single sign-on, until Converse.js has started.
+ * @type {{trusted?: boolean, error?: unknown}}
+ */
+let arrival = {};
+
+/** The first credentials for Converse.js. */
+export async function prepare() {
+  await continueSingleSignOn().catch((error) => {
+    arrival = { error };
+  });
+
+  // The form of an invitation leaves the password in this tab, and the node redirects to the address.
+  const password = sessionStorage.getItem("invitation-password");
+  sessionStorage.removeItem("invitation-password");
+  const jid = new URLSearchParams(location.hash.slice(1)).get("user");
+  if (jid) history.replaceState(null, "", location.pathname);
+
+  if (jid && password) return { jid, password };
+  return token ? { jid: token.jid, password: tokens.asPassword(token) } : {};
+}
+
+/** @param {Client} client */
+export function install(client) {
+  const { api, state } = client;
+  api.listen.on("connectionInitialized", () => watch(client, api.connection.get()));
+
+  api.listen.on("login", async (/** @type {unknown} */ _, /** @type {Model} */ attempt) => {
+    const { trusted, error } = arrival;
+    arrival = {};
+    if (trusted !== undefined) state.config.save({ trusted });
+    if (error) report(client, error);
+
+    try {
+      await replacePassword(client, attempt.jid);
+      return attempt;
+    } catch (refusal) {
+      // Converse.js would send the password again, which counts twice towards a lockout.
+      report(client, refusal);
+      return { ...attempt, success: true };
+    }
+  });
+
+  api.listen.on("connected", () => {
+    const isOfDirectory = settings.login.passwords === false && state.session.get("domain") === settings.domain;
+    document.body.classList.toggle("of-directory", isOfDirectory || token?.isSingleSignOn === true);
+  });
+
+  // After a change of the password, Converse.js would go on with the old one.
+  wrap(api, "sendIQ", async (send, request, ...rest) => {
+    const password = (request.tree?.() ?? request).querySelector?.(":scope > query > username + password")?.textContent;
+    const answer = await send(request, ...rest);
+    if (password && answer?.getAttribute("type") === "result") await renew(client, password).catch(console.warn);
+    return answer;
+  });
+}
+
+/**
+ * Ends the credentials of this browser.
+ * @param {Client} client
+ */
+export async function forget(client) {
+  // Another tab may have stored a newer token.
+  const newest = stored();
+  const own = [token, newest?.secret !== token?.secret && newest].filter(Boolean);
+  localStorage.removeItem(TOKEN);
+
+  await Promise.allSettled([discard(client, true), ...own.map(tokens.revoke)]);
+}
+
+/** The part of the login page that leads to the issuer, if the domain has one. */
+export function singleSignOn() {
+  const { kind, openid: issuer, passwords } = settings.login;
+  if (kind !== "openid") return null;
+  if (!issuer) return h("p", { class: "error" }, "Single sign-on is not available. Reload the page, or tell your administrator.");
+
+  const stay = field("Stay logged in", h("input", { type: "checkbox", name: "stay", checked: true }));
+  const button = form("Log in with single sign-on", (data) => openid.begin({ trusted: data.has("stay") }), stay);
+  return h("div", { class: passwords ? "sign-on" : "sign-on only" }, button);
+}
+
+async function continueSingleSignOn() {
+  const expired = sessionStorage.getItem(EXPIRED);
+  sessionStorage.removeItem(EXPIRED);
+
+  const answer = await openid.finish();
+  if (answer) {
+    const issued = await tokens.forBearer(settings.domain, answer.bearer);
+    if (!issued) throw new Error("The chat server cannot record this device. Tell your administrator.");
+    keep({ ...issued, isSingleSignOn: true }, answer.trusted);
+    arrival = { trusted: answer.trusted };
+  } else if (expired && !token && settings.login.openid) {
+    await openid.begin({ trusted: true });
+  }
+}
+
+/**
+ * Exchanges a password that was just typed for a token, if the domain has a directory.
+ * @param {Client} client
+ * @param {string} [jid]
+ */
+async function replacePassword({ api, state }, jid) {
+  const password = api.settings.get("password");
+  if (!jid || !password || (token && password === tokens.asPassword(token)) || api.connection.get().reconnecting) return;
+
+  const hasKey = settings.login.kind === "password" && converse.env.Strophe.getDomainFromJid(jid) === settings.domain;
+  if (!api.connection.connected()) state.connfeedback.set({ connection_status: converse.env.Strophe.Status.CONNECTING, message: "" });
+  keep(hasKey || !settings.login.tokens ? null : await tokens.forPassword(jid, password), state.config.get("trusted"));
+  if (token) api.settings.set("password", tokens.asPassword(token));
+}
+
+/**
+ * @param {Client} client
+ * @param {Model} connection
+ */
+function watch(client, connection) {
+  const { Status } = converse.env.Strophe;
+  // Strophe would prefer it to PLAIN, also for a password.
+  delete connection.mechanisms.OAUTHBEARER;
+
+  // If the domain has got a directory, Strophe would send a stored key as the password "[object Object]".
+  wrap(connection, "authenticate", (authenticate, /** @type {Model[]} */ offered) => {
+    const isUsable = !connection.pass?.ck || offered.some((it) => it.mechname === `SCRAM-${connection.pass.name}`);
+    return isUsable ? authenticate(offered) : connection._changeConnectStatus(Status.AUTHFAIL);
+  });
+
+  wrap(connection, "_changeConnectStatus", (change, status, condition, element) => {
+    const isStored = token || connection.pass?.ck;
+    if (status !== Status.AUTHFAIL || !isStored) return change(status, condition, element);
+
+    // Only a login from an earlier page leads to the issuer, so that a refusal cannot loop.
+    const signsOnAgain = token?.isSingleSignOn && client.state.config.get("trusted") && (connection.reconnecting || !hasArrived);
+    return discard(client).then(() => {
+      if (!signsOnAgain) return change(status, ENDED, element);
+      sessionStorage.setItem(EXPIRED, "true");
+      location.reload();
+    });
+  });
+}
+
+/**
+ * Gets the token or the key for a new password.
+ * @param {Client} client
+ * @param {string} password
+ */
+async function renew(client, password) {
+  const { api, state } = client;
+  const connection = api.connection.get();
+  const jid = state.session.get("bare_jid");
+  api.settings.set("password", password);
+  await replacePassword(client, jid);
+  if (token || !state.config.get("trusted")) return;
+
+  // The key depends on the new salt, which only a login reveals.
+  const { Connection, Status } = converse.env.Strophe;
+  const other = new Connection(connection.service, { explicitResourceBinding: true });
+  const ends = [Status.BINDREQUIRED, Status.AUTHFAIL, Status.CONNFAIL, Status.DISCONNECTED];
+  await new Promise((done) => other.connect(jid, password, (/** @type {number} */ status) => ends.includes(status) && done(status)));
+
+  connection.scram_keys = other.scram_keys;
+  other.authenticated = false;
+  other.disconnect();
+  await new Promise((done) => state.login_info.save({ scram_keys: connection.scram_keys }, { success: done, error: done }));
+}
+
+/**
+ * Deletes the credentials of this tab. Only a logout also deletes newer ones that another tab has stored.
+ * @param {Client} client
+ */
+async function discard({ api, state }, isLogout = false) {
+  if (stored()?.secret === token?.secret) localStorage.removeItem(TOKEN);
+  token = null;
+  api.settings.set("password", "");
+
+  // Converse.js saves the key at each change of the connection's status, so the connection loses it first.
+  const connection = api.connection.get();
+  const used = connection?.scram_keys ?? connection?.pass;
+  delete connection?.scram_keys;
+
+  const saved = state.login_info;
+  if (!saved) return;
+  if (!isLogout) {
+    await new Promise((done) => saved.fetch({ success: done, error: done }));
+    if (used?.ck && used.ck !== saved.get("scram_keys")?.ck) return;
+  }
+  await new Promise((done) => saved.destroy({ success: done, error: done }));
+  delete state.login_info;
+}
+
+/**
+ * @param {Login | null} issued
+ * @param {boolean} trusted
+ */
+function keep(issued, trusted) {
+  token = issued;
+  if (issued && trusted) localStorage.setItem(TOKEN, JSON.stringify(issued));
+  else localStorage.removeItem(TOKEN);
+}
+
+function stored() {
+  return JSON.parse(localStorage.getItem(TOKEN) ?? "null");
+}
+
+/**
+ * Shows an error above the login form.
+ * @param {Client} client
+ * @param {unknown} error
+ */
+function report({ state }, error) {
+  const message = error instanceof Error ? error.message : String(error);
+  state.connfeedback.set({ connection_status: converse.env.Strophe.Status.AUTHFAIL, message });
+}
