@@ -72,7 +72,7 @@ async def test_commands_name_similar_groups_and_who_keeps_or_loses_a_room(harnes
             ("group set Sales --remove-member Ann --remove-member bob", f"{ann} can still read {deals}: admin", f": {bob} can no longer"),
             ("user set cyd --group sales", 'from "Sales"', "removed from the group Sales", f"{cyd} can no longer read {deals}"),
             ("user set bob --group sales",),
-            ("user invite --group SALES", 'from "Sales"'),
+            ("user invite --group SALES", 'from "Sales" and "sales"'),
             ("group add All --everyone --room deals",),
             ("group add all", 'from "All"'),
             ("group rename all Staff",),

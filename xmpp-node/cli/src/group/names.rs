@@ -36,11 +36,14 @@ impl Existing {
         let mut known: Vec<&str> = groups.map(|it| it.name.as_str()).collect();
 
         for name in typed {
-            if let Some(other) = twin(name, known.iter().copied()) {
+            // An earlier mistake must not hide the group that was meant, so all twins are named.
+            let twins = known.iter().filter_map(|it| twin(name, [*it]));
+            let others: Vec<&str> = twins.collect();
+            if !others.is_empty() && !known.contains(&name.as_str()) {
                 say(format_args!(
                     "Warning: {name:?} is a separate group from \"{}\"; the names differ only in case, spaces or Unicode form\n\
                      Fix: if that is a mistake, {fix}\n",
-                    inline(other)
+                    inline(&others.join("\" and \""))
                 ));
             }
             known.push(name);
