@@ -164,7 +164,7 @@ async def test_no_file_runs_as_a_script_a_room_returns_and_logging_out_forgets_t
         await page.locator("a.show-profile").first.click()
         await page.get_by_role("button", name="Log out").click()
         async with page.expect_event("load"):
-            await page.get_by_role("button", name="Confirm").click()
+            await page.locator("dialog [type=submit]").click()
         await expect(page.locator("input[name=password]")).to_be_visible()
         assert not await page.evaluate(HAS_LOGIN_KEY)
 

@@ -387,6 +387,7 @@ struct Connection {
     /// The invitation that a client has presented before its login.
     invitation: Option<Box<TokenHash>>,
     recording: Option<Box<authentication::Recording>>,
+    browser: Option<authentication::BrowserToken>,
 }
 
 impl Connection {
@@ -424,6 +425,7 @@ impl Connection {
             claims: None,
             invitation: None,
             recording: None,
+            browser: None,
             context,
             source,
             requester,
@@ -639,17 +641,7 @@ impl Connection {
                 user,
                 generation,
                 resource,
-            } => match ServedSession::bind_resource(
-                &self.context,
-                self.session_id,
-                &user,
-                generation,
-                &resource,
-                self.host.settings.resources,
-            ) {
-                Ok(session) => self.session = session,
-                Err(_) => self.close(StreamError::new(StreamCondition::InternalServerError)),
-            },
+            } => self.bind_resource(&user, generation, resource),
             Action::BindTemporary { user } => {
                 let claims = AnonymousClaims {
                     origin: anonymous::origin(&self.context, self.source),

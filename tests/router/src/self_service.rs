@@ -2,6 +2,7 @@
 
 use super::any_domain::Clients;
 use super::*;
+use xmpp_core::local_query::Step;
 use xmpp_core::modules::accounts::{self, DisabledBy};
 use xmpp_core::modules::invitations::{self, TokenHash};
 use xmpp_core::modules::shared_roster::Membership;
@@ -62,7 +63,10 @@ fn search(clients: &mut Clients, name: &str, text: &str) -> String {
     let router = &clients.harness.router;
     if let Some(mut query) = router.local_query(&from, &request) {
         payload = (0..9)
-            .find_map(|_| query.step(router))
+            .find_map(|_| match query.step(router, None) {
+                Step::Done(answer) => Some(answer),
+                Step::Continue | Step::Read(..) => None,
+            })
             .expect("an end")
             .into();
     }

@@ -1,4 +1,5 @@
-//! Read-only requests of clients that their node answers from its own copy of the state.
+//! Read-only requests of clients that their node answers from its own copy of the state, and from
+//! the store.
 //!
 //! This suits a query that takes too long for `apply`, or whose result may differ between members,
 //! for example by their Unicode tables. The reply must still come from `apply`, so that the order
@@ -15,15 +16,27 @@
 
 use crate::jid::Jid;
 use crate::module::Module;
+use crate::modules::store::{Answer, Query};
 use crate::router::{Router, first};
 use crate::stanza::{Kind, Stanza};
 use crate::xml::Xml;
 
 /// A query in progress.
 pub trait LocalQuery: Send {
-    /// Works for a fraction of a millisecond, and returns the answer, which is one element, if it
-    /// is complete. The state can change between two steps.
-    fn step(&mut self, router: &Router) -> Option<Xml>;
+    /// Works for about a millisecond at most. It gets `rows` after [`Step::Read`]. The state can
+    /// change between two steps.
+    fn step(&mut self, router: &Router, rows: Option<Answer>) -> Step;
+}
+
+/// What follows a step.
+#[derive(Debug)]
+pub enum Step {
+    /// Another step.
+    Continue,
+    /// A store that has the journal up to this record must answer a query.
+    Read(u64, Box<Query>),
+    /// The answer, which is one element.
+    Done(Xml),
 }
 
 impl Router {

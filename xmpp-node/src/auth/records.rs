@@ -5,7 +5,11 @@ use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_node_api::admin::Secret;
 
 /// The value of the record with this name and these parts.
-pub(crate) fn open(key: &SealingKey, name: &str, parts: &[Vec<u8>]) -> Result<Secret, SealingError> {
+pub(crate) fn open(
+    key: &SealingKey,
+    name: &str,
+    parts: &[Vec<u8>],
+) -> Result<Secret, SealingError> {
     let mut value = String::new();
     for part in parts {
         let opened = key.open(&label(name), part)?;

@@ -4,17 +4,23 @@
 //! Bound: a stream has one query at a time. It is not read meanwhile, so its stanzas stay in order.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
+use tokio::time::timeout;
 use xmpp_base::observability::metrics::Paced;
 use xmpp_core::jid::Jid;
-use xmpp_core::local_query::LocalQuery;
+use xmpp_core::local_query::{LocalQuery, Step};
+use xmpp_core::modules::store::Failure;
 use xmpp_core::stanza::Stanza;
 
 use super::StreamContext;
 use super::bound::Bound;
 use super::fan_out::Reservation;
 use super::pacing::charged;
+
+/// The client's pings wait meanwhile, and it must not take the connection for lost.
+const READ_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// A query that advances while its stream waits for it.
 pub(super) type Running = BoxFuture<'static, Box<Answered>>;
@@ -44,14 +50,25 @@ impl Bound {
         self.submit(&context.proposals);
 
         let applied = Arc::clone(&context.applied);
+        let store = Arc::clone(&context.store);
         let account = Arc::clone(&self.account);
         self.query = Some(Box::pin(async move {
             reservation.wait().await;
+
+            let mut rows = None;
             let answer = loop {
-                if let Some(answer) = charged(&account, || query.step(&applied.router())) {
-                    break answer;
+                let step = charged(&account, || query.step(&applied.router(), rows.take()));
+                match step {
+                    Step::Done(answer) => break answer,
+                    Step::Continue => tokio::task::yield_now().await,
+                    Step::Read(cursor, wanted) => {
+                        // Others must not wait for the store, whose queries take their own turns.
+                        drop(reservation.take());
+                        let reading = store.read_again(&account, cursor, &wanted);
+                        let read = timeout(READ_TIMEOUT, reading).await;
+                        rows = Some(read.unwrap_or(Err(Failure::Unavailable)));
+                    }
                 }
-                tokio::task::yield_now().await;
             };
 
             request.replace_payload(answer);

@@ -17,7 +17,9 @@ pub(super) fn why_lost(router: &Router, bound: &Bound) -> StreamError {
     let user = bound.name.entity();
     let is_deleted = user.is_some_and(|it| erasure::is_pending(router, it));
     error.with_text(match router.user(bound.name.bare_str()) {
-        Some(_) if is_deleted => "This account was disabled and will be erased. An administrator can undo that",
+        Some(_) if is_deleted => {
+            "This account was disabled and will be erased. An administrator can undo that"
+        }
         Some(_) => "This account was disabled. Ask your administrator",
         None => "This account was renamed or removed. Ask your administrator for its new address",
     })

@@ -223,7 +223,7 @@ impl Store {
         self.applied.meter().open(router, &sender_of(session))
     }
 
-    /// Reads rows for a deferred reply whose page this node does not have.
+    /// Reads rows for a local query, or for a deferred reply whose page this node does not have.
     pub(crate) async fn read_again(&self, account: &Account, cursor: u64, query: &Query) -> Answer {
         let turn = account.query_turn().await;
         let mut asking = pin!(self.query_until(cursor, query, Instant::now() + QUERY_TIMEOUT));

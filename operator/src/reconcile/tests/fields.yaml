@@ -315,6 +315,7 @@ groups:
       oidc.loginGroups: [staff]
       oidc.sharedGroups: [team]
       oidc.idClaim: oid
+      oidc.clientId: a
       oidc.nameDomains: [corp.example.test]
       oidc.requiredClaims: {hd: [example.test]}
       oidc.clearGroupsWithoutClaim: true

@@ -3,8 +3,9 @@
 use bytes::BytesMut;
 use xmpp_core::framer::Limits;
 use xmpp_core::jid::Jid;
+use xmpp_core::local_query::Step;
 use xmpp_core::modules::password;
-use xmpp_core::modules::store::{Completion, Deferred};
+use xmpp_core::modules::store::{Completion, Deferred, Failure};
 use xmpp_core::ns;
 use xmpp_core::router::{AnonymousClaims, Command, OnConflict, Session, SessionId, StanzaPacker};
 use xmpp_core::stanza::{Kind, RoutedStanza, Stanza};
@@ -128,9 +129,12 @@ impl World {
         if reject.is_none() {
             stanza.fill_in_relays("a.test", |_| Vec::new());
             if let Some(mut query) = self.router.local_query(&name, &stanza) {
+                let mut rows = None;
                 stanza.replace_payload(loop {
-                    if let Some(answer) = query.step(&self.router) {
-                        break answer;
+                    match query.step(&self.router, rows.take()) {
+                        Step::Done(answer) => break answer,
+                        Step::Continue => {}
+                        Step::Read(..) => rows = Some(Err(Failure::NotFound)),
                     }
                 });
             }

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::renames::{log_in, remove, rename};
+use xmpp_core::local_query::Step;
 use xmpp_core::modules::archive::FoundMessage;
 use xmpp_core::modules::conversations::{self, Conversation, Listing, Markers, Position, Version};
 use xmpp_core::modules::store::{Change, Data, Query, Record, Row, RowId};
@@ -55,7 +56,32 @@ impl Chat {
         self.0.harness.serve_store(&mut self.1);
         let all = self.conversations(20);
         assert_eq!(all, self.conversations(1));
+
+        let listed = self.listed_for(BOB).expect("Bob's own list");
+        if let Some(newest) = all.first() {
+            let item = format!("jid='{}' unread='{}'", newest.with, newest.unread);
+            assert!(listed.contains(&item), "{item}: {listed}");
+        }
         all.iter().map(line).collect()
+    }
+
+    /// What a node answers if this user asks for Bob's list.
+    fn listed_for(&self, user: &str) -> Option<String> {
+        let router = &self.harness.router;
+        let request = stanza(&format!(
+            "<iq from='{user}' to='{BOB}' type='get' id='q'><conversations xmlns='{}'/></iq>",
+            ns::CONVERSATIONS
+        ));
+        let mut query = router.local_query(&Jid::parse(user).ok()?, &request)?;
+
+        let mut rows = None;
+        loop {
+            match query.step(router, rows.take()) {
+                Step::Done(answer) => return Some(answer.into()),
+                Step::Continue => {}
+                Step::Read(_, it) => rows = Some(Ok(self.1.query(&it).expect("a page"))),
+            }
+        }
     }
 
     fn marking(&mut self, with: &str, id: &str) -> Command<'static> {
@@ -75,6 +101,22 @@ fn line(it: &Conversation) -> String {
     let name = it.with.split('@').next().unwrap_or_default();
     let sign = if it.is_exact { "" } else { "+" };
     format!("{name} {}{sign} {}", it.unread, it.last.text)
+}
+
+#[test]
+fn only_the_user_gets_the_list_which_has_mentions_but_no_text() {
+    let mut chat = Chat::for_conversations();
+    let reference = format!("<reference xmlns='urn:xmpp:reference:0' uri='xmpp:{BOB}'/>");
+    for (body, more) in [("@Bob: tea", ""), ("bobby, kebob", ""), ("tea", &*reference)] {
+        let rest = format!("to='{ROOM}' type='groupchat'><body>{body}</body>{more}");
+        chat.say("ann", "message", &rest);
+    }
+    assert_eq!(chat.inbox(), ["hall 3 tea"]);
+
+    let listed = chat.listed_for(BOB).expect("a list");
+    assert!(listed.contains("mentions='2'"), "{listed}");
+    assert!(!listed.contains("tea"), "{listed}");
+    assert_eq!(chat.listed_for(ANN), None);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The conversations of a user with their unread counts, for applications.
+//! The conversations of a user with their unread counts, for applications and the web client.
 //!
 //! Nodes derive them from the archives and the read markers. Counters would cost a write for each
 //! message and room member, and need repair after each retraction, expiry and import.
@@ -9,9 +9,13 @@
 //! | `scan` | finds the direct chats in the user's archive |
 //! | `reader` | the queries for one conversation |
 //! | `tally` | finds the last message and the unread ones among its rows |
+//! | `mentions` | whether a message mentions the user |
+//! | `request` | the IQ by which a client gets a page |
 
 mod listing;
+mod mentions;
 mod reader;
+mod request;
 mod scan;
 mod tally;
 
@@ -24,8 +28,10 @@ pub use super::pep::markers::sessionless::{Markers, Version};
 use super::store::{Collection, Row, RowId};
 use super::{archive, muc, pep};
 use crate::jid::{BareJid, Jid};
-use crate::module::{Event, Module};
+use crate::local_query::LocalQuery;
+use crate::module::{Event, Iq, Module, Outcome};
 use crate::router::{ConfigureError, Effects, Level, Router};
+use crate::stanza::Stanza;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Conversations(());
@@ -56,6 +62,14 @@ impl Module for Conversations {
     type User = ();
     type Session = ();
     type Command = Command;
+
+    fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        request::answer(cx, iq)
+    }
+
+    fn local_query(router: &Router, client: &Jid, request: &Stanza) -> Option<Box<dyn LocalQuery>> {
+        Some(Box::new(request::Request::begin(router, client, request)?))
+    }
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         let Command::MarkRead {

@@ -33,9 +33,11 @@ impl Node {
             ConsensusError::Refused(ConfigureError::Unknown) => self.unknown_domain(name),
             ConsensusError::Refused(ConfigureError::Exists) => {
                 let service = search_service(name);
-                let text = format!("search: user search needs the address {service}, which is taken");
-                AdminError::new(ErrorCode::Conflict, text)
-                    .with_fix("give the bridge, room service or domain at that address another name")
+                let text =
+                    format!("search: user search needs the address {service}, which is taken");
+                AdminError::new(ErrorCode::Conflict, text).with_fix(
+                    "give the bridge, room service or domain at that address another name",
+                )
             }
             error => self.level_failure(error, needed),
         })

@@ -9,6 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::mentions::mentions;
 use super::{Markers, marked, room_of};
 use crate::jid::Jid;
 use crate::modules::archive::activity::{self, Purpose};
@@ -30,6 +31,8 @@ pub struct Conversation {
     pub unread: u32,
     /// If false, there may be more of them.
     pub is_exact: bool,
+    /// In a room, how many of them mention the user.
+    pub mentions: u32,
     /// The last message, or its latest correction.
     pub last: FoundMessage,
 }
@@ -38,6 +41,7 @@ pub(super) struct Tally {
     pub(super) with: String,
     /// The number of rows that it has taken.
     pub(super) rows: usize,
+    user: Jid,
     party: Party,
     marked: Option<RowId>,
     /// Messages up to this time of day may have been read.
@@ -50,6 +54,7 @@ pub(super) struct Tally {
     /// The time of the last message, and its latest version.
     last: Option<(u64, Row)>,
     unread: u32,
+    mentions: u32,
     count: Count,
 }
 
@@ -91,6 +96,7 @@ impl Tally {
         Self {
             with: with.to_owned(),
             rows: 0,
+            user: user.clone(),
             party,
             marked: marked(router, markers, with),
             unknown_until: markers.unknown_until(with),
@@ -99,6 +105,7 @@ impl Tally {
             corrections: BTreeMap::new(),
             last: None,
             unread: 0,
+            mentions: 0,
             count: Count::Running,
         }
     }
@@ -144,6 +151,7 @@ impl Tally {
             with: self.with,
             unread: self.deleted.as_ref().map_or(self.unread, |it| it.unread),
             is_exact: self.count != Count::AtLeast,
+            mentions: self.mentions,
             last: FoundMessage::of_row(collection, &self.last?.1)?,
         })
     }
@@ -155,6 +163,9 @@ impl Tally {
         }
         if self.count == Count::Running && purpose == Purpose::Shown {
             self.unread += 1;
+            if self.is_room() && message.children.iter().any(|it| mentions(it, &self.user)) {
+                self.mentions += 1;
+            }
         }
         self.follow_deletion(message, &purpose);
 

@@ -8,8 +8,9 @@ use super::{State, THIS, is_program};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::local_query::LocalQuery;
+use crate::local_query::{LocalQuery, Step};
 use crate::module::{Envelope, Outcome};
+use crate::modules::store::Answer;
 use crate::modules::{accounts, blocking, disco, reach, shared_roster};
 use crate::ns;
 use crate::router::Router;
@@ -75,9 +76,9 @@ impl Search {
 }
 
 impl LocalQuery for Search {
-    fn step(&mut self, router: &Router) -> Option<Xml> {
+    fn step(&mut self, router: &Router, _: Option<Answer>) -> Step {
         let Some(terms) = &self.terms else {
-            return Some(element("query").ns(ns::USER_SEARCH).empty());
+            return Step::Done(element("query").ns(ns::USER_SEARCH).empty());
         };
 
         let mut last = None;
@@ -91,17 +92,17 @@ impl LocalQuery for Search {
             let name = membership.map_or("", |it| it.name.as_str());
             if !stored.is_temporary() && terms.fit(user, name) && self.may_see(router, user) {
                 if self.is_full() {
-                    return Some(self.result("More users match. Enter more of the name"));
+                    return Step::Done(self.result("More users match. Enter more of the name"));
                 }
                 self.rows.push([user.to_string(), name.to_owned()]);
             }
         }
 
         let Some(last) = last else {
-            return Some(self.result("Search results"));
+            return Step::Done(self.result("Search results"));
         };
         self.after = last.to_string();
-        None
+        Step::Continue
     }
 }
 

@@ -1,0 +1,113 @@
+"""The web client marks what is unread, also after a night, and logs in quickly with many rooms."""
+
+import json
+import os
+import re
+import socket
+import time
+from contextlib import closing
+from http.client import HTTPConnection
+
+import pytest
+from playwright.async_api import expect
+
+from harness import eventually
+from test_invitations import Site
+from web_chat import DOMAIN, NAMES, ROOMS, Employee, company, employees
+
+__all__ = ["company"]
+
+ANN, UNREAD = f"ann@{DOMAIN}", re.compile("unread-msgs")
+
+
+def call(site: Site, request: str, **fields: object) -> dict:
+    with closing(HTTPConnection("node")) as connection:
+        connection.sock = socket.socket(socket.AF_UNIX)
+        connection.sock.connect(str(site.home(1) / "admin.sock"))
+        connection.request("POST", f"/v1/{request}", json.dumps(fields))
+        response = connection.getresponse()
+        assert response.status == 200, response.read()
+        return json.load(response)
+
+
+def say(site: Site, sender: str, to: str, text: str) -> None:
+    call(site, "send_message", to=to, text=text, **{"from": f"{sender}@{DOMAIN}"})
+
+
+def add_room(site: Site, title: str) -> str:
+    room = f"{title.lower()}@{ROOMS}"
+    site.do(1, "room", "add", room, "--private", "--title", title, "--member", ANN, "--member", f"bob@{DOMAIN}")
+    return room
+
+
+async def has_badge(employee: Employee, title: str, count: int) -> None:
+    await expect(employee.entry(title).locator(".msgs-indicator")).to_have_text([str(count)] if count else [])
+
+
+@pytest.mark.judge("Converse.js")
+async def test_the_marks_follow_the_night_and_other_devices(company: Site) -> None:
+    sales, news = add_room(company, "Sales"), add_room(company, "News")
+
+    async with employees(company) as employee:
+        ann = await employee("ann")
+        await ann.open_chat("General")
+        say(company, "bob", news, "ann, read this on your phone")
+        await has_badge(ann, "News", 1)
+        await ann.close()
+
+        # Her session still waits for its resumption, and takes the direct messages.
+        for sender, to, text in [("bob", sales, "Ann: call me"), ("bob", sales, "planning"), ("bob", ANN, "hi"), *[("cyd", ANN, "hey")] * 2]:
+            say(company, sender, to, text)
+        call(company, "mark_read", name="ann", **{"with": news})
+
+        await ann.open()
+        for title, count in [("Sales", 1), (NAMES["bob"], 1), (NAMES["cyd"], 2), ("News", 0)]:
+            await has_badge(ann, title, count)
+        await expect(ann.entry("News")).not_to_have_class(UNREAD)
+        await ann.check("unread")
+
+        call(company, "mark_read", name="ann", **{"with": f"bob@{DOMAIN}"})
+        await has_badge(ann, NAMES["bob"], 0)
+
+        # Neither a newer message nor a reload hides those of the night.
+        say(company, "bob", sales, "good morning, ann")
+        await has_badge(ann, "Sales", 2)
+        await ann.page.reload()
+        for title, text in [("Sales", "call me"), (NAMES["cyd"], "hey")]:
+            await ann.open_chat(title)
+            await ann.sees(text)
+            await has_badge(ann, title, 0)
+
+        def is_all_read() -> bool:
+            return not any(it["unread"] for it in call(company, "list_conversations", name="ann")["conversations"])
+
+        say(company, "cyd", ANN, "still there?")
+        await eventually(is_all_read, "other devices learn what she has read")
+
+
+@pytest.mark.skipif("XMPP_BENCHMARK" not in os.environ, reason="a benchmark needs XMPP_BENCHMARK=1 and an idle machine")
+@pytest.mark.ceiling(900)
+async def test_benchmark_a_login_with_50_rooms_and_1000_unread_messages(company: Site) -> None:
+    rooms = [add_room(company, f"Team{number:02}") for number in range(50)]
+    seconds = {}
+
+    async with employees(company) as employee:
+        ann = await employee("ann", log_in=False)
+        for case, title in [("first login", "Team48"), ("next morning", "Team49")]:
+            for number in range(1000):
+                say(company, "bob", rooms[number % 50], f"{case}, message {number // 50}")
+
+            began = time.monotonic()
+            await (ann.log_in() if ann.context else ann.open())
+            # One room may be in front, and so be read.
+            await ann.page.locator(".available-chatroom.unread-msgs").nth(48).wait_for()
+            marked = time.monotonic() - began
+
+            await ann.open_chat(title)
+            await ann.sees(f"{case}, message 19")
+            await ann.page.locator("textarea.chat-textarea:visible").wait_for()
+            seconds[case] = time.monotonic() - began
+            print(f"{case}: all rooms are marked after {marked:.1f} s, and a chosen one is usable after {seconds[case]:.1f} s")
+            await ann.close()
+
+    assert max(seconds.values()) <= 5, seconds

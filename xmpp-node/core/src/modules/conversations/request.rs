@@ -1,0 +1,156 @@
+//! A client asks its own account for a page of its conversations. This is a
+//! [local query](crate::local_query), whose answer enters the log, so it has no text of messages.
+//!
+//! Bounds: a page has [`LIMIT`] conversations, and omits addresses of more than [`ADDRESS_BYTES`].
+
+use super::{Conversation, Listing, Markers, Position};
+use crate::error::StanzaCondition;
+use crate::jid::{BareJid, Jid};
+use crate::local_query::{LocalQuery, Step};
+use crate::module::{Iq, Outcome, Target};
+use crate::modules::archive;
+use crate::modules::store::{self, Answer, Failure, Page, Row};
+use crate::ns;
+use crate::router::Router;
+use crate::stanza::Stanza;
+use crate::xml::{Element, Xml, element};
+
+/// A request in progress. It first reads the user's markers, and then runs a [`Listing`].
+pub(super) struct Request {
+    user: Jid,
+    start: Result<Option<Position>, ()>,
+    /// With a new cursor, each query would wait for the store of a busy cluster again.
+    cursor: u64,
+    /// The stored markers that were read so far, and their version.
+    chunks: Vec<Row>,
+    version: Option<u64>,
+    listing: Option<Listing>,
+}
+
+impl Request {
+    /// `None` unless the stanza is such a request, and the client may make it.
+    pub(super) fn begin(router: &Router, client: &Jid, stanza: &Stanza) -> Option<Self> {
+        if stanza.to.as_ref()?.as_str() != client.bare_str()
+            || stanza.stanza_type().as_deref() != Some("get")
+            || !is_offered(router, client.entity()?)
+        {
+            return None;
+        }
+
+        let stanza = stanza.to_routed();
+        let payload = stanza.children().next();
+        let payload = payload.filter(|it| it.is(NAME, ns::CONVERSATIONS))?;
+        let start = payload.value("before").map(|it| it.parse::<Position>());
+        Some(Self {
+            user: client.bare(),
+            start: start.transpose(),
+            cursor: store::journal(router).last(),
+            chunks: Vec::new(),
+            version: None,
+            listing: None,
+        })
+    }
+
+    fn read_markers(&mut self, router: &Router, page: Option<Page>) -> Step {
+        let (Some(user), Ok(start)) = (self.user.entity(), self.start.clone()) else {
+            return Step::Done(with_status(INVALID).empty());
+        };
+
+        let stored = Markers::stored(router, user);
+        let version = stored.as_ref().map(|(_, version)| *version);
+        let mut has_more = true;
+        if let Some(page) = page {
+            // Markers have moved or were merged meanwhile. That is rare, so the client retries.
+            if version != self.version {
+                return Step::Done(with_status(BUSY).empty());
+            }
+            has_more = !page.is_complete && !page.rows.is_empty();
+            self.chunks.extend(page.rows);
+        }
+
+        self.version = version;
+        self.cursor = store::journal(router).last();
+        if has_more && let Some((mut query, _)) = stored {
+            query.after.extend(self.chunks.last().map(|it| it.id));
+            return Step::Read(self.cursor, Box::new(query));
+        }
+
+        let markers = Markers::new(router, user, std::mem::take(&mut self.chunks));
+        let listing = Listing::page(router, &self.user, markers, (start, LIMIT), &|_| true);
+        self.listing = Some(listing);
+        Step::Continue
+    }
+}
+
+impl LocalQuery for Request {
+    fn step(&mut self, router: &Router, rows: Option<Answer>) -> Step {
+        if matches!(rows, Some(Err(Failure::Unavailable))) {
+            return Step::Done(with_status(BUSY).empty());
+        }
+
+        let page = rows.map(Result::unwrap_or_default);
+        let Some(mut listing) = self.listing.take() else {
+            return self.read_markers(router, page);
+        };
+
+        if let Some(page) = page {
+            listing.read(router, page);
+        }
+        if let Some(query) = listing.query(router) {
+            self.listing = Some(listing);
+            return Step::Read(self.cursor, Box::new(query));
+        }
+
+        let (found, next) = listing.finish();
+        let listed = found.iter().filter(|it| it.with.len() <= ADDRESS_BYTES);
+        let list = with_status(LISTED).attr_if("next", next);
+        Step::Done(list.children(listed.map(item)))
+    }
+}
+
+/// Replies with what the client's node has put into the request.
+pub(super) fn answer(router: &Router, iq: &Iq<'_>) -> Option<Outcome> {
+    let (Target::Own(user), ("get", NAME, ns::CONVERSATIONS)) = (iq.target, iq.request) else {
+        return None;
+    };
+    let payload = iq.stanza.children().next();
+    let payload = payload.filter(|_| is_offered(router, user))?;
+
+    let status = payload.value("status");
+    Some(match status.as_deref() {
+        Some(LISTED) => Outcome::Result(Xml::checked(payload.whole)),
+        Some(INVALID) => Outcome::Explained(
+            StanzaCondition::BadRequest,
+            "`before` must be the `next` of the previous page",
+        ),
+        _ => Outcome::Explained(
+            StanzaCondition::ResourceConstraint,
+            "The message store is busy. Try again",
+        ),
+    })
+}
+
+/// Without the archive, an empty or outdated list would look like a correct one.
+fn is_offered(router: &Router, user: BareJid<'_>) -> bool {
+    archive::settings(router).is_on && router.account(user).is_some_and(|it| !it.is_temporary())
+}
+
+fn with_status(status: &str) -> Element<'static> {
+    element(NAME).ns(ns::CONVERSATIONS).attr("status", status)
+}
+
+fn item(found: &Conversation) -> Xml {
+    element(if found.is_room { "room" } else { "chat" })
+        .attr("jid", &found.with)
+        .attr("unread", found.unread)
+        .attr_if("mentions", found.is_room.then_some(found.mentions))
+        .attr("last", &found.last.stored.id)
+        .empty()
+}
+
+const LIMIT: usize = 100;
+const ADDRESS_BYTES: usize = 512;
+const NAME: &str = "conversations";
+const LISTED: &str = "ok";
+const INVALID: &str = "invalid";
+const BUSY: &str = "busy";
