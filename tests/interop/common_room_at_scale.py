@@ -31,6 +31,7 @@ def members(node: Node) -> int:
 
 def found_company(node: Node, users: int) -> None:
     call(node, "set_chat")
+    call(node, "serve_rooms")
     addresses = [f"u{number}@{DOMAIN}" for number in range(users)]
     populate(node, addresses)
     node.printed("room add general --private")

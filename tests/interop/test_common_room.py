@@ -16,6 +16,8 @@ async def test_everybody_enters_and_the_limits_are_reported(harness: Harness) ->
         assert history == ["Welcome"]
 
         node.printed("room set general --outcast spam.test --max-occupants 2")
-        assert {"group_full", "room_full"} <= {it["code"] for it in node.shown("doctor --dns 127.0.0.1:1")["findings"]}
+        warnings = node.run(node.binaries / "xmpp", "--socket", node.socket, "group", "show", "Everyone").stderr
+        assert "its rooms, but not its contacts" in warnings
+        assert "maximum number of occupants" in warnings
         first.abort()
         second.abort()

@@ -20,8 +20,8 @@ pub struct GroupSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub domain: Option<String>,
-    /// Includes all present and future users of the domain. Up to 1000 share contacts. A domain can have one such
-    /// group.
+    /// Includes all present and future users of the domain. Up to 1000 share contacts. A domain
+    /// can have one such group.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub everyone: bool,
     /// Up to 100 users, by name or address, in lower case. Members who were added in another way

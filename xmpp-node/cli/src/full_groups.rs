@@ -24,7 +24,9 @@ pub(crate) async fn warn_for_user(client: &AdminClient, name: &str) {
 
     let first = status.serves.as_ref().map(|it| it.domain.as_str());
     let own = name.split_once('@').map(|(_, domain)| domain).or(first);
-    status.full_groups.retain(|domain, _| own == Some(domain.as_str()));
+    status
+        .full_groups
+        .retain(|domain, _| own == Some(domain.as_str()));
     status.full_rooms.clear();
     print(&status);
 }
@@ -34,8 +36,12 @@ pub(crate) async fn warn_for_group(client: &AdminClient, group: &Group) {
     if group.everyone
         && let Ok(mut status) = client.status().await
     {
-        status.full_groups.retain(|domain, _| *domain == group.domain);
-        status.full_rooms.retain(|jid| group.rooms.iter().any(|it| it.jid == *jid));
+        status
+            .full_groups
+            .retain(|domain, _| *domain == group.domain);
+        status
+            .full_rooms
+            .retain(|jid| group.rooms.iter().any(|it| it.jid == *jid));
         print(&status);
     }
 }

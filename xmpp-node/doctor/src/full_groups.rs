@@ -36,12 +36,21 @@ fn full_group(domain: &str, name: &str, gives_rooms: bool) -> Finding {
     };
 
     let object = format!("group {name} of {domain}");
-    let what = format!("the {object} has the maximum of {MEMBERS} shared contacts, so further users get {effect}");
+    let what = format!(
+        "the {object} has the maximum of {MEMBERS} shared contacts, so further users get {effect}"
+    );
     Finding::new(Code::GroupFull, severity, object, what).with_fix(fix)
 }
 
 fn full_room(room: &str) -> Finding {
-    let what = format!("the room {room} has its maximum number of occupants, so further users cannot join until others leave");
-    Finding::new(Code::RoomFull, Severity::Warning, format!("room {room}"), what)
-        .with_fix("raise the room's maximum if it is below 1000, or give departments their own rooms")
+    let what = format!(
+        "the room {room} has its maximum number of occupants, so further users cannot join until others leave"
+    );
+    Finding::new(
+        Code::RoomFull,
+        Severity::Warning,
+        format!("room {room}"),
+        what,
+    )
+    .with_fix("raise the room's maximum if it is below 1000, or give departments their own rooms")
 }

@@ -23,10 +23,9 @@ fn company(level: Level, size: usize) -> Fixture {
     fixture.harness.twins = None;
 
     let users = (rooms::USERS.len()..size).map(|at| admit(&format!("u{at}"), None, "s").encode());
-    for users in Vec::from_iter(users).chunks(500) {
-        let header = fixture.harness.header(9, 1, users.len() as u32);
-        fixture.harness.chunk(header, users);
-    }
+    let users: Vec<Bytes> = users.collect();
+    let header = fixture.harness.header(9, 1, users.len() as u32);
+    fixture.harness.chunk(header, &users);
     fixture
 }
 
@@ -141,15 +140,20 @@ fn users_beyond_its_contacts_get_and_lose_its_rooms() {
     run(&mut fixture, admit("x", None, "s"));
     assert_eq!(affiliation(&fixture, "x"), Affiliation::Member);
     renames::rename(&mut fixture, "x", "y");
-    run(&mut fixture, Account::Disable(jid("y"), DisabledBy::Administrator));
+    run(
+        &mut fixture,
+        Account::Disable(jid("y"), DisabledBy::Administrator),
+    );
     assert_eq!(fixture.room().affiliations.len(), size);
     run(&mut fixture, Account::Enable(jid("y")));
     assert_eq!(affiliation(&fixture, "y"), Affiliation::Member);
 
     // Guests and bans fit, and the shortened list has all members who are in no group.
-    let items = "<item jid='z@x.test' affiliation='member'/><item jid='spam.test' affiliation='outcast'/>";
+    let items =
+        "<item jid='z@x.test' affiliation='member'/><item jid='spam.test' affiliation='outcast'/>";
     assert_eq!(fixture.administrate("ann", items), "");
-    let query = "<query xmlns='http://jabber.org/protocol/muc#admin'><item affiliation='member'/></query>";
+    let query =
+        "<query xmlns='http://jabber.org/protocol/muc#admin'><item affiliation='member'/></query>";
     let list = fixture.answer("ann", "get", ROOM, query);
     assert!(list.contains("z@x.test") && (MEMBERS..size).contains(&list.matches("<item").count()));
 

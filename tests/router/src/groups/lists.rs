@@ -4,12 +4,18 @@ use super::*;
 use xmpp_core::modules::shared_roster::{self, Membership};
 
 fn affiliate(fixture: &mut Fixture, user: &str, new: &str) -> String {
-    fixture.administrate("ann", &format!("<item jid='{}' affiliation='{new}'/>", jid(user)))
+    fixture.administrate(
+        "ann",
+        &format!("<item jid='{}' affiliation='{new}'/>", jid(user)),
+    )
 }
 
 #[test]
 fn a_demoted_or_unbanned_member_loses_the_room_with_the_group() {
-    for (level, left) in [(Level::GROUP_ROOMS, Affiliation::Member), (Level::NEWEST, Affiliation::None)] {
+    for (level, left) in [
+        (Level::GROUP_ROOMS, Affiliation::Member),
+        (Level::NEWEST, Affiliation::None),
+    ] {
         for between in ["admin", "owner", "outcast"] {
             let mut fixture = office_at(level);
             run(&mut fixture, set("bob", &["sales"]));
@@ -31,7 +37,10 @@ fn a_demoted_or_unbanned_member_loses_the_room_with_the_group() {
 fn members_bans_and_groups_do_not_take_each_others_space() {
     let mut fixture = office();
     fixture.harness.twins = None;
-    for (prefix, count, new) in [("m", 999, Affiliation::Member), ("b", 999, Affiliation::Outcast)] {
+    for (prefix, count, new) in [
+        ("m", 999, Affiliation::Member),
+        ("b", 999, Affiliation::Outcast),
+    ] {
         let names = Vec::from_iter((0..count).map(|at| format!("{prefix}{at}")));
         let users = Vec::from_iter(names.iter().map(|it| (it.as_str(), new)));
         put_hall(&mut fixture, private(), &users);
@@ -55,7 +64,10 @@ fn members_bans_and_groups_do_not_take_each_others_space() {
 
     let change = room_change(&fixture, private(), &[("m2", Affiliation::Outcast)]);
     let room = "hall".to_owned();
-    assert_eq!(attempt(&mut fixture, muc::Command::Put { room, change }), Err(ConfigureError::Full));
+    assert_eq!(
+        attempt(&mut fixture, muc::Command::Put { room, change }),
+        Err(ConfigureError::Full)
+    );
 }
 
 #[test]
@@ -64,7 +76,10 @@ fn nobody_registers_the_name_of_a_colleague() {
         let mut fixture = office_at(level);
         for (user, name) in [("bob", "Kim Lee"), ("cat", "Cat Fox"), ("dan", "Kim Lee")] {
             let membership = Membership::new(name, ["sales".to_owned()]).expect("valid");
-            run(&mut fixture, shared_roster::Command::Set(jid(user), membership));
+            run(
+                &mut fixture,
+                shared_roster::Command::Set(jid(user), membership),
+            );
         }
 
         for (nick, answer) in [
@@ -75,7 +90,8 @@ fn nobody_registers_the_name_of_a_colleague() {
             ("bob", ""),
             ("Tiger", ""),
         ] {
-            let query = format!("<query xmlns='jabber:iq:register'><username>{nick}</username></query>");
+            let query =
+                format!("<query xmlns='jabber:iq:register'><username>{nick}</username></query>");
             assert_eq!(fixture.answer("bob", "set", ROOM, &query), answer, "{nick}");
         }
     }

@@ -30,7 +30,9 @@ pub fn users_of(router: &Router, domain: &str, name: &str) -> BTreeSet<String> {
 
 /// The domain and the name of each group of all users that can share no further contacts.
 pub fn full_groups(router: &Router) -> impl Iterator<Item = (&str, &str)> {
-    all(router).filter(move |(domain, name)| shared_roster::members_of(router, domain, name).len() >= MEMBERS)
+    all(router).filter(move |(domain, name)| {
+        shared_roster::members_of(router, domain, name).len() >= MEMBERS
+    })
 }
 
 /// The rooms of groups of all users that have their maximum number of occupants.

@@ -14,7 +14,11 @@ pub(super) fn holds(router: &Router, fact: Fact<'_>) -> bool {
             is_in_group_of(router, room, user)
                 && muc::find_room(router, room).is_some_and(|it| !is_for_announcements(it))
         }
-        Fact::ColleagueName { room, nick, address } => names_colleague(router, room, nick, address),
+        Fact::ColleagueName {
+            room,
+            nick,
+            address,
+        } => names_colleague(router, room, nick, address),
         Fact::KnowsDomain(user) => super::common_group(router, user).is_some(),
         _ => false,
     }

@@ -14,8 +14,7 @@ use super::presence::change_occupant;
 use super::registration::may_reserve;
 use super::rights::Review;
 use super::{
-    Affiliation, Role, RoomRequest, THIS, bare_address,
-    change_room, find_room, may_replace,
+    Affiliation, Role, RoomRequest, THIS, bare_address, change_room, find_room, may_replace,
 };
 use super::{extras, granted, legacy, shares};
 use crate::error::StanzaCondition;

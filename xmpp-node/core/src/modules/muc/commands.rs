@@ -9,8 +9,8 @@ use super::removal::release_nicks;
 use super::rights::Review;
 use super::suspension::release;
 use super::{
-    Affiliation, MAX_SERVICES, Room, RoomExtras, RoomService,
-    RoomSettings, ServicePolicy, THIS, Traits, find_room, granted, set_extras, shares,
+    Affiliation, MAX_SERVICES, Room, RoomExtras, RoomService, RoomSettings, ServicePolicy, THIS,
+    Traits, find_room, granted, set_extras, shares,
 };
 use crate::jid::Jid;
 use crate::module::Event;
@@ -254,7 +254,12 @@ pub(super) fn put_room(
         true => cx.exceeds_affiliations(named, &change.affiliations),
         false => grows && after.has_too_many_affiliations(cx.level()),
     };
-    if too_many || grows && cx.claim(THIS, &Party::Server, 1, priority(cx.level(), change)).is_err() {
+    if too_many
+        || grows
+            && cx
+                .claim(THIS, &Party::Server, 1, priority(cx.level(), change))
+                .is_err()
+    {
         return Err(ConfigureError::Full);
     }
     if change.expected.is_none() {
@@ -283,7 +288,10 @@ pub(super) fn put_room(
 /// A change that only bans may use the reserve of the budget, like the ban of a client.
 fn priority(level: Level, change: &RoomChange) -> Priority {
     let only_bans = change.expected.as_ref() == Some(&change.settings)
-        && change.affiliations.iter().all(|it| it.1 <= Affiliation::None);
+        && change
+            .affiliations
+            .iter()
+            .all(|it| it.1 <= Affiliation::None);
     match only_bans && level >= Level::COMMON_ROOMS {
         true => Priority::Essential,
         false => Priority::Normal,

@@ -10,11 +10,11 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::lists::check_space_for_affiliation;
 use super::broadcast::{broadcast_each, broadcast_occupant, send_final_to_all};
 use super::departures::{end_if_empty, remove_full};
 use super::history::HistoryEntry;
 use super::join::put_new_room;
+use super::lists::check_space_for_affiliation;
 use super::owner::configure_room;
 use super::presence::change_occupant;
 use super::shares;

@@ -4,8 +4,8 @@
 //! Setting the affiliation in any other way removes the mark, except in [`change_by_client`].
 
 use super::admin::change_affiliation;
-use super::lists::check_space_for_affiliation;
 use super::guards::is_banned;
+use super::lists::check_space_for_affiliation;
 use super::remote::is_shut_out;
 use super::rights::{is_excluded, is_no_sender};
 use super::{Affiliation, Room, RoomChange, THIS, change_room, find_room, shares};
@@ -79,7 +79,8 @@ pub(in crate::modules) fn set_group_member(
     is_member: bool,
 ) {
     if is_member {
-        if may_become_member(cx, room, user) && has_space_for_group_member(cx, room, user.as_str()) {
+        if may_become_member(cx, room, user) && has_space_for_group_member(cx, room, user.as_str())
+        {
             change(cx, room, user.as_str(), Affiliation::Member);
             mark(cx, room, user.as_str());
         }

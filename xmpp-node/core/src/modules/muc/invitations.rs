@@ -2,10 +2,10 @@
 //! (XEP-0045, 7.13 and 8.6).
 
 use super::admin::{change_affiliation, change_role};
-use super::lists::check_space_for_affiliation;
 use super::broadcast::{broadcast_each, send_final_to_all};
 use super::departures::remove_full;
 use super::guards::{guard_queue, guard_request, has_guards, is_banned};
+use super::lists::check_space_for_affiliation;
 use super::messages::is_forged;
 use super::presence::is_ours;
 use super::remote::refuse_invitation;

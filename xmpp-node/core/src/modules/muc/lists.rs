@@ -130,10 +130,14 @@ pub(super) fn check_space_for_affiliation(
     if enters_list {
         let size = room.list_size(level, new);
         if size.entries >= AFFILIATIONS || size.bytes >= AFFILIATION_BYTES {
-            return Err(cx.exceeds(match is_ban(new) && level >= Level::COMMON_ROOMS {
-                true => "The room has the maximum number or size of bans. Lift some, or ban domains",
-                false => "The room has the maximum number or size of affiliations",
-            }));
+            return Err(
+                cx.exceeds(match is_ban(new) && level >= Level::COMMON_ROOMS {
+                    true => {
+                        "The room has the maximum number or size of bans. Lift some, or ban domains"
+                    }
+                    false => "The room has the maximum number or size of affiliations",
+                }),
+            );
         }
     }
 

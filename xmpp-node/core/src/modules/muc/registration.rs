@@ -11,9 +11,9 @@
 //! nicks.
 
 use super::admin::change_affiliation;
-use super::lists::check_space_for_affiliation;
 use super::discovery::known_room;
 use super::guards::has_guards;
+use super::lists::check_space_for_affiliation;
 use super::refusals::is_blank;
 use super::shares::claim_member;
 use super::{Affiliation, Room, RoomRequest, change_room, may_replace};

@@ -124,7 +124,9 @@ pub(super) fn fetch(
         .filter(|(index, it)| {
             // The rows of an earlier era can have later times.
             let rows = index.rows.iter();
-            let latest = rows.map(|it| store::time_of_day_at(cx.level(), it.time)).max();
+            let latest = rows
+                .map(|it| store::time_of_day_at(cx.level(), it.time))
+                .max();
             it.history.lacks(wanted, latest.unwrap_or(0))
         })
         .map(|(index, _)| by_ids(index));

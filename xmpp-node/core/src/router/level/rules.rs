@@ -407,8 +407,11 @@ impl Level {
     pub const PROFILE_DISPLAY_NAMES: Self = V0_6;
     /// Applications and administrators set the nickname and the avatar of a user.
     pub const PROFILES: Self = V0_6;
-    /// Memberships of groups have sources, a directory's groups have IDs, and groups can be renamed.
+    /// Memberships of groups have sources, a directory's groups have IDs, and groups can be
+    /// renamed.
     pub const GROUP_SOURCES: Self = V0_6;
+    /// The web client logs in with the token of a device, and OpenID Connect has a client ID.
+    pub const BROWSER_LOGINS: Self = V0_6;
     /// The group of all users gives its rooms to any number of users. The members from groups count
     /// towards no limit of a room, and bans have their own.
     pub const COMMON_ROOMS: Self = V0_6;

@@ -1,0 +1,102 @@
+// Connects our dialogs for rooms to Converse.js, makes new rooms persistent, and accepts the invitations of colleagues.
+
+import { wrap } from "./page.js";
+import { showCreate, showInvite, showJoin } from "./room-dialogs.js";
+import { configure } from "./room-service.js";
+import { ownServices } from "./xmpp.js";
+
+export const options = { muc_nickname_from_jid: true };
+
+/** @param {Client} client */
+export function install(client) {
+  const { api, exports } = client;
+  api.listen.on("chatRoomInitialized", mergeOccupants);
+
+  // The dialogs of Converse.js need a public search service, and ask for addresses instead of names.
+  wrap(api.modal, "show", (original, name, properties, ...rest) => {
+    if (name === "converse-add-muc-modal") return showCreate(client);
+    if (name === "converse-muc-list-modal") return showJoin(client);
+    if (name === "converse-muc-invite-modal") return showInvite(client, properties.muc);
+    return original(name, properties, ...rest);
+  });
+
+  // Converse.js opens the room of a clicked link behind the visible chat.
+  wrap(api.rooms, "open", (original, jid, attributes, force) => original(jid, attributes, force ?? String(jid).startsWith("xmpp:")));
+
+  // Converse.js leaves a room that a link has created temporary, so its history would end when all browsers are closed.
+  wrap(exports.MUC.prototype, "sendConfiguration", function (original, fields) {
+    return fields ? original(fields) : configure(client, this.get("jid")).catch(() => original());
+  });
+
+  // Converse.js lets only owners invite to a private room. The room knows who else may.
+  wrap(exports.MUC.prototype, "invitesAllowed", () => true);
+
+  api.listen.on("getHeadingButtons", (heading, buttons) => {
+    if (!(heading.model instanceof exports.MUC)) return buttons;
+
+    const handler = (/** @type {Event} */ event) => {
+      event.preventDefault();
+      showInvite(client, heading.model);
+    };
+    const text = "Invite people";
+    return [
+      { name: "invite", i18n_text: text, i18n_title: text, a_class: "invite-people", icon_class: "fa-user-plus", handler },
+      ...buttons,
+    ];
+  });
+
+  // For the text of an invitation, Converse.js would open a direct chat with the room, and could then not join it.
+  wrap(exports, "handleMessageStanza", (original, message) => {
+    const invitation = invitationIn(message);
+    const isFromRoom = invitation && invitation.getAttribute("jid") === invitation.parentElement?.getAttribute("from");
+    return isFromRoom || original(message);
+  });
+
+  // Converse.js also asks about invitations that have bounced, or that a search finds in the archive.
+  wrap(exports, "onDirectMUCInvitation", async (original, message) => {
+    const isNew = invitationIn(message)?.parentElement === message && message.getAttribute("type") !== "error";
+    if (isNew && !(await acceptFromColleague(client, message))) await original(message);
+  });
+}
+
+/** @param {Element} message which may forward another one */
+function invitationIn(message) {
+  return message.getElementsByTagNameNS("jabber:x:conference", "x").item(0);
+}
+
+/**
+ * Joins in the background if one of the domain's own rooms names a colleague as the inviter.
+ * @param {Client} client
+ * @param {Element} message
+ */
+async function acceptFromColleague(client, message) {
+  const { api, state } = client;
+  const { Strophe } = converse.env;
+  const jid = message.getAttribute("from") ?? "";
+  const inviter = message.getElementsByTagNameNS(Strophe.NS.MUC_USER, "invite").item(0)?.getAttribute("from");
+  if (!inviter || jid.includes("/") || Strophe.getDomainFromJid(inviter) !== state.session.get("domain")) return false;
+
+  const services = await ownServices(client).catch(() => null);
+  if (!services?.includes(Strophe.getDomainFromJid(jid))) return false;
+
+  // Somebody who has left the room is asked.
+  if ((await api.bookmarks.get(jid))?.get("autojoin") === false) return false;
+
+  const room = await api.rooms.get(jid);
+  if (!room) await api.rooms.create(jid, { password: message.querySelector("x > password")?.textContent });
+  else if (room.session?.get("connection_status") === converse.ROOMSTATUS.DISCONNECTED) await room.rejoin();
+  return true;
+}
+
+/**
+ * Converse.js lists a member of a room twice if it learns of the membership before the member joins.
+ * @param {Model} room
+ */
+function mergeOccupants({ occupants }) {
+  occupants.on("add", (/** @type {Model} */ joined) => {
+    const jid = joined.get("jid");
+    if (!jid || !joined.get("occupant_id")) return;
+
+    occupants.find((/** @type {Model} */ other) => other.get("jid") === jid && !other.get("occupant_id"))?.destroy();
+  });
+}
