@@ -14,6 +14,9 @@ pub(super) const SCRIPT: &str = "text/javascript; charset=utf-8";
 pub(super) const STYLE: &str = "text/css; charset=utf-8";
 pub(super) const TEXT: &str = "text/plain; charset=utf-8";
 
+/// The caching of a file whose path contains its version.
+pub(super) const FOREVER: &str = "max-age=31536000, immutable";
+
 const HEADERS: [(HeaderName, &str); 5] = [
     (
         header::CONTENT_SECURITY_POLICY,

@@ -3,13 +3,15 @@
 //! | Path below `/chat/` | Answer |
 //! |---|---|
 //! | none | the page |
-//! | `start.js`, `style.css` | our own script and style |
+//! | `own-<hash>/...` | our own scripts and style, see [`own`] |
 //! | `<version>/...` | the installed files of Converse.js, see [`assets`] |
 //!
 //! The page shares its origin with uploaded files. Its policy allows no inline script, and
 //! [`super::upload`] serves no file with a type that a browser would run.
 
 mod assets;
+mod login;
+mod own;
 
 use axum::body::Body;
 use hyper::header::{self, HeaderMap};
@@ -18,7 +20,9 @@ use hyper::{Method, Response, StatusCode};
 use maud::html;
 use serde_json::json;
 use xmpp_core::modules::upload::uploads;
-use xmpp_core::modules::{archive, invitations, password, pep, push, web_client};
+use xmpp_core::modules::{
+    archive, contact_addresses, invitations, password, pep, push, web_client,
+};
 use xmpp_core::router::Router;
 use xmpp_node_api::status::WebClientStatus;
 
@@ -38,6 +42,7 @@ pub(crate) fn status(context: &StreamContext) -> WebClientStatus {
 
     WebClientStatus {
         enabled: is_enabled(router),
+        without_client_id: login::without_client_id(context, router),
         organization: web_client::settings(router).organization.clone(),
         url: invitations::base_url(router).map(|base| format!("{base}{PATH}/")),
         omemo: installed.as_ref().is_some_and(|it| it.has_omemo),
@@ -95,13 +100,13 @@ pub(super) async fn answer(
         return response;
     }
 
-    let own = |kind, text: &str| page::respond(StatusCode::OK, kind, text.to_owned());
     let response = match request.uri.path().strip_prefix(PATH).unwrap_or_default() {
         "" => page::redirect("chat/"),
         "/" => start_page(shared, &request.headers),
-        "/start.js" => own(page::SCRIPT, include_str!("web_client/start.js")),
-        "/style.css" => own(page::STYLE, include_str!("web_client/style.css")),
-        file => return shared.assets.send(file, &request.headers, client).await,
+        file => match own::file(file) {
+            Some(response) => response,
+            None => return shared.assets.send(file, &request.headers, client).await,
+        },
     };
     response.map(Body::from)
 }
@@ -116,16 +121,23 @@ fn start_page(shared: &Shared, headers: &HeaderMap) -> Response<String> {
     let router = shared.context.applied.router();
     let domain = domain_of(&router, header_text(headers, header::HOST));
     let name = page::organization(&router, domain);
-    let settings =
-        json!({ "domain": domain, "version": version, "omemo": has_omemo, "fileOrigins": origins });
+    let login = login::Login::of(&shared.context, &router, domain);
+    let settings = json!({
+        "login": login,
+        "domain": domain,
+        "organization": name,
+        "support": support(&router),
+        "version": version,
+        "omemo": has_omemo,
+        "fileOrigins": origins,
+    });
     drop(router);
 
     let head = html! {
         link rel="icon" href={ (version) "/images/favicon.ico" };
         link rel="stylesheet" href={ (version) "/converse.min.css" };
-        link rel="stylesheet" href="style.css";
         script type="module" src={ (version) "/converse.min.js" } {}
-        script type="module" src="start.js" {}
+        (own::head())
     };
     let body = html! {
         body.converse-fullscreen data-settings=(settings.to_string()) {
@@ -146,9 +158,16 @@ fn start_page(shared: &Shared, headers: &HeaderMap) -> Response<String> {
     page::set(
         &mut response,
         header::CONTENT_SECURITY_POLICY,
-        &policy(&origins),
+        &policy(&origins, &login.issuer_origin()),
     );
     response
+}
+
+/// The addresses for users who cannot log in, and so have no use for one in XMPP.
+fn support(router: &Router) -> Vec<&String> {
+    let uris = contact_addresses::addresses(router).0.get("support");
+    let uris = uris.into_iter().flatten();
+    uris.filter(|it| !it.starts_with("xmpp:")).collect()
 }
 
 /// The domain of users to which a `Host` header belongs, or else the first domain.
@@ -160,14 +179,14 @@ pub(super) fn domain_of<'a>(router: &'a Router, host: &'a str) -> &'a str {
         .unwrap_or_else(|| router.domain())
 }
 
-/// Lets the page reach only this port and the origins of files. Converse.js inserts styles, and
-/// OMEMO uses WebAssembly.
-fn policy(file_origins: &[String]) -> String {
+/// Lets the page reach only this port, the issuer and the origins of files. Converse.js inserts
+/// styles, and OMEMO uses WebAssembly.
+fn policy(file_origins: &[String], issuer: &str) -> String {
     let files = file_origins.join(" ");
     format!(
         "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'none'; \
          style-src 'self' 'unsafe-inline'; font-src 'self'; img-src 'self' data: blob: {files}; \
-         media-src 'self' blob: {files}; connect-src 'self' data: blob: {files}; base-uri 'none'; \
-         form-action 'none'; frame-ancestors 'none'"
+         media-src 'self' blob: {files}; connect-src 'self' data: blob: {files} {issuer}; \
+         base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     )
 }

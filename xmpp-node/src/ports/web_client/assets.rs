@@ -95,8 +95,7 @@ impl Assets {
         let mut response = page::respond(StatusCode::OK, kind, Body::from_stream(chunks));
         let mut set = |name, value: &str| page::set(&mut response, name, value);
         set(header::CONTENT_LENGTH, &length.to_string());
-        // The path contains the version.
-        set(header::CACHE_CONTROL, "max-age=31536000, immutable");
+        set(header::CACHE_CONTROL, page::FOREVER);
         set(header::VARY, "Accept-Encoding");
         if is_compressed {
             set(header::CONTENT_ENCODING, "gzip");

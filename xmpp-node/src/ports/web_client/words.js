@@ -1,0 +1,21 @@
+// Makes the English texts of Converse.js use the words of our dialogs and of the manual.
+
+import { wrap } from "./page.js";
+
+const LABELS = new Map([
+  ["Add groupchat", "Create a room"],
+  ["Query server", "Join a room"],
+  ["This is a trusted device", "Stay logged in"],
+  ["XMPP Address", "Chat address"],
+]);
+
+/** Must run before Converse.js starts, which translates some texts only once. */
+export function reword() {
+  const { i18n } = converse.env;
+
+  wrap(i18n, "translate", (translate, text, ...values) => {
+    // A changed text would not find its translation.
+    if (i18n.getLocale() !== "en" || typeof text !== "string") return translate(text, ...values);
+    return translate(LABELS.get(text) ?? text.replaceAll("groupchat", "room").replaceAll("Groupchat", "Room"), ...values);
+  });
+}

@@ -1,0 +1,73 @@
+// Requests and answers that several modules need.
+
+const MAM = "urn:xmpp:mam:2";
+
+/**
+ * A submitted form (XEP-0004), without the fields that are undefined.
+ * @param {string} type
+ * @param {Record<string, string | number | boolean | undefined>} fields
+ * @returns {Element}
+ */
+export function dataForm(type, fields) {
+  const form = converse.env.$build("x", { xmlns: "jabber:x:data", type: "submit" });
+  for (const [name, value] of Object.entries({ FORM_TYPE: type, ...fields })) {
+    if (value !== undefined) form.c("field", { var: name }).c("value").t(String(value)).up().up();
+  }
+  return form.tree();
+}
+
+/**
+ * Why a request has failed: a condition of RFC 6120, or "timeout" if there was no answer.
+ * @param {unknown} error
+ */
+export function condition(error) {
+  if (!(error instanceof Element)) return "timeout";
+  return error.querySelector("error > :not(text)")?.localName ?? "undefined-condition";
+}
+
+/**
+ * The addresses of the services that the user's domain lists now.
+ * @param {Client} client
+ * @returns {Promise<string[]>}
+ */
+export async function ownServices({ api, state }) {
+  const answer = await api.disco.items(state.session.get("domain"));
+  return [...answer.querySelectorAll("item")].map((item) => item.getAttribute("jid"));
+}
+
+/** @typedef {{id: string, time: string, stanza: Element}} Archived */
+
+/**
+ * One page of a room's or the user's archive, oldest first. An empty `before` selects the last page.
+ * @param {Client} client
+ * @param {{to?: string, fields?: Record<string, string | undefined>, max: number, before?: string, after?: string}} query
+ */
+export async function queryArchive({ api, state }, { to, fields = {}, ...page }) {
+  const queryid = converse.env.u.getUniqueId();
+  const request = converse.env.$iq({ type: "set", ...(to && { to }) }).c("query", { xmlns: MAM, queryid });
+  request.cnode(dataForm(MAM, fields)).up().c("set", { xmlns: "http://jabber.org/protocol/rsm" });
+  for (const [name, value] of Object.entries(page)) {
+    if (value !== undefined) request.c(name).t(String(value)).up();
+  }
+
+  /** @type {Archived[]} */
+  const messages = [];
+  const own = state.session.get("bare_jid");
+  const collect = (/** @type {Element} */ message) => {
+    const result = message.querySelector(`:scope > result[queryid="${queryid}"]`);
+    const stanza = result?.querySelector("forwarded > message");
+    if (result && stanza && (message.getAttribute("from") ?? own) === (to ?? own)) {
+      messages.push({ id: result.id, time: result.querySelector(":scope > forwarded > delay")?.getAttribute("stamp") ?? "", stanza });
+    }
+    return true;
+  };
+
+  const connection = api.connection.get();
+  const handler = connection.addHandler(collect, MAM, "message");
+  try {
+    const answer = await api.sendIQ(request);
+    return { messages, complete: answer.querySelector("fin")?.getAttribute("complete") === "true" };
+  } finally {
+    connection.deleteHandler(handler);
+  }
+}
