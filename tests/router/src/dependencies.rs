@@ -78,7 +78,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "self_service",
-        "abuse accounts applications blocking disco erasure jitsi reach shared_roster",
+        "abuse accounts applications blocking disco erasure federation jitsi reach shared_roster store",
     ),
     ("password", "abuse accounts"),
     (
@@ -102,6 +102,7 @@ const ALLOWED: &[(&str, &str)] = &[
 /// The files outside of `modules` that name modules. Any other could pass calls from one module to
 /// another.
 const KERNEL: &[(&str, &str)] = &[
+    ("local_query", "store"),
     ("module", "store"),
     ("module/events", "archive blocking erasure muc store"),
     ("router/apply", "muc"),

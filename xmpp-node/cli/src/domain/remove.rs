@@ -22,6 +22,7 @@ pub(super) async fn remove(
     };
 
     if domain.first {
+        warn_of_reset(domain);
         let warning =
             format!("The cluster-wide settings of {name} will be removed. Its users are kept");
         match users && !yes {
@@ -70,6 +71,22 @@ pub(super) async fn remove(
         }
     }
     Ok(answer)
+}
+
+/// Names the effects that one would not expect from resetting the first domain.
+fn warn_of_reset(domain: &DomainStatus) {
+    let name = &domain.name;
+    if domain.directory.is_some() {
+        say(format_args!(
+            "Warning: this disconnects {name} from its directory\n"
+        ));
+    }
+    if !domain.self_service.is_off() {
+        say(format_args!(
+            "Warning: {name} keeps its settings for user search, self-removal and multi-use \
+             invitations\nFix: change them with `xmpp domain set {name}`\n"
+        ));
+    }
 }
 
 /// Names the rooms that users of other domains lose. Nodes older than 0.6.0 cannot report them.

@@ -1,0 +1,73 @@
+"""The web client resumes its session, and a logout leaves nothing behind."""
+
+import pytest
+from playwright.async_api import Page, expect
+
+from test_invitations import Site
+from waiting import eventually
+from web_chat import PASSWORD, Employee, company, employees  # noqa: F401
+
+STORED = """async () => {
+    const result = (request) => new Promise((done) => request.onsuccess = () => done(request.result));
+    const all = [{...localStorage}, {...sessionStorage}];
+    for (const {name} of await indexedDB.databases()) {
+        const database = await result(indexedDB.open(name));
+        for (const store of database.objectStoreNames) all.push(await result(database.transaction(store).objectStore(store).getAll()));
+        database.close();
+    }
+    return JSON.stringify(all);
+}"""
+#: Lets a test take the connection from the page, without closing the stream.
+KEEP_SOCKET = "window.WebSocket = class extends WebSocket { constructor(...all) { super(...all); window.socket = this; } }"
+
+
+async def stored(page: Page) -> str:
+    """All that the browser has stored for the page."""
+    return await page.evaluate(STORED)
+
+
+async def says(one: Employee, text: str) -> None:
+    await one.write(text)
+    await eventually(lambda: any(text in it and "stanza-id" in it for it in one.received), f"the room has accepted {text}")
+
+
+@pytest.mark.judge("Converse.js")
+async def test_a_session_lasts_until_a_logout_ends_it_in_all_tabs(company: Site) -> None:  # noqa: F811
+    async with employees(company) as employee:
+        ann = await employee("ann")
+        await ann.open_chat("General")
+        await says(ann, "first secret")
+
+        await ann.page.add_init_script(KEEP_SOCKET)
+        await ann.page.reload()
+        await says(ann, "after a reload")
+        await ann.page.evaluate("socket.close()")
+        await eventually(lambda: sum("<resumed" in it for it in ann.received) == 2, "the session is resumed again")
+        await says(ann, "after a loss")
+        assert sum("<enabled" in it for it in ann.received) == 1
+
+        async with ann.page.expect_event("load"):
+            company.do(1, "user", "lock-out", "ann", "--yes", given=PASSWORD)
+        await expect(ann.page.get_by_text("Your login has ended")).to_be_visible()
+        await ann.log_in()
+        await ann.open_chat("General")
+        await says(ann, "after a lock-out")
+
+        await ann.page.locator("a.show-profile").first.click()
+        await ann.dialog.get_by_role("button", name="Log out").click()
+        await ann.page.get_by_label("Keep my messages").check()
+        await ann.check("logout")
+        async with ann.page.expect_event("load"):
+            await ann.page.locator("dialog [type=submit]").click()
+        assert "first secret" in await stored(ann.page)
+
+        first = await ann.log_in()
+        ann.page = await ann.context.new_page()
+        await ann.to("/chat/")
+        await ann.open_chat("General")
+        await ann.sees("first secret")
+        async with first.expect_event("load"):
+            await ann.log_out()
+        for page in first, ann.page:
+            await expect(page.locator("input[name=password]")).to_be_visible()
+            assert "first secret" not in await stored(page)
