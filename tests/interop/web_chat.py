@@ -61,6 +61,8 @@ class Employee(Visit):
         """Starts the browser."""
         self.context = await self.launch()
         self.context.set_default_timeout(3 * CEILING * 1000)
+        # The first page also waits for Chromium to create its profile.
+        self.context.set_default_navigation_timeout(9 * CEILING * 1000)
         self.context.on("request", lambda request: self._contacted(request.url))
         self.context.on("page", self._watch)
 

@@ -22,6 +22,7 @@ const SCRIPTS: &[(&str, &str)] = files![
     "history.js",
     "login.js",
     "markers.js",
+    "menus.js",
     "names.js",
     "openid.js",
     "page.js",

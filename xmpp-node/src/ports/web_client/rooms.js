@@ -28,6 +28,9 @@ export function install(client) {
     return fields ? original(fields) : configure(client, this.get("jid")).catch(() => original());
   });
 
+  // Converse.js does not catch a refusal, as when the user has just been removed. The result is a text for the user.
+  wrap(exports.MUC.prototype, "registerNickname", (original) => original().catch(() => "Your nickname could not be reserved."));
+
   // Converse.js lets only owners invite to a private room. The room knows who else may.
   wrap(exports.MUC.prototype, "invitesAllowed", () => true);
 

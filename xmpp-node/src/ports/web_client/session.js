@@ -28,6 +28,9 @@ export function install(client) {
     wrap(api.connection.get(), "finishDisconnection", () => (isEnding ? api.trigger("disconnected") : restart(client)));
   });
 
+  // The list at the side never closes here. After a refused login, the attempt would throw for lack of a connection.
+  wrap(api.elements.registry["converse-controlbox"].prototype, "close", () => {});
+
   wrap(api.elements.registry["converse-profile-modal"].prototype, "logOut", function () {
     this.close();
     confirmLogout(client);
