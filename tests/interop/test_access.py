@@ -67,7 +67,7 @@ def test_a_group_opens_its_room_only_to_its_present_members(harness: Harness) ->
 
 def test_each_source_changes_only_its_own_memberships(harness: Harness) -> None:
     steps = (
-        "affiliate board ann none command; give_board team add; invite_to_group team l1; redeem l1 cyd another; "
+        "affiliate board ann none command; give_board team add; invite_to_group team l1; redeem l1 cyd long-enough; "
         "import_change team/ann yes unconfirmed; set_group team ann add manifest; import_change team/ann no unconfirmed; "
         "set_directory_group ann add; use_directory ldap; set_group team ann remove manifest; give_board team_2 add; "
         "rename_group team crew; recreate_directory_group second; set_directory_group ann add; set_everyone crew yes; remove_group crew"

@@ -17,7 +17,7 @@ def groups(node: Node) -> dict[str, dict]:
 
 
 def records(node: Node, owner: str) -> list[dict]:
-    return [it["data"] for it in node.ask("export", {"owner": owner})["records"]]
+    return [it["data"] for it in node.exchange("export", {"owner": owner}, version="0.6.0")[1]["records"]]
 
 
 def fill(node: Node) -> None:
@@ -58,6 +58,7 @@ async def test_groups_move_with_their_sources_ids_and_rooms(harness: Harness) ->
         old.ask("import", {"records": [{"owner": ANN, "data": card}]})
         second = export(old)
 
+    old.forget()
     async with harness.node() as new:
         prepare(new)
         for file, wanted in first, first, second:

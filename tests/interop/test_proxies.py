@@ -33,8 +33,12 @@ def documented(language: str, cluster: Cluster, port: int) -> str:
 
 
 def nginx(cluster: Cluster, port: int, directory: Path) -> list[str]:
+    return nginx_with(documented("nginx", cluster, port), directory)
+
+
+def nginx_with(server: str, directory: Path) -> list[str]:
     paths = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-    settings = f"daemon off; pid pid; events {{}} http {{ access_log off; {paths} {documented('nginx', cluster, port)} }}"
+    settings = f"daemon off; pid pid; events {{}} http {{ access_log off; {paths} {server} }}"
     (directory / "nginx.conf").write_text(settings)
     return ["nginx", "-p", str(directory), "-c", "nginx.conf", "-e", "stderr"]
 

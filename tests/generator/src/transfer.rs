@@ -5,13 +5,13 @@ use std::path::Path;
 
 use xmpp_core::framer::Limits;
 use xmpp_core::jid::{BareJid, Jid};
-use xmpp_core::modules::erasure;
 use xmpp_core::modules::store::time_of_day;
 use xmpp_core::modules::transfer::{self, Command, Text};
-use xmpp_core::router::Level;
+use xmpp_core::modules::{erasure, shared_roster};
+use xmpp_core::router::{Level, Router};
 use xmpp_core::scram::Credentials;
 use xmpp_migrate::{Options, Remarks, Source, Writer};
-use xmpp_node_api::admin::transfer::{Record, RecordData, UserData};
+use xmpp_node_api::admin::transfer::{Record, RecordData, RoomData, UserData};
 use xmpp_node_api::time::Timestamp;
 use xmpp_transfer::export;
 use xmpp_transfer::import::{Converter, Secrets};
@@ -154,7 +154,7 @@ pub(crate) fn exported(World { router, store, .. }: &World) -> Vec<Record> {
         let archive = rows(transfer::archive_of(router, owner))
             .map(|row| export::archived(owner, row))
             .collect();
-        let user = is_user.then(|| RecordData::User(UserData::default()));
+        let user = is_user.then(|| RecordData::User(user_data(router, owner)));
         let all = user
             .into_iter()
             .chain(parts)
@@ -165,6 +165,15 @@ pub(crate) fn exported(World { router, store, .. }: &World) -> Vec<Record> {
         }));
     }
     records
+}
+
+fn user_data(router: &Router, user: BareJid<'_>) -> UserData {
+    let membership = shared_roster::membership(router, user.as_str());
+    UserData {
+        groups: membership.map(|it| it.groups.clone()).unwrap_or_default(),
+        group_details: xmpp_transfer::groups::details(router, user),
+        ..UserData::default()
+    }
 }
 
 /// The records as a document of XEP-0227, which must have all of them.
@@ -178,6 +187,16 @@ pub(crate) fn document(records: Vec<Record>) -> String {
     let text = String::from_utf8(writer.finish().expect("an export ends")).expect("UTF-8");
     transports::check_document(&text);
     text
+}
+
+/// The groups stand for the members that they give, which also depend on settings of the cluster.
+fn room_line(room: &RoomData) -> String {
+    let details = room.group_details.clone().unwrap_or_default();
+    let mut own = room.affiliations.clone();
+    own.retain(|jid, _| !details.members.contains(jid));
+
+    let rights = (own, details.groups, details.bookmark);
+    format!("{:?}", (&room.settings, rights, &room.nicks, &room.subject))
 }
 
 /// A sorted line for each thing in the records. XML is not compared, because an import may add
@@ -198,22 +217,11 @@ fn inventory(records: &[Record]) -> Vec<String> {
             lines.push(line);
         };
         match data {
-            RecordData::User(_) => add("user", String::new()),
+            RecordData::User(user) => add("user", format!("{:?}", user.groups)),
             RecordData::Vcard(_) => add("vCard", String::new()),
             RecordData::Private(_) => add("private", String::new()),
             RecordData::Waiting(all) => all.iter().for_each(|_| add("waiting", String::new())),
-            RecordData::Room(room) => add(
-                "room",
-                format!(
-                    "{:?}",
-                    (
-                        &room.settings,
-                        &room.affiliations,
-                        &room.nicks,
-                        &room.subject
-                    )
-                ),
-            ),
+            RecordData::Room(room) => add("room", room_line(room)),
             RecordData::ArchivePreferences(text) => add("preferences", text.clone()),
             RecordData::Blocked(all) => all.iter().for_each(|it| add("blocked", it.clone())),
             RecordData::Archive(all) => all.iter().for_each(|it| add("archive", it.id.clone())),

@@ -48,7 +48,8 @@ class Directories:
 
     def _update_group(self) -> None:
         entry = f"dn: cn={TEAM},ou=groups,{BASE}\n"
-        members = ["bystander", *(name for name, it in self.entries.items() if it.group)]
+        # A group needs a member, who need not exist.
+        members = ["nobody", *(name for name, it in self.entries.items() if it.group)]
         if self.ldap_group != self.model.directory_group:
             removal = f"{entry}changetype: delete\n\n" if self.ldap_group else ""
             self.slapd.change(removal + group(TEAM, "member", *members))

@@ -67,6 +67,11 @@ def admit(state: State, name: str, entry: Entry) -> bool:
 
 
 def synchronise(state: State, entries: dict[str, Entry]) -> None:
+    # The members of a group get their accounts before they log in.
+    for name, entry in entries.items():
+        if entry.group and entry.status == "open" and name not in state.accounts:
+            admit(state, name, entry)
+
     for name, account in state.accounts.items():
         entry = entries.get(name, Entry("nobody", "deleted"))
         if entry.status == "open" and admit(state, name, entry):

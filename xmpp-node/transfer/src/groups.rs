@@ -78,7 +78,9 @@ pub(crate) fn imported(domain: &str, given: &GroupData) -> Result<Group, &'stati
 
     Membership::new("", [given.name.clone()])?;
     if identity.as_ref().is_some_and(|it| {
-        !it.source.is_directory() || it.id.is_empty() || it.id.len() + it.label.len() > IDENTITY_BYTES
+        !it.source.is_directory()
+            || it.id.is_empty()
+            || it.id.len() + it.label.len() > IDENTITY_BYTES
     }) {
         return Err("a group has an invalid directory ID");
     }

@@ -35,8 +35,8 @@ use super::{accounts, archive, blocking, offline, pep, roster, shared_roster};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact, Module, Stored};
 use crate::router::{
-    Added, LargeMap, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Item, Level, Router,
-    Shared,
+    Added, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Item, LargeMap,
+    Level, Router, Shared,
 };
 use crate::scram::Hash;
 use crate::stanza::Kind;
@@ -374,17 +374,20 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
     let full = |_| ConfigureError::Full;
     let element = |text| parsed(text).ok_or(ConfigureError::Unknown);
 
-    let here = shared_roster::membership(cx, user.as_str()).cloned().unwrap_or_default();
+    let here = shared_roster::membership(cx, user.as_str())
+        .cloned()
+        .unwrap_or_default();
     let takes_groups = replaces && !is_of_directory(cx, user) || here == Membership::default();
     // A directory gives each of its users a display name.
-    let has_only_name = here.groups.is_empty()
-        && is_of_directory(cx, user)
-        && cx.level() >= Level::GROUP_SOURCES;
+    let has_only_name =
+        here.groups.is_empty() && is_of_directory(cx, user) && cx.level() >= Level::GROUP_SOURCES;
     let name = here.name;
 
     match part {
         Part::Groups(new) if takes_groups => shared_roster::import(cx, user, new),
-        Part::Groups(new) if has_only_name => shared_roster::import(cx, user, Membership { name, ..new }),
+        Part::Groups(new) if has_only_name => {
+            shared_roster::import(cx, user, Membership { name, ..new })
+        }
         Part::GroupsWith(new) if takes_groups => new.add(cx, user),
         Part::GroupsWith(new) if has_only_name => UserGroups { name, ..new }.add(cx, user),
         Part::Groups(_) | Part::GroupsWith(_) => Ok(()),
@@ -401,9 +404,11 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
             archive::transfer::import_preferences(cx, user, &element(text)?, replaces).map_err(full)
         }
         Part::Waiting(messages) => add_waiting(cx, user, &messages),
-        Part::Room(_) | Part::RoomWith(..) | Part::RoomOfGroups(..) | Part::Vcard(_) | Part::Node(_) => {
-            Err(ConfigureError::Unknown)
-        }
+        Part::Room(_)
+        | Part::RoomWith(..)
+        | Part::RoomOfGroups(..)
+        | Part::Vcard(_)
+        | Part::Node(_) => Err(ConfigureError::Unknown),
     }
 }
 
@@ -414,7 +419,10 @@ pub(super) fn add_to_room(
 ) -> Result<(), ConfigureError> {
     match (progress(cx, room), part) {
         (Err(ConfigureError::Unknown), Part::Room(new)) => {
-            let early = new.nicks.keys().filter(|it| !new.affiliations.contains_key(*it));
+            let early = new
+                .nicks
+                .keys()
+                .filter(|it| !new.affiliations.contains_key(*it));
             let early: Vec<String> = early.cloned().collect();
             muc::transfer::import(cx, room, *new)?;
 

@@ -326,7 +326,8 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
     }
 
     match command {
-        Command::User(..) | Command::Add(_, Part::Room(_) | Part::RoomWith(..) | Part::RoomOfGroups(..))
+        Command::User(..)
+        | Command::Add(_, Part::Room(_) | Part::RoomWith(..) | Part::RoomOfGroups(..))
             if progress.is_ok() && !transfer::is_untouched(router, owner) =>
         {
             done.kept.push(*record)

@@ -10,8 +10,10 @@ use xmpp_node_api::wire_text::import as reasons;
 use super::Omissions;
 use crate::groups;
 
-const TOO_NEW: &str = "only the sources, IDs and rooms of groups are left out: they require cluster level 8";
-const NO_DOMAIN: &str = "only a group is left out, whose domain the cluster does not serve: its members keep the room";
+const TOO_NEW: &str =
+    "only the sources, IDs and rooms of groups are left out: they require cluster level 8";
+const NO_DOMAIN: &str =
+    "only a group is left out, whose domain the cluster does not serve: its members keep the room";
 
 /// `None` if the user has neither groups nor a display name.
 pub(super) fn of_user(
@@ -65,7 +67,11 @@ pub(super) fn of_room(
         }
     }
 
-    for member in given.members.iter().filter_map(|it| router.parse_jid(it).ok()) {
+    for member in given
+        .members
+        .iter()
+        .filter_map(|it| router.parse_jid(it).ok())
+    {
         if router.is_local(member.domain())
             && room.affiliations.get(member.as_str()) == Some(&Affiliation::Member)
         {

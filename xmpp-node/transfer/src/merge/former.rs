@@ -26,9 +26,7 @@ pub fn take_returning(router: &Router, request: &Merge, steps: &mut Vec<Step>, d
     for (record, command) in steps.iter().filter(|_| request.keep_withdrawn) {
         let (owner, topic) = match command {
             transfer::Command::User(user, _) => (user, Topic::Users),
-            transfer::Command::Add(room, part) if part.is_room() => {
-                (room, Topic::Rooms)
-            }
+            transfer::Command::Add(room, part) if part.is_room() => (room, Topic::Rooms),
             _ => continue,
         };
         if owner.entity().is_some_and(returns) {

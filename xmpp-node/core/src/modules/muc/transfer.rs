@@ -6,9 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::commands::{RoomChange, put_room};
 use super::history::{HISTORY, HistoryEntry};
-use super::{
-    Affiliation, Room, RoomSettings, THIS, change_room, find_room,
-};
+use super::{Affiliation, Room, RoomSettings, THIS, change_room, find_room};
 use crate::jid::BareJid;
 use crate::module::Event;
 use crate::modules::presence::PRESENCE_BYTES;
@@ -188,7 +186,8 @@ pub(in crate::modules) fn compared(router: &Router, name: BareJid<'_>) -> Option
     let room = find_room(router, name)?;
     let mut data = export(router, name)?;
     if router.level() >= Level::GROUP_SOURCES {
-        data.affiliations.retain(|jid, _| !room.is_group_member(jid));
+        data.affiliations
+            .retain(|jid, _| !room.is_group_member(jid));
     }
     Some(data)
 }

@@ -38,9 +38,11 @@ pub(super) const SETTINGS: [(&str, bool, CopyField); 14] = [
 pub(super) fn here(router: &Router, owner: BareJid<'_>, topic: Topic) -> Entries {
     match topic {
         Topic::Accounts => account(is_disabled(router, owner)),
-        Topic::Groups if router.level() < Level::GROUP_SOURCES => shared_roster::membership(router, owner.as_str())
-            .map(groups)
-            .unwrap_or_default(),
+        Topic::Groups if router.level() < Level::GROUP_SOURCES => {
+            shared_roster::membership(router, owner.as_str())
+                .map(groups)
+                .unwrap_or_default()
+        }
         Topic::Groups | Topic::Memberships | Topic::DisplayNames => {
             grouping::user_entries(&UserGroups::of(router, owner), topic)
         }

@@ -91,13 +91,19 @@ fn adjust_user(router: &Router, user: BareJid<'_>, source: &UserGroups, changes:
 
     changes.retain_mut(|change| {
         let stays = change.verdict == Verdict::Stays;
-        if let Some(group) = source.everyone().filter(|it| everyone_key(it) == change.key) {
+        if let Some(group) = source
+            .everyone()
+            .filter(|it| everyone_key(it) == change.key)
+        {
             if !group.may_get_everyone(router) || history::had_everyone(router, group) {
                 change.verdict = Verdict::Stays;
             }
             return true;
         }
-        if here.everyone().is_some_and(|it| everyone_key(it) == change.key) {
+        if here
+            .everyone()
+            .is_some_and(|it| everyone_key(it) == change.key)
+        {
             return !stays;
         }
 
@@ -127,7 +133,8 @@ pub(super) fn change_user(
     source: &UserGroups,
     changes: &[&Change],
 ) -> Result<(), ConfigureError> {
-    let follows = |topic: Topic, key: &str| changes.iter().any(|it| it.topic == topic && it.key == key);
+    let follows =
+        |topic: Topic, key: &str| changes.iter().any(|it| it.topic == topic && it.key == key);
     let here = UserGroups::of(cx, user);
     let mut grants = here.grants();
     let mut done = Ok(());
@@ -197,7 +204,9 @@ pub(super) fn split_baselines(cx: &mut Effects<'_>) {
         if let Some(old) = shared_roster::membership(cx, user.as_str())
             && !old.name.is_empty()
             && let Some(mut origin) = origin(cx, user).cloned()
-            && origin.baseline.had(Topic::Groups, "", entries::groups(old).get(""))
+            && origin
+                .baseline
+                .had(Topic::Groups, "", entries::groups(old).get(""))
         {
             let new = UserGroups::imported(user.domain(), old);
             let baseline = origin.baseline.to_mut();

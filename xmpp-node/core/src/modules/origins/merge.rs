@@ -17,7 +17,10 @@ pub(super) fn merge(
     details: Details,
 ) -> Result<(), ConfigureError> {
     let owner = merge.owner.entity().ok_or(ConfigureError::Unknown)?;
-    let is_of_room = matches!(merge.list, List::Room(_) | List::RoomExtras(_) | List::RoomGroups(_));
+    let is_of_room = matches!(
+        merge.list,
+        List::Room(_) | List::RoomExtras(_) | List::RoomGroups(_)
+    );
     if is_of_room == cx.is_local(owner.domain()) {
         return Err(ConfigureError::Unknown);
     }

@@ -3,8 +3,8 @@
 use super::baseline::{Baseline, Change, Entries, Topic, Verdict};
 use super::history::Review;
 use super::{
-    Command, Details, List, Merge, Origin, entries, grouping, is_being_erased, is_disabled, is_disabled_by,
-    is_unrecorded, origin,
+    Command, Details, List, Merge, Origin, entries, grouping, is_being_erased, is_disabled,
+    is_disabled_by, is_unrecorded, origin,
 };
 use crate::jid::BareJid;
 use crate::modules::accounts::DisabledBy;
@@ -139,7 +139,12 @@ fn adjusted(router: &Router, owner: BareJid<'_>, change: Change) -> Option<Chang
         }
         // A reason ends with its ban.
         (Topic::BanReasons, _, None) => return None,
-        (Topic::Groups, Some(_), _) if router.level() < Level::GROUP_SOURCES && transfer::is_of_directory(router, owner) => return None,
+        (Topic::Groups, Some(_), _)
+            if router.level() < Level::GROUP_SOURCES
+                && transfer::is_of_directory(router, owner) =>
+        {
+            return None;
+        }
         // `transfer` adds a missing node with its items, and replaces the nodes of a user who has
         // never logged in.
         (Topic::Nodes, None, _) => return None,
@@ -157,7 +162,9 @@ fn adjusted(router: &Router, owner: BareJid<'_>, change: Change) -> Option<Chang
 fn assumed(source: &[(Topic, Entries)]) -> Baseline {
     let mut baseline = Baseline::default();
     for (topic, entries) in source {
-        if !matches!(topic, Topic::Contacts | Topic::Blocked) && !grouping::USER_TOPICS.contains(topic) {
+        if !matches!(topic, Topic::Contacts | Topic::Blocked)
+            && !grouping::USER_TOPICS.contains(topic)
+        {
             baseline.extend(*topic, entries);
         }
     }
@@ -203,7 +210,10 @@ pub(super) fn retirement(router: &Router, owner: BareJid<'_>) -> Option<Change> 
         let mut present = entries::of_room(router, owner, &room);
         present.extend(entries::of_extras(&transfer::room_extras(router, owner)));
         if router.level() >= Level::GROUP_SOURCES {
-            present.push((Topic::RoomGroups, entries::here(router, owner, Topic::RoomGroups)));
+            present.push((
+                Topic::RoomGroups,
+                entries::here(router, owner, Topic::RoomGroups),
+            ));
         }
         let present = assumed(&present);
         return Some(single(

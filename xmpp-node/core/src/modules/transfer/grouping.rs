@@ -99,7 +99,8 @@ impl Group {
     /// Whether a directory or all users would get its rooms here, but not in the source.
     pub(in crate::modules) fn is_wider_here(&self, router: &Router) -> bool {
         self.is_taken_by_directory(router)
-            || !self.has_everyone && groups::everyone(router, &self.domain) == Some(self.name.as_str())
+            || !self.has_everyone
+                && groups::everyone(router, &self.domain) == Some(self.name.as_str())
     }
 
     pub(in crate::modules) fn set_everyone(
@@ -250,11 +251,17 @@ impl UserGroups {
         for (group, _) in self.groups.iter().filter(|it| all.contains_key(&it.0.name)) {
             group.identify(cx)?;
         }
-        (all.len() == wanted).then_some(()).ok_or(ConfigureError::Full)
+        (all.len() == wanted)
+            .then_some(())
+            .ok_or(ConfigureError::Full)
     }
 
     /// Adds to what a user has.
-    pub(super) fn add(&self, cx: &mut Effects<'_>, user: BareJid<'_>) -> Result<(), ConfigureError> {
+    pub(super) fn add(
+        &self,
+        cx: &mut Effects<'_>,
+        user: BareJid<'_>,
+    ) -> Result<(), ConfigureError> {
         let new = self.localised(cx);
         if let Some(group) = new.everyone().filter(|it| it.may_get_everyone(cx)) {
             group.set_everyone(cx, true)?;
@@ -298,7 +305,11 @@ impl RoomGroups {
     }
 
     /// Completes a room that was just imported.
-    pub(super) fn add(&self, cx: &mut Effects<'_>, room: BareJid<'_>) -> Result<(), ConfigureError> {
+    pub(super) fn add(
+        &self,
+        cx: &mut Effects<'_>,
+        room: BareJid<'_>,
+    ) -> Result<(), ConfigureError> {
         muc::transfer::set_bookmark(cx, room, self.bookmark);
 
         let mut done = Ok(());

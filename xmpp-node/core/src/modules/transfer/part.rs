@@ -60,7 +60,10 @@ impl<T> Part<T> {
     /// Whether it is a room itself, in any form.
     #[must_use]
     pub const fn is_room(&self) -> bool {
-        matches!(self, Self::Room(_) | Self::RoomWith(..) | Self::RoomOfGroups(..))
+        matches!(
+            self,
+            Self::Room(_) | Self::RoomWith(..) | Self::RoomOfGroups(..)
+        )
     }
 }
 
@@ -78,12 +81,18 @@ impl Part {
     #[must_use]
     pub fn fault(&self) -> Option<&'static str> {
         match self {
-            Self::Room(room) | Self::RoomWith(room, _) | Self::RoomOfGroups(room, ..) => room.fault(),
+            Self::Room(room) | Self::RoomWith(room, _) | Self::RoomOfGroups(room, ..) => {
+                room.fault()
+            }
             Self::Private(text) => private_storage::import_fault(&parsed(text)?),
             Self::Vcard(text) => pep::transfer::vcard_fault(&parsed(text)?),
             Self::Node(node) => node.fault(),
             Self::ArchivePreferences(text) => archive::transfer::preferences_fault(&parsed(text)?),
-            Self::Groups(_) | Self::GroupsWith(_) | Self::Contacts(_) | Self::Blocked(_) | Self::Waiting(_) => None,
+            Self::Groups(_)
+            | Self::GroupsWith(_)
+            | Self::Contacts(_)
+            | Self::Blocked(_)
+            | Self::Waiting(_) => None,
         }
     }
 
@@ -103,9 +112,7 @@ impl Part {
     pub fn cost(&self, router: &Router, owner: BareJid<'_>) -> (&'static str, u64, u64) {
         let entry = |text: &str| text.len() as u64 + OVERHEAD;
         match self {
-            _ if self.is_room() && muc::find_room(router, owner).is_some() => {
-                ("muc", 0, 0)
-            }
+            _ if self.is_room() && muc::find_room(router, owner).is_some() => ("muc", 0, 0),
             Self::Groups(it) if shared_roster::membership(router, owner.as_str()) == Some(it) => {
                 ("shared_roster", 0, 0)
             }

@@ -1,0 +1,174 @@
+"""Three people work in the web client for three days, on three nodes behind nginx. Their browsers are closed at night."""
+
+import os
+import re
+import signal
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+
+import pytest
+from playwright.async_api import expect
+
+import directories
+import foreign
+from harness import Authority
+from test_invitations import Site
+from test_proxies import PAGE, nginx_with
+from test_web_login import sign_on, using_ldap, using_openid
+from test_web_rooms import create_room, invite, join_room
+from test_web_search import search
+from test_web_session import says, stored
+from web_chat import DOMAIN, NAMES, PASSWORD, Employee, employees, found_company
+from web_menus import Menus, add_bystanders
+
+MARKUP = "<img src=x onerror=alert(1)>"
+
+
+@contextmanager
+def behind_nginx(site: Site, port: int) -> Iterator[str]:
+    """Starts the nodes, and nginx with the settings of the manual. Yields its URL."""
+    base = f"https://127.0.0.1:{port}"
+    made = site.do(1, "init", DOMAIN, "--upload-url", base)
+    for n in 2, 3:
+        site.do(n, "join", made["invitation"])
+
+    certificate, key = Authority(site.directory, "web-ca").issue("web", "IP:127.0.0.1")
+    actual = {f"xmpp{n}.{DOMAIN}:5443": "{}:{}".format(*site.at(n, 5443)) for n in (1, 2, 3)}
+    actual |= {"/etc/ssl/xmpp-ca.crt": made["ca_file"], "/etc/ssl/web.crt": certificate, "/etc/ssl/web.key": key}
+    (settings,) = re.findall("```nginx\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    for example, value in (actual | {"listen 443": f"listen 127.0.0.1:{port}"}).items():
+        settings = settings.replace(example, str(value))
+
+    # A worker would outlive its killed master, and under root could not write to this directory.
+    command = [*nginx_with(settings, site.directory), "-g", "master_process off;"]
+    proxy = directories.Program(command, site.directory / "nginx.log", port)
+    try:
+        yield base
+    finally:
+        proxy.kill()
+
+
+@pytest.fixture
+def site(tmp_path_factory: pytest.TempPathFactory, port_offset: int, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
+    monkeypatch.setenv("PATH", f"{os.environ['PATH']}:/usr/sbin")
+    foreign.need("nginx")
+    monkeypatch.setenv("XMPP_WEB_CLIENT_DIR", str(foreign.web_client()))
+    site = Site(tmp_path_factory.mktemp("days"), port_offset)
+    yield site
+    site.stop()
+
+
+async def has_unread(one: Employee, title: str, is_unread: bool = True) -> None:
+    await expect(one.entry(title)).to_be_visible()
+    marks = one.page.locator(".unread-msgs")
+    await expect(one.entry(title).and_(marks).or_(one.entry(title).locator(marks)).first).to_be_visible(visible=is_unread)
+
+
+async def arrive(*staff: Employee) -> None:
+    """Nobody has to log in again."""
+    for one in staff:
+        await one.open("/")
+        await one.is_in()
+
+
+async def first_day(ann: Employee, bob: Employee, cyd: Employee) -> None:
+    await create_room(ann, "Sales")
+    await ann.write(f"The budget is {MARKUP}")
+    await invite(ann, NAMES["bob"])
+    await bob.open_chat("Sales")
+    await bob.sees(MARKUP)
+
+    await create_room(cyd, "Lunch", private=False)
+    await says(cyd, "Soup today")
+    await join_room(ann, "Lunch")
+    await ann.sees("Soup today")
+    await ann.open_chat("General")
+    await ann.check("day-1")
+
+    # The cluster still keeps her session when these messages arrive.
+    await ann.close()
+    await bob.write("@ann please sign")
+    await bob.sees("please sign")
+    await says(bob, "It is urgent")
+    await cyd.open_chat(NAMES["ann"])
+    await cyd.write("Call me tomorrow")
+    await cyd.open_chat("General")
+    await says(cyd, "Good night")
+    await bob.close()
+    await cyd.close()
+
+
+async def second_day(site: Site, ann: Employee, bob: Employee) -> int:
+    """Returns a node that is still running."""
+    await arrive(ann)
+    for title in "Sales", NAMES["cyd"]:
+        await has_unread(ann, title)
+        await expect(ann.entry(title).locator(".msgs-indicator")).to_have_text("1")
+    await has_unread(ann, "Lunch", False)
+    await ann.check("day-2")
+    for title, text in (NAMES["cyd"], "Call me tomorrow"), ("Sales", "please sign"):
+        await ann.open_chat(title)
+        await ann.sees(text)
+
+    await arrive(bob)
+    await bob.open_chat("Sales")
+    (node,) = (int(it["node"][-1]) for it in site.do(1, "user", "show", "ann")["devices"] if it.get("node"))
+    os.kill(int((site.home(node) / "state/lock").read_text()), signal.SIGKILL)
+    await bob.write("Written during the failure")
+    await ann.sees("Written during the failure")
+    await ann.write("Signed")
+    await bob.sees("Signed")
+    await expect(ann.page.locator("converse-chat-message", has_text="during the failure")).to_have_count(1)
+
+    await invite(bob, NAMES["cyd"])
+    await ann.open_chat("General")
+    await ann.close()
+    await bob.close()
+    return node % 3 + 1
+
+
+async def third_day(site: Site, node: int, ann: Employee, bob: Employee, cyd: Employee) -> None:
+    await arrive(cyd)
+    hits = await search(cyd, "soup")
+    await hits.click()
+    await cyd.dialog.get_by_role("button", name="Open chat").click()
+    await says(cyd, "Salad today")
+    await cyd.open_chat("Sales")
+    await cyd.sees(MARKUP)
+    await cyd.check("day-3")
+
+    await arrive(ann, bob)
+    await has_unread(ann, "Lunch")
+    for title in "Sales", NAMES["cyd"]:
+        await has_unread(ann, title, False)
+
+    await bob.log_out()
+    assert "please sign" not in await stored(bob.page)
+    site.do(node, "user", "lock-out", "cyd", "--yes", given="a-replacement")
+    for one in bob, cyd:
+        await expect(one.page.get_by_text("Forgot your password?")).to_be_visible()
+        await one.close()
+
+
+@pytest.mark.slow
+@pytest.mark.ceiling(600)
+@pytest.mark.judge("Converse.js")
+@pytest.mark.parametrize("login", ["password", "ldap", "openid"])
+async def test_three_days(site: Site, free_ports: int, login: str) -> None:
+    with behind_nginx(site, free_ports) as base:
+        found_company(site)
+        add_bystanders(site)
+        directory = {"ldap": using_ldap(site, free_ports + 10), "openid": using_openid(site, free_ports + 10, base)}
+
+        with directory.get(login, nullcontext()):
+            async with employees(site, base) as employee:
+                ann, bob, cyd = [await employee(it, log_in=False) for it in NAMES]
+                for one in ann, bob, cyd:
+                    password = directories.password(one.name) if login == "ldap" else PASSWORD
+                    await (sign_on(one) if login == "openid" else one.log_in(password=password))
+
+                await first_day(ann, bob, cyd)
+                node = await second_day(site, ann, bob)
+                await third_day(site, node, ann, bob, cyd)
+                if login == "password":
+                    await Menus(ann).use_all()
