@@ -89,7 +89,7 @@ mod tests {
     fn every_imported_module_is_served() {
         for (_, text) in SCRIPTS {
             for rest in text.split(" from \".").skip(1) {
-                let path = rest.split('"').next().unwrap();
+                let path = rest.split('"').next().expect("a path");
                 assert!(file(path).is_some(), "add {path} to SCRIPTS");
             }
         }
@@ -98,7 +98,7 @@ mod tests {
     #[test]
     fn browsers_keep_only_the_version_that_they_asked_for() {
         for (folder, caching) in [(FOLDER.as_str(), page::FOREVER), ("own-0", "no-store")] {
-            let response = file(&format!("/{folder}/start.js")).unwrap();
+            let response = file(&format!("/{folder}/start.js")).expect("served");
             assert_eq!(response.headers()[header::CACHE_CONTROL], caching);
         }
         assert!(file("/14.0.0/start.js").is_none());
