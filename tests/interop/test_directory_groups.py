@@ -132,6 +132,8 @@ async def test_rooms_follow_the_ids_of_ldap_groups(harness: Harness, cluster: Cl
     oidc = f"--oidc-issuer https://127.0.0.1:{slapd.port + 1} --oidc-audience a --shared-groups *"
     switch = node.run(f"domain set {DOMAIN} --passwords {oidc}")
     assert "will lose their rooms: team-audit, team-hidden, team-later, team-trade" in switch.stderr
+    narrowed = node.run(f"domain set {DOMAIN} --passwords --shared-groups cn=team-*d*")
+    assert "will lose their rooms: team-later;" in narrowed.stderr
 
 
 async def test_the_value_of_a_hook_is_the_id_of_a_group(harness: Harness, secret: Path) -> None:

@@ -17,6 +17,14 @@ __all__ = ["company"]
 
 pytestmark = pytest.mark.judge("OpenLDAP")
 
+SPOIL_FIRST_LOGIN = """{
+  const { send } = WebSocket.prototype;
+  WebSocket.prototype.send = function (text) {
+    if (text.startsWith("<auth")) WebSocket.prototype.send = send;
+    send.call(this, text.replace("SCRAM-", "UNKNOWN-"));
+  };
+}"""
+
 
 def ldap_options(slapd: Slapd) -> list[str]:
     (file := slapd.log.with_name("secret")).write_text(SECRET)
@@ -111,10 +119,10 @@ async def test_single_sign_on_is_repeated_when_the_login_ends_but_not_after_a_lo
             await expect(ann.page.locator("input[name=password]")).to_be_hidden()
             await ann.check("single-sign-on")
             await sign_on(ann)
-            await overnight(ann)
 
             (first,) = browsers(company, "ann")
             await ann.to("/invite/apps")
+            await ann.page.evaluate("localStorage['login-token'] = JSON.stringify({...JSON.parse(localStorage['login-token']), expires: 0})")
             company.do(1, "user", "revoke-device", "ann", first)
             await ann.to("/chat/")
             await ann.is_in()
@@ -124,14 +132,32 @@ async def test_single_sign_on_is_repeated_when_the_login_ends_but_not_after_a_lo
             await expect(ann.page.get_by_role("button", name="single sign-on")).to_be_visible()
             assert not browsers(company, "ann")
 
-            await ann.page.get_by_role("button", name="single sign-on").click()
-            await ann.is_in()
-            company.do(1, "user", "disable", "ann")
-            await expect(ann.page.get_by_text("You cannot log in")).to_be_visible()
+            # The issuer asks for the name again.
+            await sign_on(ann)
+            company.do(1, "user", "lock-out", "ann", "--yes")
+            await expect(ann.page.get_by_role("button", name="single sign-on")).to_be_visible()
 
         assert "one of the audiences" in company.run(1, "domain", "set", DOMAIN, "--oidc-client-id", "other").stderr
         company.do(1, "domain", "set", DOMAIN, "--oidc-client-id", "")
         assert "lack a client ID" in company.run(1, "chat", "show").stdout
+
+
+@pytest.mark.slow
+async def test_the_login_of_one_tab_survives_a_reload_and_a_temporary_refusal(company: Site) -> None:
+    async with employees(company) as employee:
+        ann = await employee("ann", log_in=False)
+        await ann.page.locator("input[name=trusted]").uncheck()
+        await ann.log_in()
+
+        await ann.page.add_init_script(SPOIL_FIRST_LOGIN)
+        await ann.page.reload()
+        await ann.is_in()
+        assert any("<invalid-mechanism" in it for it in ann.received)
+
+        await ann.close()
+        await ann.open()
+        await expect(ann.page.locator("input[name=password]")).to_be_visible()
+        assert '"ck' not in await stored(ann.page)
 
 
 def authenticate(secret: str, software: str) -> str:
@@ -166,7 +192,7 @@ async def test_only_the_token_of_a_browser_lasts_a_week_and_serves_several_tabs(
 
             tabs = [await online(node, "ann", token) for _ in range(2)]
             node.xmpp("user", "revoke-device", "ann", node.xmpp("user", "show", "ann")["known_devices"][0]["id"])
-            assert [await it.error() for it in tabs] + [await attempt(node, "ann", token)] == ["not-authorized"] * 3
+            assert [await it.error() for it in tabs] + [await attempt(node, "ann", token)] == ["reset", "reset", "not-authorized"]
 
             node.xmpp("domain", "set", DOMAIN, "--ldap-sync-seconds", "0")
             token = await issued("xmpp-web-client", 8)

@@ -150,6 +150,7 @@ pub struct OidcSpec {
     /// The ID of the public client as which the web client logs users in. It must be one of
     /// `audiences`. Requires cluster level 8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 2048))]
     pub client_id: Option<String>,
 }
 

@@ -13,7 +13,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{
-    Certificate, Directory, Domain, DomainPart, DomainStatus, Done, Request, Secret, Settings, call,
+    Certificate, Directory, Domain, DomainPart, DomainStatus, Done, ReachMode, Request, Secret,
+    Settings, call,
 };
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_client::admin::AdminClient;
@@ -25,6 +26,7 @@ use self::reach::ReachOptions;
 use self::self_service::SelfServiceOptions;
 use self::shown::{render, ways};
 use self::tokens::{TokenOptions, described};
+use super::access::Watch;
 use super::confirm;
 use super::kept;
 use super::setup::FirstDomain;
@@ -234,11 +236,16 @@ impl Change {
         before: Option<&DomainStatus>,
         closing: call::SetReach,
     ) -> Result<String, Failure> {
+        let watch = match before {
+            Some(_) if closing.reach != ReachMode::All => Watch::all_rooms(client).await,
+            _ => Watch::default(),
+        };
         let answer = client.request(closing.clone()).await;
 
         // Removing a new domain again could take existing rooms below it out of service.
         if answer.is_ok() {
             self.reach.warn(client, &closing).await;
+            watch.report(client, |_| false).await;
         } else if before.is_none() {
             let name = &self.domain;
             say(format_args!(

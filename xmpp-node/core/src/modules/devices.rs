@@ -250,7 +250,11 @@ impl Module for Devices {
     }
 }
 
-fn log_in(cx: &mut Effects<'_>, login: Login, directory_lifetime: u64) -> Result<(), ConfigureError> {
+fn log_in(
+    cx: &mut Effects<'_>,
+    login: Login,
+    directory_lifetime: u64,
+) -> Result<(), ConfigureError> {
     let user = accounts::registered(cx, &login.user)?;
     let id = login.agent.id;
     let present = tokens(cx, user.as_str(), id);

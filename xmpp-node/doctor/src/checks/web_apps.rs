@@ -22,7 +22,9 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     found.extend(too_early(&nodes));
     found.extend(nodes.iter().filter_map(missing_client));
     let clients = nodes.iter().filter_map(|(_, offer)| offer.client.as_ref());
-    let domains = clients.filter(|it| it.enabled).flat_map(|it| &it.without_client_id);
+    let domains = clients
+        .filter(|it| it.enabled)
+        .flat_map(|it| &it.without_client_id);
     found.extend(domains.map(|it| missing_client_id(it)));
     let limits = nodes.iter().flat_map(|(_, offer)| &offer.limits);
     found.extend(limits.filter_map(nearly_full));
@@ -85,10 +87,12 @@ fn missing_client((status, offer): &(&NodeStatus, &WebAppStatus)) -> Option<Find
 }
 
 fn missing_client_id(domain: &str) -> Finding {
-    let fix = Fix::new("register the web client at the issuer as a public client, and ").and(Fix::either(
-        format!("run `xmpp domain set {domain} --oidc-client-id ID`"),
-        "set directory.oidc.clientId in the domain's entry of spec.domains",
-    ));
+    let fix = Fix::new("register the web client at the issuer as a public client, and ").and(
+        Fix::either(
+            format!("run `xmpp domain set {domain} --oidc-client-id ID`"),
+            "set directory.oidc.clientId in the domain's entry of spec.domains",
+        ),
+    );
 
     Finding::new(
         Code::WebClientIdMissing,

@@ -15,7 +15,9 @@ impl Node {
             let directory = Directory::new(&domain, &settings)
                 .map_err(|fault| AdminError::new(ErrorCode::Invalid, fault.to_string()))?;
             let mut report = directory.try_out().await;
-            let stranded = directory.stranded_groups(&self.streams.applied.router());
+            let stranded = directory
+                .stranded_groups(&self.streams.applied, report.faults.is_empty())
+                .await;
             report.warnings.extend(stranded);
             return Ok(self.with_unclaimed(report, &directory).await);
         }

@@ -20,7 +20,7 @@ pub(super) struct SharedGroup {
     pub(super) name: String,
     label: String,
     /// In order of preference.
-    ids: Vec<String>,
+    pub(super) ids: Vec<String>,
 }
 
 /// What brings a user in line with the directory.

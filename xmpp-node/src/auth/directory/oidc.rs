@@ -129,6 +129,11 @@ impl Oidc {
         self.issuer.discovery()
     }
 
+    pub(super) fn shares(&self, group: &str) -> bool {
+        let mut shared = self.settings.shared_groups.iter();
+        shared.any(|it| it == group || it == "*")
+    }
+
     pub(super) fn endpoints(&self) -> Option<Endpoints> {
         self.issuer.endpoints()
     }
@@ -154,7 +159,10 @@ impl Oidc {
             }
             Err(fault) => report.faults.push(fault),
         }
-        if self.settings.client_id.is_some() && !report.found.is_empty() && self.endpoints().is_none() {
+        if self.settings.client_id.is_some()
+            && !report.found.is_empty()
+            && self.endpoints().is_none()
+        {
             report.warnings.push(fault(
                 "oidc.client_id",
                 "the issuer publishes no authorization_endpoint and token_endpoint with HTTPS, so the web client cannot log in",

@@ -1,11 +1,15 @@
 //! Finds the groups that have rooms, but get no members from the directory.
 
-use xmpp_core::modules::groups;
+use std::time::Duration;
+
+use tokio::time::timeout;
+use xmpp_core::modules::groups::{self, Identity};
 use xmpp_core::modules::shared_roster::Source;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{DirectoryFault, VacantGroup};
+use xmpp_replication::applied_state::AppliedState;
 
-use super::{Directory, fault};
+use super::{Directory, Kind, fault};
 
 impl Directory {
     /// Those that have left the directory come first.
@@ -30,26 +34,52 @@ impl Directory {
         found
     }
 
-    /// Warns that these settings would empty groups, because only LDAP knows the IDs of LDAP.
-    pub(crate) fn stranded_groups(&self, router: &Router) -> Option<DirectoryFault> {
-        let is_ldap = self.source() == Source::Ldap;
-        let mut names = self.groups_with_rooms(router);
-        names.retain(|name| {
-            groups::identity(router, &self.domain, name)
-                .is_some_and(|it| (it.source == Source::Ldap) != is_ldap)
-                && !groups::is_abandoned(router, &self.domain, name)
-        });
+    /// Warns of the groups with rooms that these settings would empty. `is_reachable` is the result
+    /// of their trial, so that a wrong bind password is not sent again.
+    pub(crate) async fn stranded_groups(
+        &self,
+        applied: &AppliedState,
+        is_reachable: bool,
+    ) -> Option<DirectoryFault> {
+        let mut lost = self.filled_groups(&applied.router());
+        if lost.is_empty() || !self.shares_groups {
+            return None;
+        }
 
-        (self.shares_groups && !names.is_empty()).then(|| {
+        match &self.kind {
+            Kind::Ldap(_) if !is_reachable => return None,
+            Kind::Ldap(ldap) => {
+                let search = ldap.at_any_server(|it| async move { it.shared_group_ids().await });
+                let ids = timeout(SEARCH, search).await.ok()?.ok()?;
+                lost.retain(|(_, it)| !ids.contains(&it.id));
+            }
+            Kind::Oidc(oidc) => {
+                lost.retain(|(_, it)| it.source == Source::Ldap || !oidc.shares(&it.id));
+            }
+            Kind::Hook(_) => lost.retain(|(_, it)| it.source == Source::Ldap),
+        }
+
+        let names: Vec<_> = lost.into_iter().map(|(name, _)| name).collect();
+        (!names.is_empty()).then(|| {
             fault(
                 "shared_groups",
                 format!(
-                    "the members of these groups of the previous directory will lose their rooms: {}",
+                    "these settings omit groups, whose members will lose their rooms: {}",
                     names.join(", ")
                 ),
-                "give the rooms to the groups of the new directory",
+                "if you do not want that, share these groups again, or give their rooms to other groups",
             )
         })
+    }
+
+    /// The groups that have rooms, and members from a directory.
+    fn filled_groups(&self, router: &Router) -> Vec<(String, Identity)> {
+        let domain = &self.domain;
+        self.groups_with_rooms(router)
+            .into_iter()
+            .filter(|it| !groups::is_abandoned(router, domain, it))
+            .filter_map(|it| Some((it.to_owned(), groups::identity(router, domain, it)?.clone())))
+            .collect()
     }
 
     fn groups_with_rooms<'a>(&self, router: &'a Router) -> Vec<&'a str> {
@@ -62,5 +92,7 @@ impl Directory {
     }
 }
 
+/// How long the search for groups may prolong a trial.
+const SEARCH: Duration = Duration::from_secs(3);
 /// The most groups in a report.
 const REPORTED: usize = 100;

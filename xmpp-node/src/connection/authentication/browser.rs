@@ -79,10 +79,22 @@ impl Connection {
     }
 
     /// Requests the session of a registered user.
-    pub(in crate::connection) fn bind_resource(&mut self, user: &str, generation: u32, wanted: String) {
+    pub(in crate::connection) fn bind_resource(
+        &mut self,
+        user: &str,
+        generation: u32,
+        wanted: String,
+    ) {
         let most = self.host.settings.resources;
         let session = self.resource_for(wanted).and_then(|it| {
-            ServedSession::bind_resource(&self.context, self.session_id, user, generation, &it, most)
+            ServedSession::bind_resource(
+                &self.context,
+                self.session_id,
+                user,
+                generation,
+                &it,
+                most,
+            )
         });
         match session {
             Ok(session) => self.session = session,

@@ -196,7 +196,12 @@ pub(super) fn key(context: &StreamContext) -> Password {
 }
 
 /// The token with this nonce. Only the holders of the sealing key can compute it.
-pub(super) fn secret(context: &StreamContext, user: &str, device: DeviceId, nonce: u64) -> Password {
+pub(super) fn secret(
+    context: &StreamContext,
+    user: &str,
+    device: DeviceId,
+    nonce: u64,
+) -> Password {
     let token = derived(context, &format!("token {nonce} of {user}/{device}"));
     Password::new(BASE64_URL_SAFE_NO_PAD.encode(token))
 }

@@ -6,9 +6,10 @@ import * as tokens from "./tokens.js";
 import { field, form, h } from "./ui.js";
 
 const TOKEN = "login-token";
+// The token or the key of a user who does not stay logged in. It lasts as long as the tab.
+const OF_TAB = "login-of-tab";
 const EXPIRED = "login-expired";
 const ENDED = "Your login has ended. Please log in again.";
-const hasArrived = new URLSearchParams(location.search).has("state");
 
 /** @typedef {tokens.Token & {isSingleSignOn?: boolean}} Login */
 
@@ -16,7 +17,7 @@ const hasArrived = new URLSearchParams(location.search).has("state");
  * The token of this tab.
  * @type {Login | null}
  */
-let token = stored();
+let token = ofTab() ? ofTab().token : stored();
 
 /**
  * The outcome of single sign-on, until Converse.js has started.
@@ -37,7 +38,8 @@ export async function prepare() {
   if (jid) history.replaceState(null, "", location.pathname);
 
   if (jid && password) return { jid, password };
-  return token ? { jid: token.jid, password: tokens.asPassword(token) } : {};
+  if (ofTab()) arrival.trusted ??= false;
+  return token ? { jid: token.jid, password: tokens.asPassword(token) } : { jid: ofTab()?.jid };
 }
 
 /** @param {Client} client */
@@ -61,7 +63,13 @@ export function install(client) {
     }
   });
 
+  api.listen.on("beforeAttemptNonPreboundSession", (/** @type {unknown} */ _, /** @type {Model} */ attempt) => {
+    const { jid, key } = ofTab() ?? {};
+    return key && !attempt.credentials ? { ...attempt, credentials: { jid, password: key } } : attempt;
+  });
+
   api.listen.on("connected", () => {
+    keepForTab(client);
     const isOfDirectory = settings.login.passwords === false && state.session.get("domain") === settings.domain;
     document.body.classList.toggle("of-directory", isOfDirectory || token?.isSingleSignOn === true);
   });
@@ -80,6 +88,8 @@ export function install(client) {
  * @param {Client} client
  */
 export async function forget(client) {
+  if (token?.isSingleSignOn) openid.distrustSession();
+
   // Another tab may have stored a newer token.
   const newest = stored();
   const own = [token, newest?.secret !== token?.secret && newest].filter(Boolean);
@@ -145,17 +155,45 @@ function watch(client, connection) {
   });
 
   wrap(connection, "_changeConnectStatus", (change, status, condition, element) => {
-    const isStored = token || connection.pass?.ck;
-    if (status !== Status.AUTHFAIL || !isStored) return change(status, condition, element);
+    const hasWorked = token || connection.pass?.ck || connection.reconnecting;
+    if (status !== Status.AUTHFAIL || !hasWorked) return change(status, condition, element);
 
-    // Only a login from an earlier page leads to the issuer, so that a refusal cannot loop.
-    const signsOnAgain = token?.isSingleSignOn && client.state.config.get("trusted") && (connection.reconnecting || !hasArrived);
-    return discard(client).then(() => {
-      if (!signsOnAgain) return change(status, ENDED, element);
-      sessionStorage.setItem(EXPIRED, "true");
-      location.reload();
+    return isFinal(element).then(async (hasEnded) => {
+      if (hasEnded) return (await end(client)) ? location.reload() : change(status, ENDED, element);
+
+      // Converse.js reconnects only after a failure of the connection.
+      if (!connection.connected) return;
+      change(Status.CONNFAIL);
+      connection._doDisconnect();
     });
   });
+}
+
+/**
+ * A node that waits for a restore refuses everybody, but does not serve the page either.
+ * @param {Element} [failure]
+ */
+async function isFinal(failure) {
+  if (failure && !failure.querySelector("not-authorized, account-disabled, credentials-expired")) return false;
+
+  const page = await fetch(location.pathname, { method: "HEAD" }).catch(() => null);
+  return page?.ok && page.headers.get("content-type")?.startsWith("text/html");
+}
+
+/**
+ * Deletes refused credentials, and returns whether the next page goes to the issuer.
+ * @param {Client} client
+ */
+async function end(client) {
+  const ended = token;
+  await discard(client);
+  if (!ended?.isSingleSignOn) return false;
+
+  // A revoked browser must not return by itself. The margin is for clocks that differ.
+  const signsOnAgain = ended.expires < Date.now() + 300_000 && client.state.config.get("trusted");
+  if (signsOnAgain) sessionStorage.setItem(EXPIRED, "true");
+  else openid.distrustSession();
+  return signsOnAgain;
 }
 
 /**
@@ -169,7 +207,7 @@ async function renew(client, password) {
   const jid = state.session.get("bare_jid");
   api.settings.set("password", password);
   await replacePassword(client, jid);
-  if (token || !state.config.get("trusted")) return;
+  if (token) return keepForTab(client);
 
   // The key depends on the new salt, which only a login reveals.
   const { Connection, Status } = converse.env.Strophe;
@@ -180,6 +218,7 @@ async function renew(client, password) {
   connection.scram_keys = other.scram_keys;
   other.authenticated = false;
   other.disconnect();
+  if (!state.config.get("trusted")) return keepForTab(client);
   await new Promise((done) => state.login_info.save({ scram_keys: connection.scram_keys }, { success: done, error: done }));
 }
 
@@ -189,6 +228,7 @@ async function renew(client, password) {
  */
 async function discard({ api, state }, isLogout = false) {
   if (stored()?.secret === token?.secret) localStorage.removeItem(TOKEN);
+  sessionStorage.removeItem(OF_TAB);
   token = null;
   api.settings.set("password", "");
 
@@ -213,8 +253,19 @@ async function discard({ api, state }, isLogout = false) {
  */
 function keep(issued, trusted) {
   token = issued;
+  sessionStorage.removeItem(OF_TAB);
   if (issued && trusted) localStorage.setItem(TOKEN, JSON.stringify(issued));
   else localStorage.removeItem(TOKEN);
+}
+
+/** @param {Client} client */
+function keepForTab({ api, state }) {
+  if (state.config.get("trusted")) return;
+  sessionStorage.setItem(OF_TAB, JSON.stringify({ jid: state.session.get("bare_jid"), token, key: api.connection.get().scram_keys }));
+}
+
+function ofTab() {
+  return JSON.parse(sessionStorage.getItem(OF_TAB) ?? "null");
 }
 
 function stored() {

@@ -35,7 +35,9 @@ impl Login {
         let (kind, openid) = match &served.settings.directory {
             None => ("password", None),
             Some(Directory::Ldap(_) | Directory::Hook(_)) => ("directory", None),
-            Some(Directory::Oidc(oidc)) => ("openid", endpoints.and_then(|it| OpenId::new(oidc, it))),
+            Some(Directory::Oidc(oidc)) => {
+                ("openid", endpoints.and_then(|it| OpenId::new(oidc, it)))
+            }
         };
 
         Self {

@@ -3,7 +3,13 @@
 import { settings } from "./page.js";
 
 const PENDING = "openid-request";
+const MUST_ASK = "openid-must-ask";
 const RETURN_TO = location.origin + location.pathname;
+
+/** Makes the issuer ask who logs in next, although it still has a session in this browser. */
+export function distrustSession() {
+  localStorage.setItem(MUST_ASK, "true");
+}
 
 /**
  * Leaves the page for the issuer.
@@ -19,6 +25,7 @@ export async function begin({ trusted }) {
   const challenge = { code_challenge: base64url(new Uint8Array(digest)), code_challenge_method: "S256" };
   const query = { response_type: "code", client_id: client, redirect_uri: RETURN_TO, scope, state, nonce, ...challenge };
   for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
+  if (localStorage.getItem(MUST_ASK)) url.searchParams.set("prompt", "login");
   location.assign(url);
 }
 
@@ -42,6 +49,8 @@ export async function finish() {
   const bearer = await redeem(code, asked.verifier);
   const claims = JSON.parse(atob(bearer.split(".")[1].replaceAll("-", "+").replaceAll("_", "/")));
   if (claims.nonce !== asked.nonce) throw failure("the token belongs to another login");
+
+  localStorage.removeItem(MUST_ASK);
   return { bearer, trusted: asked.trusted };
 }
 

@@ -10,7 +10,7 @@ const UNREACHABLE = "The chat server cannot be reached. Try again.";
 // Longer than a node waits for a directory.
 const TIMEOUT = 40_000;
 
-/** @typedef {{jid: string, device: string, secret: string}} Token */
+/** @typedef {{jid: string, device: string, secret: string, expires: number}} Token */
 
 /**
  * Null if the domain has SCRAM, whose key Converse.js keeps, or if the server has issued no token.
@@ -61,7 +61,8 @@ async function request(domain, mechanism, message) {
 
   const jid = success?.querySelector("authorization-identifier")?.textContent;
   const secret = success?.querySelector("token")?.getAttribute("token");
-  return jid && secret ? { jid, device, secret } : null;
+  const expires = Date.parse(success?.querySelector("token")?.getAttribute("expiry") ?? "");
+  return jid && secret ? { jid, device, secret, expires } : null;
 }
 
 /**

@@ -180,10 +180,12 @@ impl Issuer {
 
         // Only an issuer on loopback can have a URL without TLS.
         let is_safe = |url: &str| {
-            url.starts_with("https://") || url.starts_with("http://") && self.url.starts_with("http://")
+            url.starts_with("https://")
+                || url.starts_with("http://") && self.url.starts_with("http://")
         };
         let endpoints = serde_json::from_slice::<Endpoints>(&page).ok();
-        *self.endpoints.lock() = endpoints.filter(|it| is_safe(&it.authorization) && is_safe(&it.token));
+        *self.endpoints.lock() =
+            endpoints.filter(|it| is_safe(&it.authorization) && is_safe(&it.token));
 
         let set = self.get(&found.jwks_uri).await;
         set.map_err(|it| without_keys(&it))

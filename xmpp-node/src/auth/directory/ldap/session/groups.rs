@@ -183,6 +183,18 @@ impl Session<'_> {
         Ok(all)
     }
 
+    pub(in crate::auth::directory) async fn shared_group_ids(
+        &self,
+    ) -> Result<BTreeSet<String>, DirectoryFault> {
+        let Some(filter) = &self.ldap.settings.shared_groups else {
+            return Ok(BTreeSet::new());
+        };
+
+        let base = self.group_base();
+        let all = self.search_groups(base, filter, &["cn"]).await?;
+        Ok(described(&all).into_iter().flat_map(|it| it.ids).collect())
+    }
+
     /// All groups of a setting, with their members.
     pub(super) async fn groups(
         &self,
