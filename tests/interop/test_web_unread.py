@@ -46,7 +46,8 @@ async def has_badge(employee: Employee, title: str, count: int) -> None:
 
 @pytest.mark.judge("Converse.js")
 async def test_the_marks_follow_the_night_and_other_devices(company: Site) -> None:
-    sales, news = add_room(company, "Sales"), add_room(company, "News")
+    # These are more rooms than the page joins at once.
+    *_, sales, news = [add_room(company, it) for it in ("Art", "Books", "Sales", "News")]
 
     async with employees(company) as employee:
         ann = await employee("ann")
@@ -56,7 +57,12 @@ async def test_the_marks_follow_the_night_and_other_devices(company: Site) -> No
         await ann.close()
 
         # Her session still waits for its resumption, and takes the direct messages.
-        for sender, to, text in [("bob", sales, "Ann: call me"), ("bob", sales, "planning"), ("bob", ANN, "hi"), *[("cyd", ANN, "hey")] * 2]:
+        for sender, to, text in [
+            ("bob", sales, "Ann: call me"),
+            ("bob", sales, "planning"),
+            ("bob", ANN, "hi"),
+            *[("cyd", ANN, "hey")] * 2,
+        ]:
             say(company, sender, to, text)
         call(company, "mark_read", name="ann", **{"with": news})
 
@@ -86,6 +92,7 @@ async def test_the_marks_follow_the_night_and_other_devices(company: Site) -> No
 
 
 @pytest.mark.skipif("XMPP_BENCHMARK" not in os.environ, reason="a benchmark needs XMPP_BENCHMARK=1 and an idle machine")
+@pytest.mark.slow
 @pytest.mark.ceiling(900)
 async def test_benchmark_a_login_with_50_rooms_and_1000_unread_messages(company: Site) -> None:
     rooms = [add_room(company, f"Team{number:02}") for number in range(50)]

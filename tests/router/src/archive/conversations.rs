@@ -107,7 +107,11 @@ fn line(it: &Conversation) -> String {
 fn only_the_user_gets_the_list_which_has_mentions_but_no_text() {
     let mut chat = Chat::for_conversations();
     let reference = format!("<reference xmlns='urn:xmpp:reference:0' uri='xmpp:{BOB}'/>");
-    for (body, more) in [("@Bob: tea", ""), ("bobby, kebob", ""), ("tea", &*reference)] {
+    for (body, more) in [
+        ("@Bob: tea", ""),
+        ("bobby, kebob", ""),
+        ("tea", &*reference),
+    ] {
         let rest = format!("to='{ROOM}' type='groupchat'><body>{body}</body>{more}");
         chat.say("ann", "message", &rest);
     }

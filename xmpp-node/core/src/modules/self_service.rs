@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use self::removal::Leaving;
 pub use self::removal::is_removal;
 pub use self::search::search_service;
-use super::{applications, jitsi};
+use super::{applications, federation, jitsi};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::local_query::LocalQuery;
@@ -146,6 +146,12 @@ impl Module for SelfService {
             true => it.domains.remove(&domain),
             false => it.domains.insert(domain, new),
         });
+
+        // While search is off, its address counts as another server's.
+        if new.search != old.search && federation::generation(cx) > 0 {
+            federation::forget_removed(cx);
+            cx.apply_federation_policy();
+        }
         Ok(())
     }
 

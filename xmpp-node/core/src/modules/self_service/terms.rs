@@ -16,11 +16,13 @@ pub(super) enum Terms {
 }
 
 impl Terms {
-    /// `None` if the text has fewer than two letters or digits.
+    /// `None` if the text has fewer than two letters or digits, and no Chinese character.
     pub(super) fn new(text: &str) -> Option<Self> {
         let text: String = text.chars().take(CHARACTERS).collect();
         let text = fold(&text).replace('*', "");
-        words(&text).flat_map(str::chars).nth(1)?;
+        if !text.contains(|it: char| ('\u{3400}'..='\u{9fff}').contains(&it)) {
+            words(&text).flat_map(str::chars).nth(1)?;
+        }
 
         // People write `@ann` for a name.
         let text = text.trim().trim_start_matches('@');
@@ -46,7 +48,8 @@ fn has_word(name: &str, start: &str) -> bool {
     // Korean, Japanese and Chinese names have no space before the given name.
     match start.chars().next() {
         Some('\u{1100}'..='\u{11ff}' | '\u{3040}'..='\u{9fff}') => name.contains(start),
-        _ => words(name).any(|it| it.starts_with(start)),
+        _ if words(name).any(|it| it.starts_with(start)) => true,
+        _ => name.contains(APOSTROPHES) && has_word(&name.replace(APOSTROPHES, ""), start),
     }
 }
 
@@ -83,6 +86,7 @@ const fn without_stroke(letter: char) -> char {
 
 const CHARACTERS: usize = 256;
 const WORDS: usize = 8;
+const APOSTROPHES: [char; 2] = ['\'', '\u{2019}'];
 
 #[cfg(test)]
 mod tests {
@@ -104,6 +108,8 @@ mod tests {
             ("lukasz sor", "Łukasz Sørensen", Some(true)),
             ("κως", "Κώστας", Some(true)),
             ("太郎", "山田太郎", Some(true)),
+            ("王", "王芳", Some(true)),
+            ("obrien", "Pat O'Brien", Some(true)),
             ("j*", "Juliet", None),
             ("** @", "Juliet", None),
         ] {
