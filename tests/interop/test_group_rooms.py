@@ -90,6 +90,12 @@ async def test_commands_name_similar_groups_and_who_keeps_or_loses_a_room(harnes
         assert node.xmpp("announce", "Hi", "--group", "All", "--dry-run") == [ann, bob, cyd]
         assert [it["room"] for it in node.xmpp("user", "show", "cyd")["rooms"]] == [deals]
 
+        node.printed("domain add shop.test")
+        node.user("dan@shop.test", PASSWORD)
+        node.printed("room set deals --member dan@shop.test")
+        said = node.run(node.binaries / "xmpp", "--socket", node.socket, "domain", "set", "shop.test", "--reach", "domain").stderr
+        assert f"Note: dan@shop.test can no longer read {deals}" in said
+
 
 @pytest.mark.judge("Chromium")
 async def test_the_pages_create_a_private_room_and_its_group(harness: Harness) -> None:

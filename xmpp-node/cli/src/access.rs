@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use xmpp_node_api::admin::{
-    AccessReason, AffiliationName, Affiliations, RoomAccess, RoomSettings, call,
+    AccessReason, AffiliationName, Affiliations, RoomAccess, RoomSettings, Search, call,
 };
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::say;
@@ -21,6 +21,29 @@ pub(crate) struct Watch {
 }
 
 impl Watch {
+    /// Watches the users of all rooms, up to [`WATCHED_ROOMS`].
+    pub(crate) async fn all_rooms(client: &AdminClient) -> Self {
+        let mut watch = Self::default();
+        let search = Search {
+            limit: Some(WATCHED_ROOMS),
+            ..Search::default()
+        };
+        let Ok(page) = client.request(call::FindRooms(search)).await else {
+            return watch;
+        };
+
+        if page.next.is_some() {
+            say(
+                "Note: there are too many rooms to name those who lose one; see `xmpp user show`\n",
+            );
+            return watch;
+        }
+        for room in &page.rooms.rooms {
+            watch.add(client, None, Some(&room.jid)).await;
+        }
+        watch
+    }
+
     /// Adds the rooms of a user, the users of a room, or one user's access to one room.
     pub(crate) async fn add(
         &mut self,
@@ -211,6 +234,8 @@ fn fix(access: &RoomAccess) -> &'static str {
 
 /// The number of names in one line.
 const SHOWN: usize = 20;
+/// Each room can take a pass over all users.
+const WATCHED_ROOMS: u32 = 100;
 
 #[cfg(test)]
 mod tests {
