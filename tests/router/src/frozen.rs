@@ -11,6 +11,7 @@ use super::rooms::state::everything as rooms;
 use super::snapshots::everything;
 use super::*;
 use xmpp_core::modules::accounts::local_accounts::Mark;
+use xmpp_core::modules::groups::{Command as GroupCommand, awaits_adoption};
 use xmpp_core::modules::jitsi::rules;
 use xmpp_core::modules::store::disabled_chat::Selection;
 
@@ -94,6 +95,15 @@ fn level_8_keeps_the_state_of_level_7() {
 
     let mut read = restored(&snapshot(&raised)).expect("readable");
     assert_eq!(read.digest(), raised.digest());
+
+    // A node completes the migration by naming the directory that sets a domain's groups, if any.
+    assert!(awaits_adoption(&read, "example.test"));
+    let adopt = GroupCommand::Adopt {
+        domain: "example.test".to_owned(),
+        source: None,
+    };
+    testing::configure(&mut read, &adopt.into()).expect("accepted");
+
     testing::set_level(&mut read, before.level());
     assert!(read == before, "the state has changed");
 }

@@ -75,6 +75,15 @@ pub fn raise(router: &mut Router, to: Level) -> Result<(), ConfigureError> {
     router.raise(to, &mut Context::new(0, 0, Vec::new()))
 }
 
+/// Applies the command of a module, but records no request of a node.
+#[inline]
+pub fn configure(router: &mut Router, command: &Command<'_>) -> Result<(), ConfigureError> {
+    let Command::Module(command) = command else {
+        panic!("this is not the command of a module");
+    };
+    router.module_command(command, &mut Context::new(0, 0, Vec::new()))
+}
+
 /// The limits, for changes that nothing checks.
 #[inline]
 pub fn limits_mut(router: &mut Router) -> &mut Limits {
