@@ -2071,6 +2071,14 @@ spec:
                               description: Removes a user from all shared groups if
                                 the token has no groups claim. Default false.
                               type: boolean
+                            clientId:
+                              description: The ID of the public client as which the
+                                web client logs users in. It must be one of `audiences`.
+                                Requires cluster level 8.
+                              maxLength: 2048
+                              minLength: 1
+                              nullable: true
+                              type: string
                             displayClaim:
                               description: The claim that contains the user's display
                                 name. Default `name`.
@@ -2153,6 +2161,11 @@ spec:
                           hook
                         rule: '[has(self.ldap), has(self.oidc), has(self.hook)].exists_one(given,
                           given)'
+                    multiUseInvitations:
+                      description: Allows invitations with which several people create
+                        accounts. Requires cluster level 8. Default false.
+                      nullable: true
+                      type: boolean
                     name:
                       description: The domain name, in lower case. If it equals `spec.domain`,
                         this entry overrides `clients.anonymous` and `clients.token`.
@@ -2193,6 +2206,17 @@ spec:
                       minimum: 1
                       nullable: true
                       type: integer
+                    search:
+                      description: Lets the domain's users search for each other by
+                        name. Requires cluster level 8. Default false.
+                      nullable: true
+                      type: boolean
+                    selfRemoval:
+                      description: Lets users delete their own accounts, which are
+                        erased after 7 days. Users from `usersFrom` or a directory
+                        cannot. Requires cluster level 8. Default false.
+                      nullable: true
+                      type: boolean
                     tls:
                       description: 'The certificate presented to clients of this domain.
                         Default: the certificate from `spec.tls`.'
@@ -2956,8 +2980,8 @@ spec:
                       pattern: ^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$
                       type: string
                     everyone:
-                      description: Includes all present and future users of the domain,
-                        up to 1000. A domain can have one such group.
+                      description: Includes all present and future users of the domain.
+                        Up to 1000 share contacts. A domain can have one such group.
                       type: boolean
                     members:
                       description: Up to 100 users, by name or address, in lower case.
@@ -3252,6 +3276,14 @@ spec:
                             description: Removes a user from all shared groups if
                               the token has no groups claim. Default false.
                             type: boolean
+                          clientId:
+                            description: The ID of the public client as which the
+                              web client logs users in. It must be one of `audiences`.
+                              Requires cluster level 8.
+                            maxLength: 2048
+                            minLength: 1
+                            nullable: true
+                            type: string
                           displayClaim:
                             description: The claim that contains the user's display
                               name. Default `name`.
