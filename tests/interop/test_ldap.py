@@ -206,7 +206,8 @@ async def test_an_outage_under_load_ends_no_session_and_locks_nobody_out(
         await eventually(lambda: outcomes["success"] >= 24, "users log in")
         slapd.kill() if fault == "killed" else slapd.process.send_signal(signal.SIGSTOP)
         # Far more failures of one name than the throttle allows.
-        await eventually(lambda: outcomes["temporary-auth-failure"] >= (120 if fault == "killed" else 12), "log-ins fail")
+        for rounds in range(1, 11 if fault == "killed" else 2):
+            await eventually(lambda count=12 * rounds: outcomes["temporary-auth-failure"] >= count, "log-ins fail")
         assert [node.metric("xmpp_directory_failing") for node in nodes] == [1, 1, 1]
         await ann.fence(ann.jid, cluster.domain)
         slapd.start() if fault == "killed" else slapd.process.send_signal(signal.SIGCONT)
