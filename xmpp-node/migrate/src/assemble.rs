@@ -330,7 +330,10 @@ impl Head {
                     disabled: new.disabled || old.disabled,
                     groups: [old.groups, new.groups].concat(),
                     display_name: old.display_name.max(new.display_name),
-                    group_details: [old.group_details, new.group_details].concat(),
+                    group_details: [old.group_details, new.group_details]
+                        .into_iter()
+                        .flatten()
+                        .reduce(|old, new| [old, new].concat()),
                 });
             }
             RecordData::Room(room) => self.room = Some(room),

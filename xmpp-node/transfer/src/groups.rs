@@ -8,21 +8,23 @@ use xmpp_core::router::Router;
 use xmpp_node_api::admin::MembershipSource;
 use xmpp_node_api::admin::transfer::{GroupData, GroupIdentity};
 
-/// What an export says about the groups of a user besides their names.
+/// What an export says about the groups of a user besides their names, if anything.
 #[must_use]
-pub fn details(router: &Router, user: BareJid<'_>) -> Vec<GroupData> {
+pub fn details(router: &Router, user: BareJid<'_>) -> Option<Vec<GroupData>> {
     let is_plain = |it: &Source| matches!(it, Source::Earlier | Source::Import);
 
     let all = UserGroups::of(router, user).groups.into_iter();
-    all.filter(|(group, sources)| {
-        group.has_everyone || group.identity.is_some() || !sources.iter().all(is_plain)
-    })
-    .map(|(group, sources)| GroupData {
-        domain: String::new(),
-        sources: sources.into_iter().map(source_name).collect(),
-        ..exported(group)
-    })
-    .collect()
+    let details: Vec<_> = all
+        .filter(|(group, sources)| {
+            group.has_everyone || group.identity.is_some() || !sources.iter().all(is_plain)
+        })
+        .map(|(group, sources)| GroupData {
+            domain: String::new(),
+            sources: sources.into_iter().map(source_name).collect(),
+            ..exported(group)
+        })
+        .collect();
+    (!details.is_empty()).then_some(details)
 }
 
 /// A source as the admin API has it.

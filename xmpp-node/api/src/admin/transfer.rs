@@ -134,8 +134,8 @@ pub struct UserData {
     pub display_name: String,
     /// More about the `groups`, and the domain's group of all users. Requires level 8.
     #[cfg(feature = "internal")]
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub group_details: Vec<GroupData>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group_details: Option<Vec<GroupData>>,
 }
 
 /// A group of a user or a room.

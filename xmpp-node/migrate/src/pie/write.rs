@@ -328,7 +328,7 @@ fn account(user: &UserData) -> io::Result<Vec<Element>> {
                 .iter()
                 .map(|it| Element::new("group", EXTENSION).with_text(it)),
         );
-    let details = Some(&user.group_details).filter(|it| !it.is_empty());
+    let details = user.group_details.as_ref();
     let more = more.with(details.map(group_details).transpose()?);
 
     let more = Some(more).filter(|it| !it.attributes.is_empty() || !it.content.is_empty());

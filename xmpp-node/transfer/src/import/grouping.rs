@@ -23,13 +23,14 @@ pub(super) fn of_user(
     omissions: &mut Omissions<'_>,
 ) -> Result<Option<Part>, &'static str> {
     let membership = Membership::new(&user.display_name, user.groups)?;
-    if user.group_details.is_empty() || is_too_new(level, omissions) {
+    let details = user.group_details.unwrap_or_default();
+    if details.is_empty() || is_too_new(level, omissions) {
         return Ok((membership != Membership::default()).then_some(Part::Groups(membership)));
     }
 
     let mut all = UserGroups::imported(domain, &membership);
     let mut everyone = None;
-    for given in &user.group_details {
+    for given in &details {
         let group = groups::imported(domain, given)?;
         let sources = given.sources.iter().copied().map(groups::imported_source);
 
