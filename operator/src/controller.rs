@@ -457,6 +457,6 @@ where
 fn with_jitter(wait: Duration) -> Duration {
     let mut byte = [128_u8];
     // If the system gives no random number, the time stays as it is, which does no harm.
-    let _ = ring::rand::SecureRandom::fill(&ring::rand::SystemRandom::new(), &mut byte);
+    let _ = aws_lc_rs::rand::SecureRandom::fill(&aws_lc_rs::rand::SystemRandom::new(), &mut byte);
     wait.mul_f64(0.9 + f64::from(byte[0]) / 1280.0)
 }

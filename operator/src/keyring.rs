@@ -26,11 +26,11 @@
 
 use std::collections::BTreeMap;
 
+use aws_lc_rs::rand::{SecureRandom as _, SystemRandom};
 use jiff::Timestamp;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::ObjectMeta;
-use ring::rand::{SecureRandom as _, SystemRandom};
 use xmpp_node_client::identity::{PeerIdentity, Role};
 use xmpp_node_client::issue::{Authority, Facts, Pair};
 use xmpp_node_client::secret::new_secret;

@@ -57,7 +57,6 @@ pub fn trusting(lab: &Lab) -> Result<Arc<Clients>> {
 /// If the program `openssl` is missing, or a node refuses the certificate.
 pub async fn show_rsa(lab: &Lab, bits: u32) -> Result<()> {
     let pki = lab.cluster.dir().join("pki");
-    // ring makes no RSA keys.
     let words = format!(
         "req -x509 -newkey rsa:{bits} -noenc -days 2 -subj /CN={DOMAIN} -addext subjectAltName=DNS:{DOMAIN} \
          -addext basicConstraints=critical,CA:FALSE -keyout rsa.key -out public-ca.crt"

@@ -1,9 +1,9 @@
 //! Detects drift: whether an object differs from what the operator applied. An unchanged object
 //! must cause no write, and drift must be undone.
 
+use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
 use kube::api::ObjectMeta;
-use ring::digest::{SHA256, digest};
 use serde_json::Value;
 
 use super::Object;

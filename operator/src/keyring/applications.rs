@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use aws_lc_rs::digest::{SHA256, digest};
+use aws_lc_rs::rand::{SystemRandom, generate};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ring::digest::{SHA256, digest};
-use ring::rand::{SystemRandom, generate};
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{API_PATH, HOOK_PATH, Secret};
 use xmpp_node_client::secret::new_secret;

@@ -220,7 +220,7 @@ impl<'a> Node<'a> {
         name.eq_ignore_ascii_case(&self.parsed.subject().to_string())
     }
 
-    /// Clients know more algorithms than ring. For those, the key's type and identifier decide.
+    /// Clients know more algorithms than we do. For those, the key's type and identifier decide.
     fn has_signed(&self, issued: &Self) -> bool {
         let key = self.parsed.public_key();
         let Err(error) = issued.parsed.verify_signature(Some(key)) else {

@@ -14,9 +14,9 @@
 
 use std::collections::BTreeMap;
 
+use aws_lc_rs::hmac;
+use aws_lc_rs::rand::{SecureRandom as _, SystemRandom};
 use data_encoding::HEXLOWER;
-use ring::hmac;
-use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::{Deserialize, Serialize};
 use xmpp_files::secret::{Doubt, Readings};
 use xmpp_files::text::TextError;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use aws_lc_rs::hmac;
 use data_encoding::HEXLOWER;
-use ring::hmac;
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{ErasureTarget, Secret};
 

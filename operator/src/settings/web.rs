@@ -9,9 +9,9 @@
 
 use std::collections::BTreeMap;
 
+use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ring::hmac;
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{Request, Secret, WebAccount, WebRole};
 use xmpp_web::passwords::{check_name, check_password};

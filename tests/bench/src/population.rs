@@ -7,7 +7,7 @@ pub(crate) mod backup;
 
 use std::num::NonZeroU32;
 
-use ring::{digest, hmac, pbkdf2};
+use aws_lc_rs::{digest, hmac, pbkdf2};
 use xmpp_tests::crowd::{PASSWORD, USERS};
 
 /// Users with numbers from 0, each of whom shares presence with equally many others.

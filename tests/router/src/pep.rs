@@ -11,9 +11,9 @@ mod notifications;
 
 use std::ops::{Deref, DerefMut};
 
+use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use super::rooms::{Fixture, full, session};
 use super::*;

@@ -10,7 +10,7 @@ mod chat;
 mod level_6;
 mod level_7;
 
-use ring::digest::{Context, SHA256};
+use aws_lc_rs::digest::{Context, SHA256};
 
 use super::frozen::{MERGED, section_tags};
 use super::*;

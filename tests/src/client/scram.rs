@@ -1,8 +1,8 @@
 //! The computation that SCRAM-SHA-256 needs of a client.
 
+use aws_lc_rs::{digest, hmac};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ring::{digest, hmac};
 
 /// The client's proof (RFC 5802, 3).
 pub(super) fn proof(salted: &[u8], auth: &str) -> String {

@@ -14,8 +14,8 @@
 use std::collections::HashMap;
 use std::io::{self, Read, Write};
 
+use aws_lc_rs::digest::{Context, SHA256};
 use data_encoding::HEXLOWER;
-use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
 use crate::age::Lock;

@@ -14,11 +14,11 @@ use std::fs::File;
 use std::io::{self, Read, Write};
 use std::os::unix::fs::FileExt as _;
 
+use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
+use aws_lc_rs::digest::{Context, SHA256};
+use aws_lc_rs::hmac;
+use aws_lc_rs::rand::{SecureRandom as _, SystemRandom};
 use fastcdc::v2020::FastCDC;
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
-use ring::digest::{Context, SHA256};
-use ring::hmac;
-use ring::rand::{SecureRandom as _, SystemRandom};
 
 use crate::chain::{INDEX, Known};
 use crate::{BackupError, array};

@@ -9,8 +9,8 @@
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::time::{Duration, Instant};
 
+use aws_lc_rs::digest::{Context, SHA256};
 use flate2::bufread::MultiGzDecoder;
-use ring::digest::{Context, SHA256};
 use xmpp_node_api::backup::{Contents, MAX_LINE_BYTES};
 
 use crate::age::{Header, Key, Kind};

@@ -21,8 +21,8 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use ring::error::Unspecified;
-use ring::rand::{SecureRandom as _, SystemRandom};
+use aws_lc_rs::error::Unspecified;
+use aws_lc_rs::rand::{SecureRandom as _, SystemRandom};
 use rustix::time::{ClockId, clock_gettime};
 use rustls::pki_types::UnixTime;
 use tokio::task::JoinHandle;

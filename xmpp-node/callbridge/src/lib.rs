@@ -20,6 +20,11 @@
 //! they get no further fields or variants. A new cause is reported through a variant that exists, a
 //! new option through a new method, and a new type is `#[non_exhaustive]` from its first release.
 //!
+//! # Cryptography
+//! The crate enables the provider *ring* in rustls. The feature `aws-lc-rs` adds that provider and
+//! uses it, for a post-quantum key exchange. rustls then has no default, so a program that also
+//! uses rustls itself must call `CryptoProvider::install_default`.
+//!
 //! # Example
 //! ```no_run
 #![doc = include_str!("../examples/send.rs")]

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
+use aws_lc_rs::digest::{SHA256, digest};
 use clap::Args;
 use futures::{StreamExt as _, stream};
-use ring::digest::{SHA256, digest};
 use serde::Serialize;
 use xmpp_node_api::admin::{NewMessage, Only, Search, UserDetails, call};
 use xmpp_node_api::time::Timestamp;

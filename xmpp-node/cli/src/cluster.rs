@@ -10,8 +10,8 @@ mod skip;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use aws_lc_rs::rand::{SecureRandom, SystemRandom};
 use clap::Subcommand;
-use ring::rand::{SecureRandom, SystemRandom};
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{Member, Request};

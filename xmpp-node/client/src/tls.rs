@@ -8,6 +8,7 @@
 
 mod judge;
 mod leaf;
+mod provider;
 mod third_party;
 
 use std::net::{IpAddr, Ipv4Addr};
@@ -15,7 +16,6 @@ use std::sync::Arc;
 
 use rustls::client::Resumption;
 use rustls::client::danger::ServerCertVerifier;
-use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
@@ -24,23 +24,10 @@ use thiserror::Error;
 use xmpp_files::pem;
 
 pub use self::judge::{Judge, Shown, Verifier};
+pub use self::provider::{install_provider, provider};
 pub use self::third_party::ThirdPartyVerifier;
 use crate::identity::{IdentityError, PeerIdentity, Role};
 use crate::issue::Pair;
-
-/// The cryptographic provider of all programs.
-#[must_use]
-#[allow(deprecated, reason = "ring has no post-quantum key exchange")]
-pub fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
-}
-
-/// Makes [`provider`] the default for libraries. Each `main` calls it first; further calls have no
-/// effect.
-pub fn install_provider() {
-    // The error means that a default is installed already, and only this function installs one.
-    let _ = Arc::unwrap_or_clone(provider()).install_default();
-}
 
 /// The place of the certificate to which a key belongs, counted from 1, if it is in the chain but
 /// not its first one.

@@ -3,8 +3,8 @@
 //! The standard prescribes SHA-1, and the stream runs inside TLS. This module knows neither streams
 //! nor where secrets come from.
 
+use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN};
 use data_encoding::HEXLOWER;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN};
 use subtle::ConstantTimeEq;
 
 /// The handshake that a component sends: the SHA-1 of the stream id followed by the secret, in
@@ -28,7 +28,7 @@ pub fn verify(stream_id: &str, secret: &[u8], presented: &str) -> bool {
 }
 
 fn sha1(stream_id: &str, secret: &[u8]) -> [u8; SHA1_OUTPUT_LEN] {
-    let mut context = ring::digest::Context::new(&SHA1_FOR_LEGACY_USE_ONLY);
+    let mut context = aws_lc_rs::digest::Context::new(&SHA1_FOR_LEGACY_USE_ONLY);
     context.update(stream_id.as_bytes());
     context.update(secret);
     let mut out = [0; SHA1_OUTPUT_LEN];

@@ -8,9 +8,9 @@
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
+use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ring::hmac;
 use xmpp_core::stanza::{RelayLogin, RelayOffer};
 use xmpp_files::text;
 use xmpp_node_api::admin;

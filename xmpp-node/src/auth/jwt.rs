@@ -14,9 +14,8 @@
 //! at most.
 //!
 //! # Why not a library
-//! `jsonwebtoken` 10 and later needs a second cryptographic library beside ring, or an adapter for
-//! ring that is nearly as much work as this module. Its earlier releases ignore a time (`exp`,
-//! `nbf`) of the wrong type.
+//! `jsonwebtoken` 10 lacks ES512. Its earlier releases also ignore a time (`exp`, `nbf`) of the
+//! wrong type.
 
 mod fetching;
 mod keys;

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use ring::hmac;
+use aws_lc_rs::hmac;
 use tokio::time::{Instant, timeout};
 use tracing::info;
 use xmpp_base::runtime::admission::Source;

@@ -12,7 +12,6 @@
 //! | `algorithms` | the kinds of keys and signatures |
 //! | `names` | where a certificate names a domain |
 
-mod algorithms;
 mod handshake;
 mod names;
 #[cfg(test)]
@@ -26,10 +25,10 @@ use rustls::RootCertStore;
 use rustls::pki_types::{CertificateDer, TrustAnchor};
 use webpki::{EndEntityCert, KeyUsage, VerifiedPath};
 use x509_parser::prelude::{ASN1Time, FromDer as _, X509Certificate, X509Version};
+use xmpp_base::security::tls::provider;
 use xmpp_base::system::{self, HashSet};
 use xmpp_files::pem;
 
-use self::algorithms::ALGORITHMS;
 pub(crate) use self::handshake::{deferred, deferred_for_servers};
 use self::names::Naming;
 
@@ -230,7 +229,7 @@ impl Trust {
 
         let leaf = EndEntityCert::try_from(certificate)?;
         let ended = leaf.verify_for_usage(
-            ALGORITHMS.all,
+            provider().signature_verification_algorithms.all,
             &self.anchors,
             intermediates,
             system::unix_time(),

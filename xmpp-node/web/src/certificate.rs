@@ -18,7 +18,6 @@ use data_encoding::HEXUPPER;
 use parking_lot::Mutex;
 use rcgen::{CertificateParams, DnType, KeyPair};
 use rustls::ServerConfig;
-use rustls::crypto::CryptoProvider;
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use rustls::server::{ClientHello, NoServerSessionStorage, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
@@ -27,6 +26,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use xmpp_files::pem::{self, Reading, Wanted};
 use xmpp_files::watched::{self, Compare, WatchedFile};
+use xmpp_node_client::tls::provider;
 use zeroize::Zeroizing;
 
 use crate::server::Welcome;
@@ -101,7 +101,7 @@ impl Certificate {
     #[must_use]
     pub fn fingerprint(&self) -> String {
         let key = self.shown.0.value();
-        let digest = ring::digest::digest(&ring::digest::SHA256, &key.cert[0]);
+        let digest = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &key.cert[0]);
         let bytes: Vec<String> = digest
             .as_ref()
             .chunks(1)
@@ -194,11 +194,6 @@ impl ResolvesServerCert for Shown {
     fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         Some(self.0.value())
     }
-}
-
-#[allow(deprecated, reason = "ring has no post-quantum key exchange")]
-fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
 }
 
 fn content(path: &Path) -> Result<Zeroizing<Vec<u8>>, String> {

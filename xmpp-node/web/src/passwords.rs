@@ -15,9 +15,9 @@ use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use aws_lc_rs::{hmac, pbkdf2};
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD_NO_PAD as BASE64, URL_SAFE_NO_PAD};
-use ring::{hmac, pbkdf2};
 use subtle::ConstantTimeEq as _;
 use tokio::sync::Semaphore;
 use xmpp_files::watched::{self, Compare, WatchedFile};

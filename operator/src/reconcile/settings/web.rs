@@ -1,7 +1,7 @@
 //! `spec.web`: sends the changes of [`crate::settings::web`]. A problem affects only `WebReady`.
 
+use aws_lc_rs::hmac;
 use kube::ResourceExt as _;
-use ring::hmac;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::call;
 

@@ -1,6 +1,6 @@
 //! Users over several reconciliations.
 
-use ring::hmac;
+use aws_lc_rs::hmac;
 
 use super::*;
 

@@ -247,7 +247,7 @@ pub(super) const fn id(number: u64) -> RowId {
 }
 
 fn random() -> Result<u64> {
-    let bytes = ring::rand::generate(&ring::rand::SystemRandom::new());
+    let bytes = aws_lc_rs::rand::generate(&aws_lc_rs::rand::SystemRandom::new());
     Ok(u64::from_le_bytes(
         bytes.ok().context("no randomness")?.expose(),
     ))

@@ -4,11 +4,11 @@
 use std::iter::repeat_with;
 use std::ops::Range;
 
+use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use data_encoding::HEXLOWER;
 use fastrand::Rng;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use xmpp_core::ns;
 use xmpp_node_api::time::Timestamp;
 use xmpp_tests::crowd::user;

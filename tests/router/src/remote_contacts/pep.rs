@@ -1,8 +1,8 @@
 //! Capabilities, PEP events and vCards (XEP-0163, 4).
 
+use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use super::*;
 use xmpp_core::modules::store::{self, Model};

@@ -79,8 +79,9 @@ fn read(key: &str, file: &str, path: &Path) -> Result<Vec<CertificateFacts>, Str
             not_before: parsed.validity().not_before.to_string(),
             not_after: parsed.validity().not_after.to_string(),
             names: names.unwrap_or_default(),
-            sha256: HEXLOWER
-                .encode(ring::digest::digest(&ring::digest::SHA256, &certificate).as_ref()),
+            sha256: HEXLOWER.encode(
+                aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &certificate).as_ref(),
+            ),
         });
     }
     Ok(facts)

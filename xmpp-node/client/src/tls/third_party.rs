@@ -42,12 +42,6 @@ impl ThirdPartyVerifier {
             algorithms: provider().signature_verification_algorithms,
         }
     }
-
-    /// Replaces the algorithms with which the server may sign the handshake.
-    #[must_use]
-    pub fn with_algorithms(self, algorithms: WebPkiSupportedAlgorithms) -> Self {
-        Self { algorithms, ..self }
-    }
 }
 
 impl ServerCertVerifier for ThirdPartyVerifier {

@@ -9,7 +9,7 @@ pub mod refusals;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ring::digest::{SHA256, digest};
+use aws_lc_rs::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use super::accounts::local_accounts::{self, Mark};

@@ -1,9 +1,9 @@
 //! Service discovery (XEP-0030) of the domain and of a user's own bare JID, and the domain's
 //! capabilities (XEP-0115).
 
+use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use crate::data_form::DataForm;
 use crate::module::{Entity, Info, Iq, Module, NoCommand, Outcome, Target};

@@ -14,8 +14,8 @@
 
 use std::collections::BTreeMap;
 
+use aws_lc_rs::digest::{Context, SHA256};
 use data_encoding::HEXLOWER;
-use ring::digest::{Context, SHA256};
 use serde::Serialize;
 
 use super::{Bridge, Domain, Level, Router, Session, checksum_numbers, legacy, merged};

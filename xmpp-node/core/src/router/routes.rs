@@ -27,7 +27,7 @@ mod sending;
 mod table;
 mod trimming;
 
-use ring::digest::{Context as Hasher, SHA256};
+use aws_lc_rs::digest::{Context as Hasher, SHA256};
 use serde::{Deserialize, Serialize};
 
 pub use self::failure::{LinkFailure, LinkFailureKind};

@@ -64,11 +64,11 @@ pub(crate) fn respond(
 fn ring_salted(hash: Hash, password: &str, salt: &[u8], iterations: u32) -> Vec<u8> {
     let iterations = std::num::NonZeroU32::new(iterations).expect("not 0");
     let (algorithm, length) = match hash {
-        Hash::Sha1 => (ring::pbkdf2::PBKDF2_HMAC_SHA1, 20),
-        Hash::Sha256 => (ring::pbkdf2::PBKDF2_HMAC_SHA256, 32),
+        Hash::Sha1 => (aws_lc_rs::pbkdf2::PBKDF2_HMAC_SHA1, 20),
+        Hash::Sha256 => (aws_lc_rs::pbkdf2::PBKDF2_HMAC_SHA256, 32),
     };
     let mut out = vec![0; length];
-    ring::pbkdf2::derive(algorithm, iterations, salt, password.as_bytes(), &mut out);
+    aws_lc_rs::pbkdf2::derive(algorithm, iterations, salt, password.as_bytes(), &mut out);
     out
 }
 

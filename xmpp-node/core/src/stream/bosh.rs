@@ -20,7 +20,7 @@ mod requests;
 
 use std::time::Duration;
 
-use ring::digest::{SHA256, digest};
+use aws_lc_rs::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 pub use self::request::{Creation, Head, Purpose, Request};

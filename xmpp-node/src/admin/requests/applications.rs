@@ -1,7 +1,7 @@
 //! Requests that change and list applications. Any member fulfils them.
 
+use aws_lc_rs::hmac;
 use data_encoding::HEXLOWER;
-use ring::hmac;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::jid::Jid;

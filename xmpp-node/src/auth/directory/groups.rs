@@ -3,8 +3,8 @@
 //! The router finds a group by its ID, and changes only the memberships of directories. Below
 //! [`Level::GROUP_SOURCES`], it knows only names, and a directory replaces all groups of a user.
 
+use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
-use ring::digest::{SHA256, digest};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::groups::{self, DirectoryGroup};
 use xmpp_core::modules::self_service;

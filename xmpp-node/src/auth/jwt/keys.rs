@@ -3,11 +3,10 @@
 //! An algorithm is accepted only for a key of its own kind. Otherwise somebody could take a public
 //! key, which is no secret, for the secret of an HMAC.
 
+use aws_lc_rs::hmac;
+use aws_lc_rs::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
 use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
-use p521::ecdsa::signature::Verifier as _;
-use ring::hmac;
-use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use x509_parser::prelude::{FromDer as _, X509Certificate};
@@ -96,12 +95,7 @@ impl Key {
             }),
             (Material::P256(key), "ES256") => public(&signature::ECDSA_P256_SHA256_FIXED, key),
             (Material::P384(key), "ES384") => public(&signature::ECDSA_P384_SHA384_FIXED, key),
-            // ring lacks this curve.
-            (Material::P521(key), "ES512") => p521::ecdsa::VerifyingKey::from_sec1_bytes(key)
-                .and_then(|key| {
-                    key.verify(message, &p521::ecdsa::Signature::from_slice(signature)?)
-                })
-                .is_ok(),
+            (Material::P521(key), "ES512") => public(&signature::ECDSA_P521_SHA512_FIXED, key),
             (Material::Ed25519(key), "Ed25519") => {
                 let key = UnparsedPublicKey::new(&signature::ED25519, key);
                 key.verify(message, signature).is_ok()

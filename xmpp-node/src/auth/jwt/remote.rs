@@ -16,11 +16,11 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
 use parking_lot::Mutex;
 use reqwest::header::CACHE_CONTROL;
 use reqwest::{Response, StatusCode};
-use ring::digest::{SHA256, digest};
 use tokio::time::Instant;
 use xmpp_base::system::HashMap;
 

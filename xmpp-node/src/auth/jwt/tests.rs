@@ -1,8 +1,8 @@
-//! Tokens are made by the library `ring`, and by Python's `cryptography` (`vectors.json`).
+//! Tokens are made by the library `aws-lc-rs`, and by Python's `cryptography` (`vectors.json`).
 
+use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
-use ring::hmac;
 use serde_json::json;
 
 use super::*;
@@ -291,7 +291,7 @@ fn each_key_of_a_set_works_or_is_named_and_spoils_no_other() {
 
 #[test]
 fn rfc_9864_both_names_of_ed25519_are_taken() {
-    use ring::signature::{Ed25519KeyPair, KeyPair as _};
+    use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
     let pair = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).expect("a key");
     let encode = |bytes: &[u8]| BASE64_URL_SAFE_NO_PAD.encode(bytes);
     let key = json!({"kty": "OKP", "crv": "Ed25519", "alg": "EdDSA", "x": encode(pair.public_key().as_ref())});

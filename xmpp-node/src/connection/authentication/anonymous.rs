@@ -1,6 +1,6 @@
 //! Clients that log in without a secret (ANONYMOUS).
 
-use ring::hmac;
+use aws_lc_rs::hmac;
 use tokio::time::Instant;
 use xmpp_base::runtime::admission::Source;
 

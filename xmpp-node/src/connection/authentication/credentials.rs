@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use ring::hmac;
+use aws_lc_rs::hmac;
 use secrecy::ExposeSecret as _;
 use tokio::time::Instant;
 use tracing::info;

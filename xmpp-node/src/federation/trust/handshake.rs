@@ -9,12 +9,10 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 use xmpp_node_client::tls::ThirdPartyVerifier;
 
-use super::algorithms::ALGORITHMS;
-
 /// The verifier for a peer to which we connect. The caller must [verify](super::Trust::verify) the
 /// certificate.
 pub(crate) fn deferred_for_servers() -> Arc<ThirdPartyVerifier> {
-    Arc::new(ThirdPartyVerifier::new(None, Vec::new(), false).with_algorithms(*ALGORITHMS))
+    Arc::new(ThirdPartyVerifier::new(None, Vec::new(), false))
 }
 
 /// The same for a peer that connects to us, which may also show no certificate.

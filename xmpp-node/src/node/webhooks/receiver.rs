@@ -6,10 +6,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use aws_lc_rs::hmac;
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE};
 use reqwest::redirect::Policy;
 use reqwest::{Certificate, Client, StatusCode, Url};
-use ring::hmac;
 use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_base::system;
 use xmpp_core::modules::events::Webhook;

@@ -1,8 +1,8 @@
 //! The secrets of a webhook, and signatures by Standard Webhooks 1.0.
 
+use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ring::hmac;
 use secrecy::ExposeSecret as _;
 use xmpp_base::security::sealing::{self, SealingError, SealingKey};
 use xmpp_node_api::admin::Secret;

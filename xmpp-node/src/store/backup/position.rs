@@ -10,9 +10,9 @@
 
 mod erased;
 
+use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ring::hmac;
 use serde::{Deserialize, Serialize};
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::store::{Record, journal};

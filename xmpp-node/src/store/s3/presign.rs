@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
+use aws_lc_rs::{digest, hmac};
 use data_encoding::HEXLOWER;
 use jiff::Timestamp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Url;
-use ring::{digest, hmac};
 
 use super::{AccessKey, Settings};
 

@@ -4,9 +4,9 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
+use aws_lc_rs::pbkdf2;
+use aws_lc_rs::rand::{SecureRandom as _, SystemRandom};
 use base64::Engine as _;
-use ring::pbkdf2;
-use ring::rand::{SecureRandom as _, SystemRandom};
 
 use super::{
     ADMIN, ALGORITHM, BASE64, Entry, HASH_BYTES, ITERATIONS, MAX_PASSWORD_BYTES,

@@ -10,8 +10,8 @@ mod register;
 
 use std::str::FromStr;
 
+use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
-use ring::digest::{SHA256, digest};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::Secret;
 

@@ -9,9 +9,9 @@
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
+use aws_lc_rs::digest::{SHA256, digest};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use super::{ID, OVERHEAD, THIS, has_hash, interests_of_key, read_answer, read_presence, size};

@@ -1,9 +1,9 @@
 //! The verification string of an answer in service discovery, and its hash (XEP-0115, 5). Has no
 //! side effects.
 
+use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA256, SHA512, digest};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA256, SHA512, digest};
 
 use crate::tag::Child;
 

@@ -4,8 +4,8 @@
 //! The sender's node replaces the token in a `<preauth/>` with its hash, so an unspent token stays
 //! out of the log. A link in the text of a message is logged like any other text.
 
+use aws_lc_rs::digest::{SHA256, digest};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use super::{Invitation, Kind};

@@ -3,9 +3,9 @@
 //! It is the item of a node without a name, and is kept without its photo. The photo is the user's
 //! avatar (XEP-0398), so it is stored once, and only those see it who may read that.
 
+use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
 use super::access::STRANGER;
 use super::config::Config;

@@ -1,6 +1,6 @@
 //! Turns a request into a stanza, before it enters the log.
 
-use ring::digest::{Context, SHA256};
+use aws_lc_rs::digest::{Context, SHA256};
 
 use super::origin_id;
 use crate::error::{StreamCondition, StreamError};

@@ -11,8 +11,8 @@
 //! has that many, the new one replaces the session that has waited longest to be resumed, a
 //! sleeping phone last. If none waits, the client gets `resource-constraint`.
 
+use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
-use ring::digest::{SHA256, digest};
 
 use crate::error::StanzaCondition;
 use crate::jid::Jid;

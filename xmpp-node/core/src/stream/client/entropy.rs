@@ -1,7 +1,7 @@
 //! Stream ids, nonces and names for a machine that has no randomness of its own.
 
+use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
-use ring::digest::{SHA256, digest};
 
 /// Derives unpredictable texts from one random number, which is never shown.
 pub(super) struct Entropy {

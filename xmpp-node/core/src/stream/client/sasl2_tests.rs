@@ -1,8 +1,8 @@
 //! SASL2 (XEP-0388) with its inline requests: Bind2 (XEP-0386), FAST (XEP-0484) and XEP-0198.
 
+use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ring::hmac;
 
 use super::tests::{HEADER, Run, bound, content};
 use super::*;

@@ -3,8 +3,8 @@
 //! A key is a MAC of the two domains and the stream id. All nodes have the same secret, so any node
 //! can verify a key that another node has sent.
 
+use aws_lc_rs::{digest, hmac};
 use data_encoding::HEXLOWER;
-use ring::{digest, hmac};
 use subtle::ConstantTimeEq as _;
 
 /// The secret from which dialback keys are derived. `Debug` does not show it.

@@ -11,7 +11,7 @@ use std::hash::BuildHasher as _;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use ring::digest::{Digest, SHA256, digest};
+use aws_lc_rs::digest::{Digest, SHA256, digest};
 use subtle::ConstantTimeEq as _;
 use xmpp_core::backoff;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
