@@ -34,6 +34,8 @@ async def test_search_merges_all_chats_opens_hits_and_finds_people(company: Site
     company.do(1, "user", "add", "zed", given=PASSWORD)
     company.do(1, "user", "set", "zed", "--display-name", "Zoë <b>Burns</b>")
     company.do(1, "group", "set", "Everyone", "--everyone=false", *(f"--add-member={it}" for it in NAMES))
+    for number in range(12):
+        send(company, {"from": f"bob@{DOMAIN}", "to": f"general@{ROOMS}", "text": f"Minutes {number:02}"})
     for number in range(24):
         to = f"general@{ROOMS}" if number % 10 else f"ann@{DOMAIN}"
         send(company, {"from": f"cyd@{DOMAIN}", "to": to, "text": f"Budget {number:02} for C++ <img src=x>"})
@@ -41,6 +43,16 @@ async def test_search_merges_all_chats_opens_hits_and_finds_people(company: Site
     async with employees(company) as employee:
         ann = await employee("ann")
         await ann.open_chat("General")
+
+        # This hit is older than what the room has loaded.
+        await (await search(ann, "minutes 01")).click()
+        await ann.dialog.get_by_role("button", name="Later").click()
+        await expect(ann.dialog.locator(".said:visible")).to_have_text([f"Minutes {it:02}" for it in range(10)])
+        await ann.dialog.get_by_role("button", name="Open chat").click()
+        await expect(ann.page.locator(".chat-msg", has_text="Minutes 01")).to_be_in_viewport()
+        await ann.write("Found it")
+        await expect(ann.page.locator(".chat-msg", has_text="Found it")).to_be_in_viewport()
+
         hits = await search(ann, "c++ BUDGET")
         await expect(hits).to_have_count(20)
         await ann.check("search")

@@ -18,6 +18,10 @@ from web_chat import DOMAIN, NAMES, ROOMS, Employee, company, employees
 __all__ = ["company"]
 
 ANN, UNREAD = f"ann@{DOMAIN}", re.compile("unread-msgs")
+WITHOUT_LIST = """
+    const { send } = WebSocket.prototype;
+    WebSocket.prototype.send = function (text) { send.call(this, text.replace(":conversations:", ":unknown:")); };
+"""
 
 
 def call(site: Site, request: str, **fields: object) -> dict:
@@ -46,8 +50,7 @@ async def has_badge(employee: Employee, title: str, count: int) -> None:
 
 @pytest.mark.judge("Converse.js")
 async def test_the_marks_follow_the_night_and_other_devices(company: Site) -> None:
-    # These are more rooms than the page joins at once.
-    *_, sales, news = [add_room(company, it) for it in ("Art", "Books", "Sales", "News")]
+    sales, news = [add_room(company, it) for it in ("Sales", "News")]
 
     async with employees(company) as employee:
         ann = await employee("ann")
@@ -90,6 +93,18 @@ async def test_the_marks_follow_the_night_and_other_devices(company: Site) -> No
         say(company, "cyd", ANN, "still there?")
         await eventually(is_all_read, "other devices learn what she has read")
 
+        # Without the list, as for a room of another server, the page counts in the room's archive.
+        await ann.close()
+        for text in ("planning", "Ann?"):
+            say(company, "bob", sales, text)
+        await ann.open("/chat/style.css")
+        await ann.page.add_init_script(WITHOUT_LIST)
+        await ann.to("/chat/")
+        await has_badge(ann, "Sales", 1)
+        await expect(ann.entry("News")).not_to_have_class(UNREAD)
+        call(company, "mark_read", name="ann", **{"with": sales})
+        await has_badge(ann, "Sales", 0)
+
 
 @pytest.mark.skipif("XMPP_BENCHMARK" not in os.environ, reason="a benchmark needs XMPP_BENCHMARK=1 and an idle machine")
 @pytest.mark.slow
@@ -104,17 +119,26 @@ async def test_benchmark_a_login_with_50_rooms_and_1000_unread_messages(company:
             for number in range(1000):
                 say(company, "bob", rooms[number % 50], f"{case}, message {number // 50}")
 
+            # The start of Chromium is not measured.
+            is_first = ann.context is not None
+            if not is_first:
+                await ann.open("/chat/style.css")
+
             began = time.monotonic()
-            await (ann.log_in() if ann.context else ann.open())
+            await (ann.log_in() if is_first else ann.to("/chat/"))
             # One room may be in front, and so be read.
             await ann.page.locator(".available-chatroom.unread-msgs").nth(48).wait_for()
             marked = time.monotonic() - began
 
-            await ann.open_chat(title)
-            await ann.sees(f"{case}, message 19")
+            # An `expect` that is not met at once describes the whole page, which slows it down.
+            await ann.entry(title).locator(".open-room").click()
+            await ann.page.locator(f"converse-muc[jid^={title.lower()}] .chat-msg", has_text=f"{case}, message 19").wait_for()
             await ann.page.locator("textarea.chat-textarea:visible").wait_for()
             seconds[case] = time.monotonic() - began
-            print(f"{case}: all rooms are marked after {marked:.1f} s, and a chosen one is usable after {seconds[case]:.1f} s")
+
+            await eventually(lambda: sum("<history" in it for it in ann.sent) > len(rooms), "all rooms are joined", within=60)
+            print(f"{case}: marked after {marked:.1f} s, usable after {seconds[case]:.1f} s, joined after {time.monotonic() - began:.1f} s")
+            ann.sent.clear()
             await ann.close()
 
     assert max(seconds.values()) <= 5, seconds

@@ -1,6 +1,8 @@
 // Searches the archives on the server (XEP-0431), and reads the messages around a hit.
 
+import { archiveOf } from "./markers.js";
 import { nameOf } from "./names.js";
+import { pause } from "./page.js";
 import { condition, ownServices, queryArchive } from "./xmpp.js";
 
 /** @typedef {{jid: string, title: string, isRoom: boolean}} Chat */
@@ -16,6 +18,7 @@ import { condition, ownServices, queryArchive } from "./xmpp.js";
 const PAGE = 20;
 const AT_ONCE = 4;
 const NEIGHBOURS = 4;
+const PAGES_BACK = 12;
 const MUC_USER = "http://jabber.org/protocol/muc#user";
 
 /** Merges the hits of several archives, newest first. */
@@ -84,26 +87,63 @@ export class Search {
 }
 
 /**
- * A hit between its neighbours, oldest first.
+ * A few messages on one side of a message.
  * @param {Client} client
- * @param {Message} hit
+ * @param {Message} message
+ * @param {"before" | "after"} direction
  */
-export async function surroundings(client, hit) {
-  const side = async (/** @type {"before" | "after"} */ direction) => {
-    const nearestFirst = [];
-    /** @type {string | undefined} */
-    let id = hit.id;
-    // Receipts, markers and reactions can fill whole pages.
-    for (let pages = 0; id && pages < 10 && nearestFirst.length < NEIGHBOURS; pages++) {
-      const { rows, messages, complete } = await read(client, hit.chat, { [direction]: id });
-      nearestFirst.push(...(direction === "before" ? messages.reverse() : messages));
-      id = complete ? undefined : rows.at(direction === "before" ? 0 : -1)?.id;
-    }
-    return nearestFirst.slice(0, NEIGHBOURS);
-  };
+export async function neighbours(client, message, direction) {
+  const found = [];
+  /** @type {string | undefined} */
+  let id = message.id;
+  // Receipts, markers and reactions can fill whole pages.
+  for (let pages = 0; id && pages < 10 && found.length < NEIGHBOURS; pages++) {
+    const { rows, messages, complete } = await read(client, message.chat, { [direction]: id });
+    found.push(...(direction === "before" ? messages.reverse() : messages));
+    id = complete ? undefined : rows.at(direction === "before" ? 0 : -1)?.id;
+  }
+  return { nearestFirst: found.slice(0, NEIGHBOURS), hasMore: found.length > NEIGHBOURS || id !== undefined };
+}
 
-  const [before, after] = await Promise.all([side("before"), side("after")]);
-  return [...before.reverse(), hit, ...after];
+/**
+ * Scrolls an open chat to a hit. Converse.js would store a history with a gap, so this loads all pages in between.
+ * @param {Client} client
+ * @param {Model} chat
+ * @param {Message} hit
+ * @returns {Promise<boolean>} false if the hit is too far back
+ */
+export async function scrollToHit(client, chat, hit) {
+  // Converse.js has no archive id for a correction, or for what it has sent to a person.
+  const isHit = (/** @type {Model} */ it) =>
+    it.get(`stanza_id ${archiveOf(client, chat)}`) === hit.id || hit.origin.endsWith(` ${it.get("msgid")}`);
+  const isGap = (/** @type {Model} */ it) => it.fetchMissingMessages && !it.get("fetching");
+  /** @type {(tag: string, model: Model) => Model} */
+  const viewOf = (tag, model) => [...document.querySelectorAll(tag)].find((/** @type {Model} */ it) => it.model === model);
+
+  for (let page = 0; page < PAGES_BACK && !chat.get("hidden"); page++) {
+    // No event says that a chat is joined, loaded and drawn.
+    await pause(200);
+    await chat.msg_chain;
+    const at = chat.messages.models.findLastIndex(isHit);
+    const content = viewOf("converse-chat-content, converse-muc-chat-content", chat);
+    if (at < 0 || !content) {
+      await chat.messages.models.findLast(isGap)?.fetchMissingMessages();
+      continue;
+    }
+
+    // It draws only 100 messages at a time.
+    const message = chat.messages.at(at);
+    Object.assign(content, { window_top: Math.max(0, at - 50), window_bottom: Math.max(100, at + 50) });
+    await pause(200);
+    const view = viewOf("converse-chat-message", message)?.querySelector(".chat-msg");
+    if (!view) continue;
+
+    view.scrollIntoView({ block: "center" });
+    view.animate({ backgroundColor: ["#fc06", "#fc06", "transparent"] }, 5000);
+    chat.ui.set({ scrolled: content.firstElementChild.scrollTop < 0 });
+    return true;
+  }
+  return chat.get("hidden");
 }
 
 /**

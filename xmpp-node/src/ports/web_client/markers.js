@@ -1,6 +1,6 @@
 // Shares with the user's other devices how far each chat is read (XEP-0490), which Converse.js lacks.
 
-import { dataForm } from "./xmpp.js";
+import { condition, dataForm, queryArchive } from "./xmpp.js";
 
 const NODE = "urn:xmpp:mds:displayed:0";
 const PUBSUB = "http://jabber.org/protocol/pubsub";
@@ -32,6 +32,32 @@ export async function publishMarker(client, chat, id) {
   request.up().up().up().up();
   request.c("publish-options").cnode(dataForm(`${PUBSUB}#publish-options`, OPTIONS));
   await client.api.sendIQ(request);
+}
+
+/**
+ * Counts the newest messages in a room's archive that follow both the marker and the user's own last message.
+ * @param {Client} client
+ * @param {Model} room
+ */
+export async function countUnread(client, room) {
+  const { jid, nick } = room.attributes;
+  const { messages } = await queryArchive(client, { to: jid, max: 100, before: "" });
+  const said = messages.filter(({ stanza }) => stanza.querySelector("body") && !stanza.querySelector("replace, retract, reactions"));
+  if (said.length === 0) return;
+
+  const request = converse.env.$iq({ type: "get" }).c("pubsub", { xmlns: PUBSUB }).c("items", { node: NODE }).c("item", { id: jid });
+  const answer = await client.api.sendIQ(request).catch((/** @type {unknown} */ error) => {
+    if (condition(error) !== "item-not-found") throw error;
+  });
+  const marker = answer?.querySelector("stanza-id")?.id;
+
+  const read = messages.findLastIndex(
+    (it) => it.id === marker || (said.includes(it) && it.stanza.getAttribute("from") === `${jid}/${nick}`),
+  );
+  const unread = messages.slice(read + 1).filter((it) => said.includes(it));
+  const words = (/** @type {string} */ text) => ` ${text.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, " ")} `;
+  const mentions = unread.filter(({ stanza }) => words(stanza.querySelector("body")?.textContent ?? "").includes(words(nick)));
+  return { jid, isRoom: true, unread: unread.length, mentions: mentions.length, last: said[said.length - 1].id };
 }
 
 /**

@@ -22,6 +22,9 @@ export const settings = {
 
 export const websocketUrl = new URL("../xmpp-websocket", location.href).href.replace(/^http/, "ws");
 
+/** @type {(milliseconds: number) => Promise<void>} */
+export const pause = (milliseconds) => new Promise((done) => setTimeout(done, milliseconds));
+
 /**
  * Replaces a method. The replacement gets the bound original before the arguments.
  * @param {Model} object

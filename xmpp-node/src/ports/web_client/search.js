@@ -1,7 +1,7 @@
 // The dialog that finds people and messages. Converse.js has no search.
 
-import { chatOf, Search, surroundings } from "./history.js";
-import { settings } from "./page.js";
+import { chatOf, neighbours, Search, scrollToHit } from "./history.js";
+import { settings, wrap } from "./page.js";
 import { findPeople } from "./people.js";
 import { barButton, dialog, field, form, h } from "./ui.js";
 
@@ -15,6 +15,7 @@ const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle
 /** @param {Client} client */
 export function install(client) {
   barButton("Search", () => new SearchDialog(client));
+  returnToNewest(client);
 
   client.api.listen.on("getHeadingButtons", (/** @type {Model} */ view, /** @type {object[]} */ buttons) => {
     const handler = (/** @type {Event} */ event) => {
@@ -23,6 +24,25 @@ export function install(client) {
     };
     const label = "Search this chat";
     return [{ name: "search", i18n_text: label, i18n_title: label, a_class: "search-chat", icon_class: "fa-filter", handler }, ...buttons];
+  });
+}
+
+/** @param {Client} client */
+function returnToNewest({ api }) {
+  const { prototype } = api.elements.registry["converse-chat-content"];
+
+  api.listen.on("sendMessage", ({ chatbox }) => chatbox.ui.set({ scrolled: false }));
+
+  // Converse.js scrolls the wrong element when the user writes, or clicks on the note about unread messages.
+  wrap(prototype, "scrollDown", function (original) {
+    if (!this.model.ui.get("scrolled")) this.querySelector(".chat-content__messages")?.scrollTo({ top: 0 });
+    original();
+  });
+
+  // A chat reopens at its end, but would still count as scrolled up, and so stay unread.
+  wrap(prototype, "initialize", function (original) {
+    this.model.ui?.set({ scrolled: false });
+    return original();
   });
 }
 
@@ -115,7 +135,7 @@ class SearchDialog {
   }
 
   /**
-   * Converse.js cannot jump into a history, so the dialog shows the neighbours itself.
+   * A chat cannot jump far into its history, so the dialog shows the neighbours itself.
    * @param {Message} hit
    * @param {HTMLElement} opener
    */
@@ -129,18 +149,43 @@ class SearchDialog {
 
     const list = h("ul", { class: "list" }, row(hit));
     const back = h("button", { type: "button", onclick: goBack }, "Back");
-    const open = h("button", { type: "button", class: "primary", onclick: () => this.openChat(hit.chat) }, "Open chat");
+    const open = h("button", { type: "button", class: "primary", onclick: () => this.openHit(hit) }, "Open chat");
     const view = h("div", { class: "search" }, h("div", { class: "row" }, back, h("h3", {}, hit.chat.title), open), list);
     this.overview.hidden = true;
     this.overview.after(view);
     back.focus();
 
-    try {
-      list.replaceChildren(...(await surroundings(this.client, hit)).map(row));
-      list.querySelector(".current")?.scrollIntoView({ block: "nearest" });
-    } catch {
-      view.append(h("p", { class: "error", role: "alert" }, "The messages around this one could not be loaded."));
-    }
+    const failure = h("p", { class: "error", role: "alert" });
+    const side = async (/** @type {"before" | "after"} */ direction, /** @type {string} */ label) => {
+      let edge = hit;
+      const extend = async () => {
+        button.disabled = true;
+        failure.replaceChildren();
+        try {
+          const { nearestFirst, hasMore } = await neighbours(this.client, edge, direction);
+          for (edge of nearestFirst) list[direction === "before" ? "prepend" : "append"](row(edge));
+          button.hidden = !hasMore;
+        } catch {
+          failure.textContent = "The messages around this one could not be loaded.";
+        }
+        button.disabled = false;
+      };
+      const button = h("button", { type: "button", onclick: extend }, label);
+      list[direction](button);
+      await extend();
+    };
+
+    view.append(failure);
+    await Promise.all([side("before", "Earlier"), side("after", "Later")]);
+    list.querySelector(".current")?.scrollIntoView({ block: "nearest" });
+  }
+
+  /** @param {Message} hit */
+  async openHit(hit) {
+    const chat = await this.openChat(hit.chat);
+    if (!chat || (await scrollToHit(this.client, chat, hit))) return;
+
+    chat.createMessage({ type: "info", message: "The message that you have found is further back.", is_ephemeral: true });
   }
 
   /** @param {Chat} chat */

@@ -1,8 +1,8 @@
 // Marks what is unread. Converse.js counts only the messages that arrive while the page is open, so the server's counts replace its own.
 
-import { archiveOf, followMarkers, publishMarker } from "./markers.js";
-import { wrap } from "./page.js";
-import { condition } from "./xmpp.js";
+import { archiveOf, countUnread, followMarkers, publishMarker } from "./markers.js";
+import { pause, wrap } from "./page.js";
+import { condition, queryArchive } from "./xmpp.js";
 
 /** @typedef {{jid: string, isRoom: boolean, unread: number, mentions: number, last: string}} Listed */
 
@@ -19,13 +19,15 @@ export function install(client) {
 
   for (const event of ["connected", "reconnected"]) api.listen.on(event, () => counts.refreshIn(0));
   api.listen.on("chatBoxesFetched", () => state.chatboxes.off("add", counts.added).on("add", counts.added));
+  api.listen.on("MAMResult", ({ query, chatbox, messages }) => query.rsm.before || counts.loaded(chatbox, messages));
   followMarkers(client, (jid, id) => counts.follow(jid, id));
 
   // A room sends nothing of what was said between the list and the join.
-  api.listen.on(
-    "enteredNewRoom",
-    converse.env.u.debounce(() => counts.refreshIn(0), DELAY),
-  );
+  const refreshAfterJoins = converse.env.u.debounce(() => counts.refreshIn(0), DELAY);
+  api.listen.on("enteredNewRoom", (room) => {
+    counts.uncounted.add(room.get("jid"));
+    refreshAfterJoins();
+  });
 
   // Apps without XEP-0490 leave their markers only in the archive.
   document.addEventListener("visibilitychange", () => document.hidden || counts.refreshIn(DELAY));
@@ -57,6 +59,8 @@ class Counts {
     this.unopened = new Map();
     /** @type {Set<string>} the chats with messages that the requested list may lack */
     this.active = new Set();
+    /** @type {Set<string>} the rooms that need a new count */
+    this.uncounted = new Set();
     this.refreshing = Promise.resolve();
     this.isScheduled = false;
   }
@@ -67,7 +71,7 @@ class Counts {
     this.isScheduled = true;
 
     this.refreshing = this.refreshing.then(async () => {
-      await new Promise((done) => setTimeout(done, delay));
+      await pause(delay);
       this.isScheduled = false;
       await this.refresh().catch(reportError);
     });
@@ -83,8 +87,20 @@ class Counts {
       await Promise.all([...(list?.children ?? [])].map((item) => this.take(parse(item))));
 
       before = list?.getAttribute("next");
-      if (!before) return;
+      if (!before) return this.countUnlisted();
     }
+  }
+
+  /** The list lacks the rooms of other servers, and those with a password. A slow one must not delay the next list. */
+  countUnlisted() {
+    for (const jid of this.uncounted) {
+      const room = this.client.state.chatboxes.get(jid);
+      if (!room?.features?.get("mam_enabled")) continue;
+
+      const counting = countUnread(this.client, room).catch(() => undefined);
+      counting.then((listed) => listed && this.apply(room, listed));
+    }
+    this.uncounted.clear();
   }
 
   /**
@@ -104,11 +120,10 @@ class Counts {
   async take(listed) {
     const { api, state } = this.client;
     const { jid, isRoom, unread } = listed;
+    if (isRoom) this.uncounted.delete(jid);
 
-    // Any other address can be that of an occupant, or of another server's room that has sent an invitation.
-    const isPerson = state.roster?.get(jid) || (!jid.includes("/") && jid.endsWith(`@${state.session.get("domain")}`));
     const isOpen = state.chatboxes.get(jid) && !state.chatboxes.get(jid).get("closed");
-    if (!isRoom && unread > 0 && isPerson && !isOpen && !state.blocklist?.get(jid)) {
+    if (!isRoom && unread > 0 && !isOpen && !state.blocklist?.get(jid) && (await isPerson(this.client, jid))) {
       await api.chats.get(jid, { closed: false, hidden: true }, true);
     }
 
@@ -157,6 +172,20 @@ class Counts {
     else if (isVisible(chat)) this.read(chat);
   }
 
+  /**
+   * The user can read a history, and leave the chat, before the list has its newest message.
+   * @param {Model} chat
+   * @param {Model[]} messages the last page of its archive
+   */
+  loaded(chat, messages) {
+    const ids = messages.filter((it) => it.body).map((it) => it[`stanza_id ${archiveOf(this.client, chat)}`]);
+    const known = this.newest.get(chat.get("jid"));
+    if (!isVisible(chat) || !ids.at(-1) || (known && !ids.includes(known))) return;
+
+    this.newest.set(chat.get("jid"), ids.at(-1));
+    this.read(chat);
+  }
+
   /** @param {Model} chat */
   read(chat) {
     const jid = chat.get("jid");
@@ -178,9 +207,24 @@ class Counts {
       this.marked.set(jid, id);
       show(chat, 0, 0);
     } else if (chat && !isVisible(chat)) {
+      this.uncounted.add(jid);
       this.refreshIn(DELAY);
     }
   }
+}
+
+/**
+ * A direct chat can also be with an occupant, or with a room that has sent an invitation.
+ * @param {Client} client
+ * @param {string} jid
+ */
+async function isPerson(client, jid) {
+  const { state } = client;
+  if (jid.includes("/")) return false;
+  if (state.roster?.get(jid) || jid.endsWith(`@${state.session.get("domain")}`)) return true;
+
+  const page = await queryArchive(client, { fields: { with: jid }, max: 1, before: "" }).catch(() => undefined);
+  return page?.messages.some(({ stanza }) => stanza.getElementsByTagNameNS(converse.env.Strophe.NS.MUC_USER, "x").length === 0);
 }
 
 /** @param {Model} chat */
