@@ -71,6 +71,13 @@ async def arrive(*staff: Employee) -> None:
         await one.is_in()
 
 
+def end_sessions(site: Site, node: int) -> None:
+    """Saves the ten minutes after which the sessions of closed browsers expire, and all rooms are empty."""
+    for user in NAMES:
+        for device in site.do(node, "user", "show", user)["devices"]:
+            site.do(node, "user", "end-session", user, device["resource"])
+
+
 async def first_day(ann: Employee, bob: Employee, cyd: Employee) -> None:
     await create_room(ann, "Sales")
     await ann.write(f"The budget is {MARKUP}")
@@ -135,6 +142,9 @@ async def third_day(site: Site, node: int, ann: Employee, bob: Employee, cyd: Em
     await says(cyd, "Salad today")
     await cyd.open_chat("Sales")
     await cyd.sees(MARKUP)
+    # The others are absent, so the page knows them only from the archive and the list of members.
+    await expect(cyd.page.locator("converse-chat-message", has_text=MARKUP)).to_contain_text(NAMES["ann"])
+    await expect(cyd.page.locator(".occupant-nick")).to_have_text(list(NAMES.values()))
     await cyd.check("day-3")
 
     await arrive(ann, bob)
@@ -150,10 +160,9 @@ async def third_day(site: Site, node: int, ann: Employee, bob: Employee, cyd: Em
         await one.close()
 
 
-@pytest.mark.slow
 @pytest.mark.ceiling(600)
 @pytest.mark.judge("Converse.js")
-@pytest.mark.parametrize("login", ["password", "ldap", "openid"])
+@pytest.mark.parametrize("login", ["password", *(pytest.param(it, marks=pytest.mark.slow) for it in ("ldap", "openid"))])
 async def test_three_days(site: Site, free_ports: int, login: str) -> None:
     with behind_nginx(site, free_ports) as base:
         found_company(site)
@@ -166,9 +175,11 @@ async def test_three_days(site: Site, free_ports: int, login: str) -> None:
                 for one in ann, bob, cyd:
                     password = directories.password(one.name) if login == "ldap" else PASSWORD
                     await (sign_on(one) if login == "openid" else one.log_in(password=password))
+                    assert password not in await stored(one.page)
 
                 await first_day(ann, bob, cyd)
                 node = await second_day(site, ann, bob)
+                end_sessions(site, node)
                 await third_day(site, node, ann, bob, cyd)
                 if login == "password":
                     await Menus(ann).use_all()

@@ -7,7 +7,8 @@ from playwright.async_api import Locator, expect
 from test_invitations import Site
 from test_web_rooms import is_in_room, pick
 from test_web_search import search
-from web_chat import DOMAIN, NAMES, PASSWORD, ROOMS, Employee
+from web import PHONE
+from web_chat import DOMAIN, LAPTOP, NAMES, PASSWORD, ROOMS, Employee
 
 #: Names entries as `element of the menu: label`.
 LABELS = """entries => entries.map(entry => {
@@ -46,6 +47,7 @@ class Menus:
         await self.toolbar()
         await self.room()
         await self.topic()
+        await self.phone()
         await self.participants()
         await self.end_of_room()
         await self.direct_chat()
@@ -67,13 +69,17 @@ class Menus:
     async def _use(self, entries: Locator, label: str) -> None:
         entry = entries.filter(has_text=re.compile(rf"^\s*{label}\s*$"))
         await expect(entry).to_be_visible()
-        self.shown.update(await self.page.locator(ENTRIES).evaluate_all(LABELS))
+        await self._note_shown()
         self.used.update(await entry.evaluate_all(LABELS))
         await entry.click()
+
+    async def _note_shown(self) -> None:
+        self.shown.update(await self.page.locator(ENTRIES).evaluate_all(LABELS))
 
     async def submit(self, **fields: str) -> None:
         # A dialog of Converse.js takes the focus once it has faded in.
         await expect(self.dialog).not_to_have_attribute("aria-hidden", "true")
+        await self._note_shown()
         for name, value in fields.items():
             await self.dialog.locator(f"input[name={name}]").fill(value)
         await self.dialog.locator("[type=submit]:visible").click()
@@ -85,6 +91,9 @@ class Menus:
     async def dismiss(self, text: str, picture: str) -> None:
         """Closes a dialog once it shows this text."""
         await expect(self.dialog).to_contain_text(text)
+        # It ignores "Close" while it fades in.
+        await expect(self.dialog).not_to_have_attribute("aria-hidden", "true")
+        await self._note_shown()
         await self.ann.shot(f"menu-{picture}")
         await self.dialog.get_by_role("button", name="Close").first.click()
         await self._await_closed()
@@ -190,15 +199,24 @@ class Menus:
         await expect(topic).to_be_visible()
         await self.toggle(self.heading, ("Hide topic", "Show topic"), topic)
 
-    async def toggle(self, place: Locator, labels: tuple[str, str], part: Locator) -> None:
+    async def toggle(self, place: Locator, labels: tuple[str, ...], part: Locator) -> None:
         for label in labels:
             await self.choose(place, label)
             await expect(part).to_be_visible(visible=label.startswith("Show"))
 
-    async def participants(self) -> None:
+    async def phone(self) -> None:
+        await self.page.set_viewport_size(PHONE)
+        await self.page.locator("converse-controlbox-navback:visible converse-icon").click()
+        await self.ann.shot("menu-phone-list")
         await self.ann.open_chat("General")
+        await self.choose(self.heading, "Details")
+        await self.dismiss("general@", "phone-room")
+        await self.page.set_viewport_size(LAPTOP)
+
+    async def participants(self) -> None:
+        """Follows `phone`, which has hidden them."""
         sidebar = self.page.locator("converse-muc-sidebar:visible")
-        await self.toggle(self.heading, ("Hide participants", "Show participants"), sidebar)
+        await self.toggle(self.heading, ("Show participants", "Hide participants", "Show participants"), sidebar)
         await self.toggle(sidebar, ("Show filter", "Hide filter"), sidebar.locator("converse-list-filter input"))
         await self.choose(sidebar, "Invite someone")
         await self.dismiss("Invite to General", "invite-someone")
@@ -237,6 +255,7 @@ class Menus:
 
         await self.choose(self.heading, "Close")
         await expect(self.message("A private word")).to_be_hidden()
+        await expect(self.ann.entry(NAMES["bob"])).to_be_visible()
 
     @property
     def roster(self) -> Locator:
@@ -244,13 +263,21 @@ class Menus:
 
     async def contact_list(self) -> None:
         await self.toggle(self.roster, ("Show filter", "Hide filter"), self.page.locator("converse-roster converse-list-filter input"))
+        await self.choose(self.ann.entry("dan@"), "Remove")
+        await self.submit()
+        await expect(self.page.get_by_text("Colleagues stay")).to_be_visible()
+        await expect(self.ann.entry("dan@")).to_be_visible()
+
         await self.choose(self.roster, "Add a contact")
         await self.submit(jid=f"yan@{DOMAIN}", name="Yan Young")
         await self.choose(self.ann.entry("Yan Young"), "Details")
-        await self.dismiss("yan@", "new-contact")
-        await self.choose(self.ann.entry("Yan Young"), "Remove")
+        await self.tab("Profile")
+        await expect(self.dialog).to_contain_text("yan@")
+        await self.tab("Edit")
+        await self.submit(name="Yan Yates")
+        await self.choose(self.ann.entry("Yan Yates"), "Remove")
         await self.submit()
-        await expect(self.ann.entry("Yan Young")).to_be_hidden()
+        await expect(self.ann.entry("Yan Yates")).to_be_hidden()
 
     async def contacts(self) -> None:
         await self.choose(self.roster, "Start a new chat")
@@ -287,6 +314,11 @@ class Menus:
     async def settings(self) -> None:
         await self.page.locator(".show-client-info").click()
         await self.tab("Commands")
+        await self.dialog.get_by_role("button", name="List available commands").click()
+        await self.dialog.get_by_text("Invite a contact").click()
+        await expect(self.dialog).to_contain_text("/invite/")
+        await self.ann.shot("menu-command")
         await self.tab("Services")
+        await expect(self.dialog.get_by_role("tabpanel")).to_contain_text(ROOMS)
         await self.tab("About")
-        await self.dismiss("Open Source", "about")
+        await self.dismiss("Converse.js", "about")

@@ -11,22 +11,40 @@ export function install({ api }) {
     original();
   });
 
+  // Cancelling rejects a promise, of which Converse.js keeps a second one that nobody catches.
+  wrap(prototype, "initialize", function (original) {
+    this.confirmation.reject = () => this.confirmation.resolve(false);
+    original();
+  });
+
   document.addEventListener("click", close, { capture: true });
-  document.addEventListener("converse:dropdown:show", ({ target }) => holdHeading(target, true));
-  document.addEventListener("converse:dropdown:hide", ({ target }) => holdHeading(target, false));
+  for (const name of ["converse-muc-heading", "converse-chat-heading", "converse-message-actions", "converse-dropdown"]) {
+    wrap(api.elements.registry[name].prototype, "render", (original) => dropPlaceholders(original()));
+  }
+
+  // The button of a menu would stop working when Converse.js reorders the chats or contacts.
+  wrap(Object.getPrototypeOf(api.elements.registry["converse-dropdown"].prototype), "connectedCallback", function (original) {
+    original();
+    this.button?.addEventListener("click", this._onButtonClick);
+  });
+
+  // The heading does not notice that its contact has been unblocked.
+  document.addEventListener("converse:dropdown:show", (/** @type {Model} */ { target }) => {
+    target.closest("converse-chat-heading")?.requestUpdate();
+  });
 }
 
 /**
- * Converse.js replaces the menu of a heading at each change of its chat.
- * @param {Model} menu
- * @param {boolean} isHeld
+ * With `until(menu, "")`, Converse.js replaces a menu at each change of its chat, which closes it or loses a click.
+ * @param {Model} part of a template of lit
  */
-function holdHeading(menu, isHeld) {
-  const heading = menu.closest("converse-muc-heading, converse-chat-heading");
-  if (!heading) return;
+function dropPlaceholders(part) {
+  const values = Array.isArray(part) ? part : part?.values;
+  if (!Array.isArray(values)) return part;
 
-  heading.shouldUpdate = () => !isHeld || !menu.isConnected;
-  if (!isHeld) heading.requestUpdate();
+  if (part._$litDirective$ && values[0] instanceof Promise) values.length = 1;
+  else values.forEach(dropPlaceholders);
+  return part;
 }
 
 /**

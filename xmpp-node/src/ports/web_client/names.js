@@ -1,6 +1,6 @@
 // Shows people by their display names. Converse.js shows nicknames in rooms, which stay user names because they must be unique.
 
-import { wrap } from "./page.js";
+import { pause, wrap } from "./page.js";
 
 // For these pictures, Converse.js would look for an occupant whose shown name is the nickname.
 export const options = { muc_mention_autocomplete_show_avatar: false };
@@ -74,8 +74,15 @@ export function install(client) {
   // Converse.js never asks again for a vCard that it has stored.
   api.listen.on("connected", async () => {
     await api.waitUntil("VCardsInitialized");
-    const jid = state.session.get("bare_jid");
-    const { error, fullname, nickname } = await api.vcard.get(jid);
-    if (!error) state.vcards?.get(jid)?.save({ fullname, nickname });
+    await api.waitUntil("rosterContactsFetched");
+
+    const { bare_jid, domain } = state.session.attributes;
+    for (const jid of new Set([bare_jid, ...(state.vcards?.pluck("jid") ?? [])])) {
+      if (!jid.endsWith(`@${domain}`) || state.roster?.get(jid)?.get("nickname") || !api.connection.connected()) continue;
+
+      const { error, fullname, nickname } = await api.vcard.get(jid);
+      if (!error) state.vcards?.get(jid)?.save({ fullname, nickname });
+      await pause(500);
+    }
   });
 }

@@ -18,6 +18,7 @@ macro_rules! files {
 const SCRIPTS: &[(&str, &str)] = files![
     "background.js",
     "bookmarks.js",
+    "contacts.js",
     "files.js",
     "history.js",
     "login.js",
@@ -27,6 +28,7 @@ const SCRIPTS: &[(&str, &str)] = files![
     "openid.js",
     "page.js",
     "people.js",
+    "resumption.js",
     "room-dialogs.js",
     "room-service.js",
     "rooms.js",

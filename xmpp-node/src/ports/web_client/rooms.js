@@ -10,7 +10,7 @@ export const options = { muc_nickname_from_jid: true };
 /** @param {Client} client */
 export function install(client) {
   const { api, exports } = client;
-  api.listen.on("chatRoomInitialized", mergeOccupants);
+  wrap(exports.MUCOccupants.prototype, "create", createOccupant);
 
   // The dialogs of Converse.js need a public search service, and ask for addresses instead of names.
   wrap(api.modal, "show", (original, name, properties, ...rest) => {
@@ -92,14 +92,19 @@ async function acceptFromColleague(client, message) {
 }
 
 /**
- * Converse.js lists a member of a room twice if it learns of the membership before the member joins.
- * @param {Model} room
+ * Converse.js lists a member of a room again when the member joins, or is the author of an archived message. It also keeps the
+ * resource of such an author, and then finds no name.
+ * @this {Model}
+ * @param {(...values: Model[]) => Model} create
+ * @param {Model} attributes
+ * @param {Model} options
  */
-function mergeOccupants({ occupants }) {
-  occupants.on("add", (/** @type {Model} */ joined) => {
-    const jid = joined.get("jid");
-    if (!jid || !joined.get("occupant_id")) return;
+function createOccupant(create, attributes, options) {
+  if (!attributes.jid || !attributes.occupant_id) return create(attributes, options);
 
-    occupants.find((/** @type {Model} */ other) => other.get("jid") === jid && !other.get("occupant_id"))?.destroy();
-  });
+  const jid = attributes.jid.split("/")[0];
+  const listed = this.find((/** @type {Model} */ other) => other.get("jid") === jid && !other.get("occupant_id"));
+  const occupant = create({ affiliation: listed?.get("affiliation"), ...attributes, jid }, options);
+  listed?.destroy();
+  return occupant;
 }

@@ -2,6 +2,7 @@
 
 import * as background from "./background.js";
 import * as bookmarks from "./bookmarks.js";
+import * as contacts from "./contacts.js";
 import * as files from "./files.js";
 import * as login from "./login.js";
 import * as menus from "./menus.js";
@@ -16,7 +17,7 @@ import * as welcome from "./welcome.js";
 import { reword } from "./words.js";
 
 /** @type {{install: (client: Client) => void, options?: object}[]} */
-const modules = [welcome, login, session, menus, names, files, bookmarks, rooms, background, unread, people, search];
+const modules = [welcome, login, session, menus, contacts, names, files, bookmarks, rooms, background, unread, people, search];
 const assets = new URL(settings.version, location.href).pathname;
 
 const options = {

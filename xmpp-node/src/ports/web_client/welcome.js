@@ -18,7 +18,8 @@ export function install({ api }) {
   for (const [name, content] of Object.entries(parts)) {
     class Part extends HTMLElement {
       connectedCallback() {
-        this.replaceChildren(content());
+        // The dialog "About" has the logo too, above the version and authors of Converse.js.
+        this.replaceChildren(this.closest(".modal") ? h("h3", {}, "Converse.js") : content());
       }
     }
     api.elements.define(name, Part);

@@ -4,6 +4,8 @@ import { wrap } from "./page.js";
 
 const LABELS = new Map([
   ["Add groupchat", "Create a room"],
+  // This number includes the members who are absent.
+  ["Online users", "Participants"],
   ["Query server", "Join a room"],
   ["This is a trusted device", "Stay logged in"],
   ["XMPP Address", "Chat address"],
