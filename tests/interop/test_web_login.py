@@ -1,5 +1,7 @@
 """A login in the web client lasts without a stored password, whatever checks that, and ends when it should."""
 
+import asyncio
+import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
@@ -9,6 +11,7 @@ from playwright.async_api import expect
 
 from directories import BASE, SEARCHER, SECRET, Issuer, Slapd, attempt, dn, online, opened, password, person
 from harness import Authority, Harness, encoded
+from installation import released
 from test_invitations import Site
 from test_web_session import stored
 from web_chat import DOMAIN, NAMES, Employee, company, employees
@@ -77,12 +80,16 @@ def browsers(site: Site, user: str) -> list[str]:
 async def test_a_login_lasts_with_a_new_password_and_with_ldap(company: Site, free_ports: int) -> None:
     async with employees(company) as employee:
         ann = await employee("ann")
+        first, ann.page = ann.page, await ann.context.new_page()
+        await ann.to("/chat/")
         await ann.page.locator("a.show-profile").first.click()
         await ann.dialog.get_by_role("tab", name="Password").click()
         for name in ("password", "password_check"):
             await ann.dialog.locator(f"input[name={name}]").press_sequentially("a-new-password")
-        await ann.page.keyboard.press("Enter")
+        async with first.expect_event("load"):
+            await ann.page.keyboard.press("Enter")
         await expect(ann.page.get_by_text("Your new password has been set")).to_be_visible()
+        await expect(first.locator("converse-user-profile")).to_be_attached()
         await overnight(ann)
         await ann.close()
 
@@ -137,12 +144,15 @@ async def test_single_sign_on_is_repeated_when_the_login_ends_but_not_after_a_lo
             company.do(1, "user", "lock-out", "ann", "--yes")
             await expect(ann.page.get_by_role("button", name="single sign-on")).to_be_visible()
 
+        older = [released("fa00323") / "xmpp", "--node", company.home(1), "domain", "set", DOMAIN, "--oidc-display-claim", "nickname"]
+        await asyncio.to_thread(subprocess.run, older, check=True)
+        assert "lack a client ID" not in company.run(1, "chat", "show").stdout
+
         assert "one of the audiences" in company.run(1, "domain", "set", DOMAIN, "--oidc-client-id", "other").stderr
         company.do(1, "domain", "set", DOMAIN, "--oidc-client-id", "")
         assert "lack a client ID" in company.run(1, "chat", "show").stdout
 
 
-@pytest.mark.slow
 async def test_the_login_of_one_tab_survives_a_reload_and_a_temporary_refusal(company: Site) -> None:
     async with employees(company) as employee:
         ann = await employee("ann", log_in=False)
@@ -170,7 +180,8 @@ def authenticate(secret: str, software: str) -> str:
 
 
 async def test_only_the_token_of_a_browser_lasts_a_week_and_serves_several_tabs(harness: Harness) -> None:
-    slapd = Slapd(harness.directory / "slapd", harness.port + 10, Authority(harness.directory, "ldap-ca"), person("ann") + person("bob"))
+    entries, policy = person("ann") + person("bob"), "moduleload ppolicy\noverlay ppolicy\n"
+    slapd = Slapd(harness.directory / "slapd", harness.port + 10, Authority(harness.directory, "ldap-ca"), entries, policy)
     try:
         async with harness.node() as node:
 
@@ -193,6 +204,17 @@ async def test_only_the_token_of_a_browser_lasts_a_week_and_serves_several_tabs(
             tabs = [await online(node, "ann", token) for _ in range(2)]
             node.xmpp("user", "revoke-device", "ann", node.xmpp("user", "show", "ann")["known_devices"][0]["id"])
             assert [await it.error() for it in tabs] + [await attempt(node, "ann", token)] == ["reset", "reset", "not-authorized"]
+
+            tab = await online(node, "ann", token := await issued("xmpp-web-client", 7 * 24))
+            # LDAP records whole seconds.
+            await asyncio.sleep(1.5)
+            slapd.change(f"dn: {dn('ann')}\nchangetype: modify\nreplace: userPassword\nuserPassword: {password('ann')}\n")
+            assert [await tab.error(), await attempt(node, "ann", token)] == ["reset", "not-authorized"]
+
+            await issued("xmpp-web-client", 7 * 24)
+            await asyncio.sleep(1.5)
+            devices = node.xmpp("user", "show", "ann")["known_devices"]
+            assert sum("token_expires" in it for it in devices) == 2, "the app and a later login keep their tokens"
 
             node.xmpp("domain", "set", DOMAIN, "--ldap-sync-seconds", "0")
             token = await issued("xmpp-web-client", 8)

@@ -20,7 +20,7 @@ use jiff::Timestamp;
 use xmpp_core::router::Level;
 use xmpp_files::text;
 use xmpp_node_api::admin::{
-    Domain, DomainPart, Request, RoomService, RoomSettings, Secret, TokenKeys, Tokens,
+    Directory, Domain, DomainPart, Request, RoomService, RoomSettings, Secret, TokenKeys, Tokens,
 };
 
 use self::directory::directory;
@@ -64,6 +64,14 @@ impl Wanted {
 
     /// Adapts its request to a cluster at this level.
     pub fn fit_level(&mut self, level: u16) {
+        // A member keeps a client ID that is omitted, and earlier releases reject the field.
+        if Level(level) >= Level::BROWSER_LOGINS
+            && let Some(Request::PutDomain { domain, .. }) = &mut self.request
+            && let Some(Directory::Oidc(oidc)) = &mut domain.directory
+        {
+            oidc.client_id.get_or_insert_default();
+        }
+
         let Some(Request::PutRoomService(service)) = &mut self.request else {
             return;
         };

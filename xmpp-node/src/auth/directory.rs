@@ -96,6 +96,8 @@ struct Person {
     aliases: Vec<String>,
     /// When its entry was last modified, in seconds since 1970.
     modified: Option<u64>,
+    /// When its password was last changed, in seconds since 1970.
+    password_changed: Option<u64>,
     /// `None` if the directory says nothing of shared groups.
     groups: Option<Vec<SharedGroup>>,
     /// Its name as the directory has it; empty if it has none.

@@ -172,7 +172,8 @@ pub struct Oidc {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub clear_groups_without_claim: bool,
     /// The ID of the public client as which the web client logs users in. It must be one of
-    /// `audiences`. Requires level 8.
+    /// `audiences`. If omitted, the domain keeps its ID while that is an audience of the same
+    /// issuer. An empty string removes it. Requires level 8.
     #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_id: Option<String>,

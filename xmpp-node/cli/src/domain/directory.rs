@@ -269,7 +269,8 @@ impl DirectoryOptions {
             given.oidc_clear_groups_without_claim,
         );
         if let Some(id) = &given.oidc_client_id {
-            oidc.client_id = (!id.is_empty()).then(|| id.clone());
+            // Members of earlier releases reject the field, even if it is empty.
+            oidc.client_id = (!id.is_empty() || oidc.client_id.is_some()).then(|| id.clone());
         }
         if let Some(claim) = &given.oidc_id_claim {
             // Members of earlier releases can read only the default.

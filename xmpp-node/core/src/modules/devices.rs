@@ -127,6 +127,22 @@ pub fn tokens(router: &Router, user: &str, id: DeviceId) -> Vec<Token> {
         .collect()
 }
 
+/// The devices that have got a token by [`Command::LogInBrowser`] before `time`, in milliseconds
+/// since 1970.
+#[must_use]
+pub fn browsers_before(router: &Router, user: &str, time: u64) -> Vec<DeviceId> {
+    let is_earlier = |device: &&Device| {
+        tokens(router, user, device.agent.id).iter().any(|it| {
+            it.is_of_directory
+                && it.expires > device.last_login + DIRECTORY_LIFETIME
+                && it.expires.saturating_sub(BROWSER_LIFETIME) < time
+        })
+    };
+
+    let devices = list(router, user).iter();
+    devices.filter(is_earlier).map(|it| it.agent.id).collect()
+}
+
 /// What the resources begin with that nodes give to the tabs of a browser.
 #[must_use]
 pub fn tab_prefix(id: DeviceId) -> String {
@@ -440,7 +456,7 @@ const _: () = assert!(
 const HOUR: u64 = 3_600_000;
 /// How long a token is valid, in milliseconds.
 const LIFETIME: u64 = 30 * 24 * HOUR;
-/// The cluster does not learn of a new password in a directory.
+/// A new password in a directory does not end such a token.
 const DIRECTORY_LIFETIME: u64 = 8 * HOUR;
 /// See [`Command::LogInBrowser`].
 const BROWSER_LIFETIME: u64 = 7 * 24 * HOUR;

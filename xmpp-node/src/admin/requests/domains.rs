@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use xmpp_base::runtime::managed;
 use xmpp_base::system;
-use xmpp_core::modules::jitsi;
+use xmpp_core::modules::{jitsi, pep};
 use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS};
 use xmpp_node_api::admin::{AdminError, Directory, Domain, DomainPart, DomainRemoval, ErrorCode};
 use xmpp_node_client::nearest::instead;
@@ -19,14 +19,38 @@ use crate::node::Node;
 /// The users of a domain that are removed at the same time.
 const REMOVALS: usize = 16;
 
+/// Programs of earlier releases omit the web client's ID, so only an empty one removes it.
+fn settle_client_id(new: &mut Domain, old: &Domain) {
+    let Some(Directory::Oidc(new)) = &mut new.directory else {
+        return;
+    };
+
+    if new.client_id.is_none()
+        && let Some(Directory::Oidc(old)) = &old.directory
+        && old.issuer == new.issuer
+    {
+        let kept = old.client_id.clone();
+        new.client_id = kept.filter(|it| new.audiences.contains(it));
+    }
+    new.client_id.take_if(|it| it.is_empty());
+}
+
 impl Node {
     pub(super) fn check_domain_removal(&self, name: &str) -> Result<DomainRemoval, AdminError> {
         if !self.streams.applied.router().is_local(name) {
             return Err(self.unknown_domain(name));
         }
 
-        let rooms = self.streams.applied.router().shared_rooms_ending_with(name);
-        Ok(DomainRemoval::new(rooms))
+        let router = self.streams.applied.router();
+        let nodes = match name == router.domain() {
+            // The first domain only loses its settings.
+            true => 0,
+            false => pep::service::nodes(&router, &pep::service::address(name)).count(),
+        };
+        Ok(DomainRemoval::new(
+            router.shared_rooms_ending_with(name),
+            nodes as u64,
+        ))
     }
 
     pub(super) fn served(&self, name: &str) -> Option<Arc<Served>> {
@@ -71,6 +95,8 @@ impl Node {
                 DomainPart::Anonymous => new.anonymous = old.anonymous,
             }
         }
+        settle_client_id(&mut new, &old);
+
         let has_tokens = new.tokens.is_some() || (stays_with_file && has_file_tokens);
         if !new.passwords && !new.anonymous && !has_tokens && new.directory.is_none() {
             return Err(invalid(

@@ -238,6 +238,11 @@ impl Comparison<'_> {
                 .err()
                 .map(|it| it.to_string()));
         }
+        if let Some(applicant) = accepted
+            && let Err(error) = users.revoke_browsers(&applicant.person).await
+        {
+            return Ok(Some(error.to_string()));
+        }
         if !users.differs(name, accepted.map(|it| &it.person)) {
             consume_budget().await;
             return Ok(None);

@@ -136,6 +136,7 @@ impl Hook {
                 subject: subject(user_id)?,
                 aliases: Vec::new(),
                 modified: None,
+                password_changed: None,
                 display_name: name.unwrap_or_default(),
                 groups: groups
                     .map(|all| SharedGroup::select(all.iter().map(|it| SharedGroup::of_value(it)))),

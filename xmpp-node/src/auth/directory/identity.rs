@@ -150,6 +150,7 @@ mod tests {
             subject: subjects[0].to_owned(),
             aliases: subjects[1..].iter().map(|it| (*it).to_owned()).collect(),
             modified: Some(100),
+            password_changed: None,
             groups: None,
             display_name: String::new(),
         }

@@ -159,7 +159,7 @@ impl Oidc {
             }
             Err(fault) => report.faults.push(fault),
         }
-        if self.settings.client_id.is_some()
+        if self.settings.client_id.iter().any(|it| !it.is_empty())
             && !report.found.is_empty()
             && self.endpoints().is_none()
         {

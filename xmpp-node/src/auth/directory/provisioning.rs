@@ -62,6 +62,7 @@ impl Directory {
             subject,
             aliases: Vec::new(),
             modified: None,
+            password_changed: None,
             groups: None,
             display_name: String::new(),
         })

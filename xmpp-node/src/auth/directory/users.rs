@@ -10,7 +10,7 @@ use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts::local_accounts::{self, Mark};
 use xmpp_core::modules::accounts::{self, Account, DisabledBy};
 use xmpp_core::modules::shared_roster::{self, Membership, Source};
-use xmpp_core::modules::{groups, origins};
+use xmpp_core::modules::{devices, groups, origins};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_core::stream::Login;
 use xmpp_node_api::admin::DirectoryConflictKind;
@@ -311,6 +311,24 @@ impl Users<'_> {
         let command = accounts::Command::Disable(user.clone(), DisabledBy::Directory);
         self.propose(command.into(), UpdateError::Undecided).await?;
         info!(%user, "disabled a local user whose directory entry is closed");
+        Ok(())
+    }
+
+    /// Revokes the browsers that have logged in with an earlier password.
+    pub(super) async fn revoke_browsers(&self, person: &Person) -> Result<(), UpdateError> {
+        // A time in the future would end each new login again.
+        let changed = person.password_changed.map(|it| it.saturating_mul(1000));
+        let Some(changed) = changed.filter(|it| *it <= self.applied.now()) else {
+            return Ok(());
+        };
+
+        let user = self.address(&person.local);
+        let browsers = devices::browsers_before(&self.applied.router(), &user, changed);
+        for id in browsers {
+            let command = devices::Command::Revoke(self.jid(&person.local)?, id);
+            self.propose(command.into(), UpdateError::Undecided).await?;
+            info!(%user, "revoked a browser after a password change in the directory");
+        }
         Ok(())
     }
 

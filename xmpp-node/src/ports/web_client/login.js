@@ -9,7 +9,8 @@ const TOKEN = "login-token";
 // The token or the key of a user who does not stay logged in. It lasts as long as the tab.
 const OF_TAB = "login-of-tab";
 const EXPIRED = "login-expired";
-const ENDED = "Your login has ended. Please log in again.";
+// A tab holds this lock while it changes the password, which ends the sessions of the others.
+const CHANGING = "password-change";
 
 /** @typedef {tokens.Token & {isSingleSignOn?: boolean}} Login */
 
@@ -24,6 +25,8 @@ let token = ofTab() ? ofTab().token : stored();
  * @type {{trusted?: boolean, error?: unknown}}
  */
 let arrival = {};
+
+let isAccepted = false;
 
 /** The first credentials for Converse.js. */
 export async function prepare() {
@@ -69,18 +72,39 @@ export function install(client) {
   });
 
   api.listen.on("connected", () => {
+    // With the password, Converse.js would store a key at each attempt, also over the newer one of another tab.
+    const connection = api.connection.get();
+    if (connection.scram_keys) {
+      connection.pass = connection.scram_keys;
+      connection.connect_callback = connection.onConnectStatusChanged;
+      api.settings.set("password", "");
+    }
+
+    isAccepted = true;
     keepForTab(client);
     const isOfDirectory = settings.login.passwords === false && state.session.get("domain") === settings.domain;
     document.body.classList.toggle("of-directory", isOfDirectory || token?.isSingleSignOn === true);
   });
 
   // After a change of the password, Converse.js would go on with the old one.
-  wrap(api, "sendIQ", async (send, request, ...rest) => {
+  wrap(api, "sendIQ", (send, request, ...rest) => {
     const password = (request.tree?.() ?? request).querySelector?.(":scope > query > username + password")?.textContent;
-    const answer = await send(request, ...rest);
-    if (password && answer?.getAttribute("type") === "result") await renew(client, password).catch(console.warn);
-    return answer;
+    if (!password) return send(request, ...rest);
+
+    return navigator.locks.request(CHANGING, async () => {
+      const answer = await send(request, ...rest);
+      if (answer?.getAttribute("type") === "result") await renew(client, password).catch(console.warn);
+      return answer;
+    });
   });
+}
+
+/**
+ * Whether the server has accepted the credentials before, unlike a password that was just typed.
+ * @param {Model} connection
+ */
+export function hasWorked(connection) {
+  return Boolean(isAccepted || token || connection.pass?.ck);
 }
 
 /**
@@ -155,16 +179,12 @@ function watch(client, connection) {
   });
 
   wrap(connection, "_changeConnectStatus", (change, status, condition, element) => {
-    const hasWorked = token || connection.pass?.ck || connection.reconnecting;
-    if (status !== Status.AUTHFAIL || !hasWorked) return change(status, condition, element);
+    const isRefused = status === Status.AUTHFAIL || condition === "host-unknown";
+    if (!isRefused || !hasWorked(connection)) return change(status, condition, element);
 
     return isFinal(element).then(async (hasEnded) => {
-      if (hasEnded) return (await end(client)) ? location.reload() : change(status, ENDED, element);
-
-      // Converse.js reconnects only after a failure of the connection.
-      if (!connection.connected) return;
-      change(Status.CONNFAIL);
-      connection._doDisconnect();
+      if (hasEnded) client.api.trigger("loginEnded", await navigator.locks.request(CHANGING, () => end(client)));
+      else if (connection.connected) connection._doDisconnect();
     });
   });
 }
@@ -176,24 +196,27 @@ function watch(client, connection) {
 async function isFinal(failure) {
   if (failure && !failure.querySelector("not-authorized, account-disabled, credentials-expired")) return false;
 
-  const page = await fetch(location.pathname, { method: "HEAD" }).catch(() => null);
+  const page = await fetch(location.pathname, { method: "HEAD", cache: "no-store" }).catch(() => null);
   return page?.ok && page.headers.get("content-type")?.startsWith("text/html");
 }
 
 /**
- * Deletes refused credentials, and returns whether the next page goes to the issuer.
+ * Deletes refused credentials. They count as revoked unless they have expired, or another tab has replaced them.
  * @param {Client} client
  */
 async function end(client) {
-  const ended = token;
+  // The margin is for clocks that differ.
+  const hasExpired = token && token.expires < Date.now() + 300_000;
+  const isSingleSignOn = token?.isSingleSignOn;
   await discard(client);
-  if (!ended?.isSingleSignOn) return false;
 
-  // A revoked browser must not return by itself. The margin is for clocks that differ.
-  const signsOnAgain = ended.expires < Date.now() + 300_000 && client.state.config.get("trusted");
-  if (signsOnAgain) sessionStorage.setItem(EXPIRED, "true");
-  else openid.distrustSession();
-  return signsOnAgain;
+  const isReplaced = stored()?.jid === client.session.get("bare_jid") || client.state.login_info;
+  if (isSingleSignOn && !isReplaced) {
+    // A revoked browser must not return by itself.
+    if (hasExpired && client.state.config.get("trusted")) sessionStorage.setItem(EXPIRED, "true");
+    else openid.distrustSession();
+  }
+  return { isRevoked: !hasExpired && !isReplaced };
 }
 
 /**
@@ -208,6 +231,7 @@ async function renew(client, password) {
   api.settings.set("password", password);
   await replacePassword(client, jid);
   if (token) return keepForTab(client);
+  api.settings.set("password", "");
 
   // The key depends on the new salt, which only a login reveals.
   const { Connection, Status } = converse.env.Strophe;
@@ -216,6 +240,7 @@ async function renew(client, password) {
   await new Promise((done) => other.connect(jid, password, (/** @type {number} */ status) => ends.includes(status) && done(status)));
 
   connection.scram_keys = other.scram_keys;
+  connection.pass = other.scram_keys ?? password;
   other.authenticated = false;
   other.disconnect();
   if (!state.config.get("trusted")) return keepForTab(client);
@@ -232,16 +257,12 @@ async function discard({ api, state }, isLogout = false) {
   token = null;
   api.settings.set("password", "");
 
-  // Converse.js saves the key at each change of the connection's status, so the connection loses it first.
-  const connection = api.connection.get();
-  const used = connection?.scram_keys ?? connection?.pass;
-  delete connection?.scram_keys;
-
+  const used = api.connection.get()?.pass;
   const saved = state.login_info;
   if (!saved) return;
   if (!isLogout) {
     await new Promise((done) => saved.fetch({ success: done, error: done }));
-    if (used?.ck && used.ck !== saved.get("scram_keys")?.ck) return;
+    if (used?.ck && saved.has("scram_keys") && used.ck !== saved.get("scram_keys").ck) return;
   }
   await new Promise((done) => saved.destroy({ success: done, error: done }));
   delete state.login_info;

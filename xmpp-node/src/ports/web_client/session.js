@@ -1,9 +1,10 @@
-// Resumes a session after a reload or a lost connection, and ends it in all tabs at a logout.
+// Ends a session: in all tabs at a logout, and when the server refuses the login.
 
 import { forget } from "./login.js";
 import { wrap } from "./page.js";
+import { stayConnected } from "./resumption.js";
 import { eraseMessages, eraseSession } from "./storage.js";
-import { dialog, field, form, h, notice } from "./ui.js";
+import { dialog, field, form, h } from "./ui.js";
 
 // Seconds of silence before a ping. A node that does not answer within 10 s more counts as lost.
 export const options = { ping_interval: 20 };
@@ -19,14 +20,10 @@ let isEnding = false;
 /** @param {Client} client */
 export function install(client) {
   const { api } = client;
-  keepResumable(client);
-  showReconnection(client);
+  stayConnected(client, () => isEnding);
   showEndedLogin(client);
 
-  // A reload replaces the clean-up of Converse.js, after which open views throw errors, and a second login leaves rooms blank.
-  api.listen.once("connected", () => {
-    wrap(api.connection.get(), "finishDisconnection", () => (isEnding ? api.trigger("disconnected") : restart(client)));
-  });
+  api.listen.on("loginEnded", (/** @type {Model} */ { isRevoked }) => restart(client, isRevoked));
 
   // The list at the side never closes here. After a refused login, the attempt would throw for lack of a connection.
   wrap(api.elements.registry["converse-controlbox"].prototype, "close", () => {});
@@ -38,43 +35,6 @@ export function install(client) {
   tabs.addEventListener("message", ({ data }) => {
     if (data.user === client.session.get("bare_jid")) logOut(client, data.keepsMessages);
   });
-}
-
-/** @param {Client} client */
-function keepResumable(client) {
-  const { api } = client;
-
-  // Converse.js resumes only once, and would drop unconfirmed messages at the next loss.
-  api.listen.on("afterResourceBinding", () => {
-    client.session.save({ smacks_resumed: false, bound_jid: api.connection.get().jid });
-  });
-
-  // After a reload it invents a resource, although the resumed session keeps its own.
-  api.listen.on("setUserJID", () => {
-    const jid = client.session.get("bound_jid");
-    if (!jid || !client.session.get("smacks_stream_id")) return;
-
-    client.session.save({ jid, resource: converse.env.Strophe.getResourceFromJid(jid) });
-    api.connection.get().jid = jid;
-  });
-
-  // It would take a new session for the one that it has resumed earlier, and stay invisible.
-  api.listen.on("streamResumptionFailed", () => {
-    Object.assign(api.connection.get(), { restored: false, send_initial_presence: true });
-  });
-}
-
-/**
- * On a phone, an open chat hides the only other sign of a lost connection.
- * @param {Client} client
- */
-function showReconnection({ api, state }) {
-  state.connfeedback.on("change:connection_status", () => {
-    if (state.connfeedback.get("connection_status") === converse.env.Strophe.Status.RECONNECTING) notice("Reconnecting…");
-  });
-  for (const event of ["connected", "reconnected", "disconnected"]) {
-    api.listen.on(event, () => notice(""));
-  }
 }
 
 /** @param {Client} client */
@@ -109,10 +69,16 @@ async function logOut(client, keepsMessages) {
   location.reload();
 }
 
-/** @param {Client} client */
-async function restart(client) {
+/**
+ * @param {Client} client
+ * @param {boolean} isRevoked
+ */
+async function restart(client, isRevoked) {
+  if (isEnding) return;
   isEnding = true;
-  await attempt(eraseSession(client));
+
+  // A lock-out looks like any other new password, which must not destroy the only readable copy of a message.
+  await Promise.allSettled([eraseSession(client), isRevoked && eraseMessages(client, { keepsDecrypted: true })]);
 
   sessionStorage.setItem(ENDED, "true");
   location.reload();

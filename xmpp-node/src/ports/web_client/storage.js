@@ -7,8 +7,16 @@ const ENCRYPTION = /^converse\.(omemo|devicelist)/;
  * Erases messages, drafts and contacts. The page must be reloaded afterwards.
  * @param {Client} client
  */
-export function eraseMessages(client) {
-  return erase(client.storage.persistent, ENCRYPTION);
+export async function eraseMessages({ storage }, { keepsDecrypted = false } = {}) {
+  // The key of a message is that of its chat's index, and its ID.
+  const kept = new Set();
+  if (keepsDecrypted) {
+    await storage.persistent.iterate((/** @type {Model} */ value, /** @type {string} */ key) => {
+      if (value?.is_encrypted && value.plaintext) kept.add(key).add(key.replace(`-${value.id}`, ""));
+    });
+  }
+
+  await erase(storage.persistent, (key) => ENCRYPTION.test(key) || kept.has(key));
 }
 
 /**
@@ -16,26 +24,21 @@ export function eraseMessages(client) {
  * @param {Client} client
  */
 export function eraseSession(client) {
-  return erase(client.storage.session, /^converse\.client-config/);
+  return erase(client.storage.session, (key) => key.startsWith("converse.client-config"));
 }
 
 /**
  * @param {Model} store an instance of localForage
- * @param {RegExp} kept matches the keys that stay
+ * @param {(key: string) => boolean} isKept
  */
-async function erase(store, kept) {
+async function erase(store, isKept) {
   await store.ready();
 
   // Converse.js would write its models back while it disconnects, and when the page unloads.
-  const write = store.setItem.bind(store);
   store.setItem = async () => {};
   store.setItems = async () => {};
 
-  const items = new Map();
-  for (const key of await store.keys()) {
-    if (kept.test(key)) items.set(key, await store.getItem(key));
-  }
-
-  await store.clear();
-  await Promise.all([...items].map(([key, value]) => write(key, value)));
+  /** @type {string[]} */
+  const keys = await store.keys();
+  await Promise.all(keys.filter((key) => !isKept(key)).map((key) => store.removeItem(key)));
 }

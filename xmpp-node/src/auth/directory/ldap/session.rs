@@ -7,6 +7,7 @@
 mod closed;
 mod groups;
 mod ids;
+mod password_age;
 mod trial;
 mod unusable;
 
@@ -90,6 +91,7 @@ impl Session<'_> {
                 local: local.to_owned(),
                 aliases: ids::aliases(entry, &subject),
                 modified: ids::modified(entry),
+                password_changed: password_age::changed(entry),
                 display_name: shown(entry).to_owned(),
                 subject,
                 groups: groups.shared.map(SharedGroup::select),
@@ -150,6 +152,7 @@ impl Session<'_> {
                         local,
                         aliases: ids::aliases(&entry, &subject),
                         modified: ids::modified(&entry),
+                        password_changed: password_age::changed(&entry),
                         display_name: shown(&entry).to_owned(),
                         subject,
                         groups,
@@ -215,6 +218,7 @@ impl Session<'_> {
                 .into_iter()
                 .chain(closed::attributes())
                 .chain(groups::ATTRIBUTES)
+                .chain(password_age::ATTRIBUTES)
                 .map(str::to_owned),
         );
         let is_new = |it: &String| {

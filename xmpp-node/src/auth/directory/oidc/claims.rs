@@ -93,6 +93,7 @@ impl Claims<'_> {
             subject,
             aliases,
             modified: None,
+            password_changed: None,
             groups,
             display_name: self
                 .text(&self.settings.display_claim)

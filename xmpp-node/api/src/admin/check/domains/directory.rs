@@ -124,7 +124,9 @@ fn oidc(oidc: &Oidc) -> Result<(), Fault> {
     }
     #[cfg(feature = "internal")]
     require(
-        oidc.client_id.iter().all(|it| oidc.audiences.contains(it)),
+        oidc.client_id
+            .iter()
+            .all(|it| it.is_empty() || oidc.audiences.contains(it)),
         "client_id",
         "must also be one of the audiences, because it is the audience of the web client's tokens",
     )?;

@@ -81,12 +81,16 @@ impl Rule {
             Self::HasBit(bit) => number.is_some_and(|it| it & bit != 0),
             Self::Ended => generalized_time(value).is_some_and(|it| it != 0 && it <= now),
             Self::NotStarted => generalized_time(value).is_some_and(|it| it > now),
-            Self::FileTimeEnded => {
-                positive.is_some_and(|it| it / 10_000_000 - SECONDS_FROM_1601_TO_1970 <= now)
-            }
+            Self::FileTimeEnded => file_time(value).is_some_and(|it| it <= now),
             Self::DayReached => positive.is_some_and(|it| it <= now / 86_400),
         }
     }
+}
+
+/// A Windows file time in seconds since 1970.
+pub(super) fn file_time(text: &str) -> Option<i64> {
+    let units = text.parse::<i64>().ok().filter(|it| *it > 0)?;
+    Some(units / 10_000_000 - SECONDS_FROM_1601_TO_1970)
 }
 
 /// Seconds since 1970. A fraction is ignored.
