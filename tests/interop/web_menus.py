@@ -77,13 +77,16 @@ class Menus:
         self.shown.update(await self.page.locator(ENTRIES).evaluate_all(LABELS))
 
     async def submit(self, **fields: str) -> None:
-        # A dialog of Converse.js takes the focus once it has faded in.
-        await expect(self.dialog).not_to_have_attribute("aria-hidden", "true")
+        await self._await_open()
         await self._note_shown()
         for name, value in fields.items():
             await self.dialog.locator(f"input[name={name}]").fill(value)
         await self.dialog.locator("[type=submit]:visible").click()
         await self._await_closed()
+
+    async def _await_open(self) -> None:
+        """A dialog of Converse.js ignores "Close" until it has faded in, and then takes the focus."""
+        await expect(self.dialog.and_(self.page.locator("dialog, [aria-hidden=false]"))).to_be_visible()
 
     async def _await_closed(self) -> None:
         await expect(self.page.locator(".modal:visible, .modal-backdrop")).to_have_count(0)
@@ -91,8 +94,7 @@ class Menus:
     async def dismiss(self, text: str, picture: str) -> None:
         """Closes a dialog once it shows this text."""
         await expect(self.dialog).to_contain_text(text)
-        # It ignores "Close" while it fades in.
-        await expect(self.dialog).not_to_have_attribute("aria-hidden", "true")
+        await self._await_open()
         await self._note_shown()
         await self.ann.shot(f"menu-{picture}")
         await self.dialog.get_by_role("button", name="Close").first.click()
