@@ -24,8 +24,8 @@ OF_CAPACITY = {"xmpp_capacity_days_left", "xmpp_capacity_pressure"}
 #: What the names of samples have behind that of their metric.
 #: Only streams between servers move these, which `test_federation_streams.py` has.
 OF_FEDERATION = {"xmpp_remote_dropped"}
-#: What needs an archive, which `test_size.py` has.
-OF_ARCHIVES = {"xmpp_offline_skipped"}
+#: What needs a store, which `test_size.py` and `test_pubsub_admin.py` have.
+OF_ARCHIVES = {"xmpp_offline_skipped", "xmpp_pubsub_events", "xmpp_pubsub_dropped"}
 ENDINGS = ("", "_total", "_bucket", "_count", "_sum", "_info")
 CLUSTER_SETTINGS = [TOLERANT, 'timing.barrier_timeout = "3s"']
 #: A node takes a snapshot after so many bytes of log (`limits.snapshot_log_bytes`).

@@ -126,6 +126,8 @@ pub const PRIVATE: &str = "jabber:iq:private";
 pub const FORM: &str = "jabber:x:data";
 /// Lists in pages (XEP-0059).
 pub const RESULT_SET: &str = "http://jabber.org/protocol/rsm";
+/// The requests of owners in publish-subscribe (XEP-0060).
+pub const PUBSUB_OWNER: &str = "http://jabber.org/protocol/pubsub#owner";
 /// Server dialback (XEP-0220). Many peers declare its prefix `db`, although they never use it.
 pub const DIALBACK: &str = "jabber:server:dialback";
 /// The stream feature that announces dialback (XEP-0220, 2.4).

@@ -214,10 +214,13 @@ impl Bound {
         let router = context.applied.router();
         xmpp_core::modules::invitations::hide_tokens(&router, &mut stanza);
         // An invalid recipient has no domain yet.
-        let has_rooms = |domain: &str| router.room_service_at(domain).is_some();
+        let is_served = |domain: &str| {
+            router.room_service_at(domain).is_some()
+                || xmpp_core::modules::pep::service::serves(&router, domain)
+        };
         let is_own = |domain: &str| router.is_domain_taken(domain);
-        if to.is_empty() || has_rooms(to) {
-            let invalid = stanza.normalise_for_rooms(has_rooms, is_own).err();
+        if to.is_empty() || is_served(to) {
+            let invalid = stanza.normalise_for_rooms(is_served, is_own).err();
             reject = reject.or(invalid);
         }
 

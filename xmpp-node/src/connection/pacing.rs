@@ -1,5 +1,5 @@
 //! Decides what a stanza must wait for before it is proposed: the work of its sender, and the size
-//! and backlog of its room.
+//! and backlog of its room or publish-subscribe node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xmpp_base::observability::metrics::Paced;
 use xmpp_base::system::thread_cpu_time;
+use xmpp_core::modules::pep::service::cost as pubsub;
 use xmpp_core::router::{Router, SessionId};
 use xmpp_core::stanza::Stanza;
 use xmpp_replication::meter::{Account, Claim, Cost};
@@ -25,9 +26,12 @@ pub(crate) fn pace(
     stanza: &Stanza,
     is_metered: bool,
 ) -> Option<(Reservation, Option<Paced>)> {
-    let audience = router.audience(stanza);
+    let node = pubsub::audience(router, stanza);
+    let (audience, fan_out) = match &node {
+        Some((key, fan_out)) => (Some(key.as_str()), *fan_out),
+        None => (router.audience(stanza), router.fan_out(stanza)),
+    };
     let main_room = audience.map(|room| router.main_room(room));
-    let fan_out = router.fan_out(stanza);
 
     let estimate = account
         .estimate(router, stanza, fan_out)
@@ -48,7 +52,10 @@ pub(crate) fn pace(
     );
 
     if let Some(room) = audience {
-        let backlog = |room: &str| router.backlog(room, session);
+        let backlog = |name: &str| {
+            let of_node = pubsub::backlog(router, name, session);
+            router.backlog(name, session).max(of_node)
+        };
         if flood.sent(
             room,
             stanza.sent_len(),
@@ -76,7 +83,10 @@ pub(crate) fn pace_author(
         floods.retain(|_, it| it.waits_until().is_some());
     }
 
-    let room = router.audience(stanza).unwrap_or_default().to_owned();
+    let room = match pubsub::audience(&router, stanza) {
+        Some((key, _)) => key,
+        None => router.audience(stanza).unwrap_or_default().to_owned(),
+    };
     let flood = floods
         .entry(room)
         .or_insert_with(|| Flood::new(Instant::now()));

@@ -57,6 +57,7 @@ impl Node {
         self.metrics
             .store
             .set_unmigrated(xmpp_core::modules::offload::pending(&router));
+        self.metrics.show_pubsub(&router);
         let totals = router.user_totals();
         let rooms = count(router.room_count());
         let occupants = router.occupant_count();

@@ -108,6 +108,8 @@ pub struct Metrics {
     pub offline_stanzas: Gauge,
     /// Messages that were only archived, because an offline queue was full.
     pub offline_skipped: Counter,
+    pubsub_events: Counter,
+    pubsub_dropped: Family<CauseLabel, Counter>,
     /// Changes of leader that this node has seen.
     pub leader_changes: Counter,
     /// How often this node has found its snapshot or its log damaged or missing.
@@ -220,6 +222,8 @@ impl Metrics {
             occupants: Gauge::default(),
             offline_stanzas: Gauge::default(),
             offline_skipped: Counter::default(),
+            pubsub_events: Counter::default(),
+            pubsub_dropped: Family::default(),
             leader_changes: Counter::default(),
             damaged_files: Counter::default(),
             level: Gauge::default(),
@@ -381,6 +385,21 @@ impl Metrics {
         self.remote_dropped
             .get_or_create(&CauseLabel { cause })
             .inc();
+    }
+
+    /// Shows the cluster's counters of publish-subscribe events.
+    pub fn show_pubsub(&self, router: &xmpp_core::router::Router) {
+        let set = |counter: &Counter, value| {
+            let shown = counter.inner();
+            shown.store(value, Ordering::Relaxed);
+        };
+
+        let counters = xmpp_core::modules::pep::service::events::counters(router);
+        set(&self.pubsub_events, counters.queued);
+        for (cause, count) in counters.dropped() {
+            let counter = self.pubsub_dropped.get_or_create(&CauseLabel { cause });
+            set(&counter, count);
+        }
     }
 
     /// Notes how long stanzas that were read together took to be applied.

@@ -223,6 +223,8 @@ pub(crate) enum Fact<'a> {
     Conferences(&'a str),
     /// The upload service answers at this domain.
     Uploads(&'a str),
+    /// A publish-subscribe service answers at this domain.
+    Pubsub(&'a str),
     /// Two users are mutual contacts or share a group, or one of them belongs to an application.
     Acquainted(BareJid<'a>, BareJid<'a>),
     /// A group makes this user a member of this room.

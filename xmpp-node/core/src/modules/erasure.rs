@@ -26,7 +26,7 @@ use super::clock;
 use super::store::Content;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Envelope, Event, Module, Outcome, RenameObstacle, Stored};
+use crate::module::{Envelope, Event, Fact, Module, Outcome, RenameObstacle, Stored};
 use crate::router::{ConfigureError, Digest, Effects, Level, Router, first};
 
 /// The maximum number of targets that one tick erases.
@@ -273,7 +273,9 @@ fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
         Target::RoomService(_) if schedule(router).services().count() >= SERVICES => {
             return Err(ConfigureError::Full);
         }
-        Target::RoomService(domain) => router.services().any(|it| it == domain),
+        Target::RoomService(domain) => {
+            router.services().any(|it| it == domain) && !router.holds(Fact::Pubsub(domain))
+        }
         Target::Domain(name) if name != router.domain() && router.is_local(name) => {
             let mut users = router.users_at(name).filter(|(_, it)| !it.is_temporary());
             return users.try_fold(0, |latest: u64, (local, _)| {

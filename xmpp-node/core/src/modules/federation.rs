@@ -1,7 +1,7 @@
 //! The settings of federation, and the policy that follows from them. The kernel (`router::routes`)
 //! queues and receives the stanzas.
 //!
-//! A *pair* is a local and a remote domain. The local one is a domain of users, a room service that
+//! A *pair* is a local and a remote domain. The local one is a domain of users, a service that
 //! an administrator has opened, or a bridge that an administrator has named. Services and bridges
 //! follow the [`Policy`] of the domain above them.
 //!
@@ -10,7 +10,7 @@
 mod policy;
 mod settings;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +21,7 @@ pub(crate) use self::policy::{Denial, is_listed, registered_domain};
 pub use self::settings::{
     Address, Change, MAX_AUTHORITY_BYTES, MAX_LISTED, MAX_NETWORKS, Mode, Policy, Settings,
 };
-use crate::module::{Event, Module, Stored};
+use crate::module::{Event, Fact, Module, Stored};
 use crate::router::{
     Added, ConfigureError, Digest, Effects, Level, RouteTotals, Router, Shared, checksum,
     checksum_numbers,
@@ -47,6 +47,9 @@ pub(crate) struct State {
     /// The same for the remote domains that had occupants when the policy excluded them, by room
     /// service.
     closing_pairs: Added<{ Level::EXCLUDED_OCCUPANTS.0 }, BTreeMap<String, BTreeMap<String, u64>>>,
+    /// The open services that are for publish-subscribe. They keep that setting while they are
+    /// switched off.
+    pubsub: Added<{ Level::PUBSUB.0 }, BTreeSet<String>>,
 }
 
 /// Changes the settings. If one change is refused, none is made.
@@ -81,7 +84,13 @@ pub(crate) fn was_enabled(router: &Router) -> bool {
 pub(crate) fn forget_removed(cx: &mut Effects<'_>) {
     let mut new = settings(cx).clone();
     new.domains.retain(|name, _| cx.is_local(name));
-    new.services.retain(|it| policy::is_room_service(cx, it));
+    new.services.retain(|name| {
+        if !cx.state(THIS).pubsub.contains(name) {
+            return policy::is_room_service(cx, name);
+        }
+        let has_domain = name.split_once('.').is_some_and(|it| cx.is_local(it.1));
+        cx.holds(Fact::Pubsub(name)) || has_domain && !cx.is_domain_taken(name)
+    });
     new.bridges.retain(|it| cx.bridge(it).is_some());
     replace(cx, new);
 }
@@ -107,7 +116,14 @@ fn replace(cx: &mut Effects<'_>, new: Settings) {
         return;
     }
     let end = cx.now() + CLOSING_TIME;
+    let level = cx.level();
+    let mut pubsub = new.services.clone();
+    pubsub.retain(|it| cx.state(THIS).pubsub.contains(it) || cx.holds(Fact::Pubsub(it)));
+
     cx.change_state(THIS, |it| {
+        if let Some(names) = it.pubsub.get_mut(level) {
+            *names = pubsub;
+        }
         let closed = it.settings.services.difference(&new.services);
         it.closing.extend(closed.map(|name| (name.clone(), end)));
         it.closing.retain(|name, _| !new.services.contains(name));

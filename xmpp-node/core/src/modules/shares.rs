@@ -150,7 +150,7 @@ pub(crate) fn today(router: &Router, now: u64) -> Option<&DailyRows> {
     Some(&router.usage().rows).filter(|it| it.day >= now / DAY)
 }
 
-fn daily_quota(router: &Router) -> u64 {
+pub(super) fn daily_quota(router: &Router) -> u64 {
     first!(router, M => M::storage_limits(router)).map_or(u64::MAX, |(bytes, _)| bytes)
 }
 

@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{presence, push, roster};
 use crate::jid::BareJid;
-use crate::module::{Event, Module, Stored};
+use crate::module::{Event, Fact, Module, Stored};
 use crate::ns;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ConfigureError, Digest, Effects, Item, LargeMap, Level, Router,
@@ -305,7 +305,7 @@ fn is_from_stranger(router: &Router, (id, user): (SessionId, BareJid<'_>), item:
     let is_trusted = if router.is_local(domain) {
         bare == domain || bare == user.as_str()
     } else if router.is_service(domain) {
-        !item.original && kind.as_deref() != Some("chat")
+        !item.original && kind.as_deref() != Some("chat") || router.holds(Fact::Pubsub(domain))
     } else {
         // The rooms of a bridge, and those of another server that the client has joined.
         (stanza.kind == Kind::Presence || kind.as_deref() == Some("groupchat"))

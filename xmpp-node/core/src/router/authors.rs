@@ -96,10 +96,7 @@ impl Effects<'_> {
         domain: &str,
         stanza: &RoutedStanza,
     ) -> Result<Option<MessageId>, Bounce> {
-        let (origin, payer) = match author.jid.entity() {
-            Some(_) => (SessionKind::Client, self.party_of(&author.jid)),
-            None => (SessionKind::Bridge, Party::Server),
-        };
+        let (origin, payer) = self.origin_and_payer(&author.jid);
         let envelope = Envelope {
             sender: SessionId::NONE,
             author: Some(author),
@@ -135,6 +132,55 @@ impl Effects<'_> {
 
         let cause = std::mem::replace(&mut self.context.cause, outer);
         bounce.map_or(Ok(cause.archived[0]), Err)
+    }
+
+    /// Like [`Self::post`] for a message of a service, which the shares of the current sender do
+    /// not limit. Returns whether it was accepted.
+    pub(crate) fn post_uncharged(
+        &mut self,
+        author: &Author,
+        domain: &str,
+        stanza: &RoutedStanza,
+    ) -> bool {
+        let outer = std::mem::take(&mut self.context.cause);
+        let is_accepted = self.post(author, domain, stanza).is_ok();
+        self.context.cause = outer;
+        is_accepted
+    }
+
+    /// Does something else than a message for an author, who is charged for it.
+    pub(crate) fn as_author(
+        &mut self,
+        author: &Jid,
+        act: impl FnOnce(&mut Self) -> Result<(), (StanzaCondition, Option<&'static str>)>,
+    ) -> Result<(), Bounce> {
+        let (origin, payer) = self.origin_and_payer(author);
+        let cause = self.cause(SessionId::NONE, origin).paid_by(payer);
+        let outer = std::mem::replace(&mut self.context.cause, cause);
+
+        let done = act(self).map_err(|(condition, text)| {
+            let mut bounce = Bounce::new(condition, self.error_text(condition, text));
+            if let Some(limit) = bounce.limit.get_mut(self.level()) {
+                *limit = self.shortage().and_then(|it| match (it, it.pool()) {
+                    (Shortage::DailyQuota, _) => Some(ExceededLimit::DailyQuota),
+                    (_, Some("disk")) => Some(ExceededLimit::Disk),
+                    (_, Some("store")) => Some(ExceededLimit::Backlog),
+                    _ => None,
+                });
+            }
+            bounce
+        });
+
+        self.context.offset += 1;
+        self.context.cause = outer;
+        done
+    }
+
+    fn origin_and_payer(&self, author: &Jid) -> (SessionKind, Party) {
+        match author.entity() {
+            Some(_) => (SessionKind::Client, self.party_of(author)),
+            None => (SessionKind::Bridge, Party::Server),
+        }
     }
 
     /// Adds the limit for which the current message was refused, if any.

@@ -56,7 +56,7 @@ impl Stanza {
         Ok(())
     }
 
-    /// Normalises all addresses and nicks in a stanza to a room at a domain that `is_service`
+    /// Normalises all addresses and nicks in a stanza to a bare JID at a domain that `is_service`
     /// accepts. Other stanzas stay as they are.
     ///
     /// If the nick in `to` is not valid, the room becomes the recipient, so that the error comes
@@ -114,6 +114,11 @@ impl Stanza {
                     (Some(ns::MUC_ADMIN), "item") => {
                         edits.attribute(&child, "jid", address)?;
                         edits.attribute(&child, "nick", nick)?;
+                    }
+                    (Some(ns::PUBSUB_OWNER), "affiliations" | "subscriptions") => {
+                        for entry in child.children() {
+                            edits.attribute(&entry, "jid", address)?;
+                        }
                     }
                     (Some(ns::REGISTER), "username") => edits.nick_in(&child)?,
                     (Some(ns::REGISTER), "x") => edits.form(&child)?,

@@ -129,12 +129,15 @@ impl Intake {
         if reject.is_none() {
             stanza.remove_forgeries(|domain| router.is_local(domain));
             invitations::hide_tokens(&router, &mut stanza);
-            let has_rooms = |domain: &str| router.room_service_at(domain).is_some();
+            let is_served = |domain: &str| {
+                router.room_service_at(domain).is_some()
+                    || xmpp_core::modules::pep::service::serves(&router, domain)
+            };
             let is_own = |domain: &str| router.is_domain_taken(domain);
-            reject = stanza.normalise_for_rooms(has_rooms, is_own).err();
+            reject = stanza.normalise_for_rooms(is_served, is_own).err();
 
             let most = ROOM_STANZA_BYTES.max(context.limits.framer.max_stanza_bytes);
-            if stanza.answerable && stanza.sent_len() > most && has_rooms(&origin.pair.local) {
+            if stanza.answerable && stanza.sent_len() > most && is_served(&origin.pair.local) {
                 stanza.truncate();
                 reject = Some(StanzaCondition::PolicyViolation);
             }

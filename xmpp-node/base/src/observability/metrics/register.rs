@@ -97,6 +97,8 @@ impl Metrics {
             "room_occupants": self.occupants, "Occupants of all chat rooms";
             "offline_stanzas": self.offline_stanzas, "Stanzas queued for offline users";
             "offline_skipped": self.offline_skipped, "Messages that were archived but not queued, because an offline queue was full";
+            "pubsub_events": self.pubsub_events, "Events that publish-subscribe services have queued for subscribers";
+            "pubsub_dropped": self.pubsub_dropped, "Publish-subscribe events that have not reached a subscriber, by cause";
             "batches": self.batches, "Applied log entries that contain stanzas";
             "batch_stanzas": self.batch_stanzas, "Stanzas per log entry";
             "batch_bytes": self.batch_bytes, "Size of a log entry in bytes";

@@ -40,7 +40,7 @@ pub fn policy<'a>(router: &'a Router, local: &str) -> Option<&'a Policy> {
         return (own.mode != Mode::Off).then_some(own);
     }
     let is_named = settings.bridges.contains(local)
-        || settings.services.contains(local) && is_room_service(router, local);
+        || settings.services.contains(local) && can_be_opened(router, local);
     let above = is_named.then(|| settings.domains.get(router.domain_above(local)))?;
     above.filter(|it| matches!(it.mode, Mode::List | Mode::Open))
 }
@@ -134,6 +134,11 @@ pub(crate) fn registered_domain(domain: &str) -> &str {
     let is_public = is_country && labels.next().is_some_and(|it| PUBLIC_LABELS.contains(&it));
     let dot = domain.rmatch_indices('.').nth(1 + usize::from(is_public));
     dot.map_or(domain, |(at, _)| &domain[at + 1..])
+}
+
+/// Whether this is the domain of a service that other servers could use.
+pub(super) fn can_be_opened(router: &Router, name: &str) -> bool {
+    is_room_service(router, name) || router.holds(Fact::Pubsub(name))
 }
 
 /// Whether this is the domain of a room service that can be opened. Those of conferences and of

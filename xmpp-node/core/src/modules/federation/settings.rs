@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::policy::is_room_service;
+use super::policy::can_be_opened;
 use crate::router::{Added, ChecksumHasher, ChecksumInput, ConfigureError, Level, Router};
 
 /// The maximum number of blocked domains, allowed domains and fixed addresses together.
@@ -19,7 +19,7 @@ pub const MAX_NETWORKS: usize = 256;
 pub struct Settings {
     /// The policy of each domain of users. One that is absent has the default.
     pub domains: BTreeMap<String, Policy>,
-    /// The room services that are open to remote users.
+    /// The room and publish-subscribe services that are open to remote users.
     pub services: BTreeSet<String>,
     /// The bridges that federate.
     pub bridges: BTreeSet<String>,
@@ -88,7 +88,7 @@ pub enum Change {
     RefuseStrangers(String, bool),
     /// Adds a remote domain, the second one, to the allow list of a local domain.
     Allow(String, String, bool),
-    /// Opens a room service.
+    /// Opens a room or publish-subscribe service.
     Service(String, bool),
     /// Lets a bridge federate.
     Bridge(String, bool),
@@ -130,7 +130,7 @@ impl Settings {
             Change::Allow(domain, remote, on) => {
                 self.change_policy(router, domain, |it| set(&mut it.allowed, remote, on))?;
             }
-            Change::Service(name, true) if !is_room_service(router, &name) => {
+            Change::Service(name, true) if !can_be_opened(router, &name) => {
                 return Err(ConfigureError::Unknown);
             }
             Change::Bridge(name, true) if router.bridge(&name).is_none() => {

@@ -11,16 +11,17 @@ use jiff::Timestamp;
 use super::access::{may_read, readable};
 use super::config::{Access, SendLast};
 use super::reading::{Rows, send_last};
+use super::service::events::count_overflow;
 use super::{PepError, bookmarks, directory, is_on, subscriptions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::{caps, presence, roster};
 use crate::ns;
-use crate::router::{Effects, Router, SessionId, checksum_numbers};
+use crate::router::{Effects, Position, Router, SessionId, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
-const EVENT: &str = "http://jabber.org/protocol/pubsub#event";
+pub(super) const EVENT: &str = "http://jabber.org/protocol/pubsub#event";
 
 pub(super) fn published(name: &str, id: &str, payload: Option<Xml>) -> Xml {
     element("items")
@@ -41,9 +42,13 @@ pub(super) fn message(
     to: Option<&str>,
     content: &Xml,
 ) -> RoutedStanza {
+    message_with_id(next_id(cx), owner, to, content)
+}
+
+/// The id of the event that gets the next position in the log.
+pub(super) fn next_id(cx: &Effects<'_>) -> u64 {
     let (index, offset) = cx.position();
-    let id = checksum_numbers([index, offset.into(), cx.now()]);
-    message_with_id(id, owner, to, content)
+    checksum_numbers([index, offset.into(), cx.now()])
 }
 
 pub(super) fn message_with_id(
@@ -91,7 +96,7 @@ pub(super) fn notify(cx: &mut Effects<'_>, owner: BareJid<'_>, name: &str, event
         .filter_map(|it| Jid::from_normalized(it).ok())
     {
         if cx.is_local(jid.domain()) {
-            sessions.extend(clients_at(cx, &jid));
+            sessions.extend(clients_at(cx, jid.as_str()));
         } else if may_read(cx, owner, node, jid.as_str()) {
             elsewhere.push(jid);
         }
@@ -139,14 +144,24 @@ fn send_to_clients(
     let stanza = message(cx, owner.as_str(), None, event);
     let position = cx.reserve(1);
     for session in sessions {
-        if has_space(cx, session) {
-            cx.broadcast(session, &stanza, position);
+        if !share(cx, session, &stanza, position) {
+            count_overflow(cx);
         }
     }
 }
 
+/// Queues an event whose text many clients share. Returns whether there was space.
+pub(super) fn share(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    event: &RoutedStanza,
+    position: Position,
+) -> bool {
+    has_space(cx, session) && cx.broadcast(session, event, position)
+}
+
 /// Events leave a part of a queue to rooms, from which a client with a full queue is removed.
-fn has_space(router: &Router, session: SessionId) -> bool {
+pub(super) fn has_space(router: &Router, session: SessionId) -> bool {
     router
         .session(session)
         .is_some_and(|it| router.server_load(it) < 1.0)
@@ -162,19 +177,18 @@ fn interested<'a>(
 }
 
 /// The client with a full JID, or the available ones of a bare JID.
-fn clients_at(router: &Router, jid: &Jid) -> Vec<SessionId> {
-    match (jid.entity(), jid.resource()) {
-        (None, _) => Vec::new(),
-        (Some(user), None) => presence::resources(router, user)
-            .map(|(id, _)| id)
-            .collect(),
-        (Some(user), Some(resource)) => {
-            let session = router
-                .account(user)
-                .and_then(|it| it.sessions.get(resource));
-            session.copied().into_iter().collect()
-        }
-    }
+pub(super) fn clients_at<'a>(
+    router: &'a Router,
+    jid: &'a str,
+) -> impl Iterator<Item = SessionId> + use<'a> {
+    let resource = jid.split_once('/').map(|(_, resource)| resource);
+    let account = BareJid::of(jid).and_then(|it| router.account(it));
+    let named = account.and_then(|it| it.sessions.get(resource?));
+
+    let all = account.filter(|_| resource.is_none()).into_iter();
+    let all = all.flat_map(|it| it.sessions.values());
+    let available = all.filter(move |id| presence::availability(router, **id).is_some());
+    available.chain(named).copied()
 }
 
 /// The content of the message with the last item of a node (XEP-0060, 6.1.7).
@@ -197,12 +211,14 @@ pub(super) fn last_item(
         .config
         .sends_payloads
         .then(|| rows.text(directory(router, owner).collection(), &item.payload));
-    let time = Timestamp::from_millisecond(item.time.cast_signed()).unwrap_or_default();
-    let delay = element("delay")
-        .ns(ns::DELAY)
-        .attr("from", owner)
-        .attr("stamp", format!("{time:.3}"));
-    Ok(event.child(published(name, &item.id, payload)) + delay.empty())
+    Ok(event.child(published(name, &item.id, payload)) + delay(owner.as_str(), item.time))
+}
+
+/// The element that tells when a last item was published.
+pub(super) fn delay(from: &str, time: u64) -> Xml {
+    let time = Timestamp::from_millisecond(time.cast_signed()).unwrap_or_default();
+    let delay = element("delay").ns(ns::DELAY).attr("from", from);
+    delay.attr("stamp", format!("{time:.3}")).empty()
 }
 
 /// Sends a client the last items of nodes that it has begun to ask for: those of its user, and of
@@ -302,9 +318,7 @@ fn send_chosen(
     occasion: SendLast,
     chosen: impl Fn(&str, &[String]) -> bool,
 ) {
-    if !has_space(cx, session) {
-        return;
-    }
+    let fits = has_space(cx, session);
     let nodes = directory(cx, owner).nodes().filter(|(name, node)| {
         !name.is_empty()
             && node.config.notifies
@@ -312,6 +326,9 @@ fn send_chosen(
             && chosen(name, &node.subscribers)
     });
     for name in nodes.map(|(name, _)| name.to_owned()).collect::<Vec<_>>() {
-        send_last(cx, session, client.as_str(), owner, &name);
+        match fits {
+            true => send_last(cx, session, client.as_str(), owner, &name),
+            false => count_overflow(cx),
+        }
     }
 }

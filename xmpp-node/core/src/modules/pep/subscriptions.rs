@@ -15,7 +15,7 @@ use super::publishing::check_growth;
 use super::reading::send_last;
 use super::{OWNER, PUBSUB, PepError, Request, THIS, change_node, directory, existing};
 use crate::error::StanzaCondition;
-use crate::jid::BareJid;
+use crate::jid::{BareJid, Jid};
 use crate::modules::{blocking, federation, muc, roster};
 use crate::router::{Effects, Level, Party, Priority, Router};
 use crate::tag::Child;
@@ -36,7 +36,7 @@ pub(super) fn subscribe(
 ) -> Result<Xml, PepError> {
     let owner = request.owner;
     let from = request.from;
-    let jid = own_jid(request, action).ok_or(PepError::bad("invalid-jid"))?;
+    let jid = own_jid(from, action).ok_or(PepError::bad("invalid-jid"))?;
     if cx.is_temporary(request.iq.sender) {
         return Err(PepError::ANONYMOUS);
     }
@@ -131,7 +131,7 @@ pub(super) fn unsubscribe(
     name: &str,
     action: &Child<'_>,
 ) -> Result<Xml, PepError> {
-    let jid = own_jid(request, action).ok_or(StanzaCondition::Forbidden)?;
+    let jid = own_jid(request.from, action).ok_or(StanzaCondition::Forbidden)?;
     let node = directory(cx, request.owner).node(name);
     if !node.is_some_and(|it| it.subscribers.contains(&jid)) {
         readable(cx, request.owner, name, request.from.as_str())?;
@@ -145,9 +145,9 @@ pub(super) fn unsubscribe(
 }
 
 /// The JID that a request names, if that is the sender's bare JID or one of its resources.
-fn own_jid(request: &Request<'_>, action: &Child<'_>) -> Option<String> {
+pub(super) fn own_jid(from: &Jid, action: &Child<'_>) -> Option<String> {
     let jid = action.value("jid")?;
-    let own = request.from.bare_str();
+    let own = from.bare_str();
     let resource = &jid[bare(&jid).len()..];
     let is_own = bare(&jid).eq_ignore_ascii_case(own)
         && resource.len() != 1
@@ -155,7 +155,7 @@ fn own_jid(request: &Request<'_>, action: &Child<'_>) -> Option<String> {
     is_own.then(|| [own, resource].concat())
 }
 
-fn subscription(jid: &str) -> Element<'static> {
+pub(super) fn subscription(jid: &str) -> Element<'static> {
     element("subscription")
         .attr("jid", jid)
         .attr("subscription", "subscribed")

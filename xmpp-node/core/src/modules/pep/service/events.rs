@@ -1,0 +1,287 @@
+//! Sends the events of a node to its subscribers, and counts those that are dropped.
+//!
+//! All subscribers share one text of a `headline`, as occupants do that of a message. An event of
+//! the type `normal` is an accepted message for each subscriber, so it waits for an offline user,
+//! and outlasts a session that has not confirmed it.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Node, NodeId, THIS, access, existing, node, serves, settings, state};
+use crate::jid::Jid;
+use crate::module::Envelope;
+use crate::modules::pep::PepError;
+use crate::modules::pep::config::SendLast;
+use crate::modules::pep::directory::bare;
+use crate::modules::pep::notifications::{EVENT, clients_at, has_space, next_id, share};
+use crate::modules::pep::reading::send_last_of;
+use crate::modules::{presence, shares};
+use crate::router::{Author, Effects, Level, Party, Router, SessionId, checksum_numbers};
+use crate::stanza::{Kind, RoutedStanza};
+use crate::xml::{Xml, element};
+
+/// What has become of events since the cluster reached [`Level::PUBSUB`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Counters {
+    /// Those that were queued.
+    pub queued: u64,
+    /// Those for which a queue had no space, including those of PEP.
+    pub queue_full: u64,
+    /// Those for a subscriber without a session that could not wait.
+    pub offline: u64,
+    /// Those that a blocklist, a closed domain or the federation policy has stopped.
+    pub policy: u64,
+    /// Those that were queued, and then answered by an error.
+    pub bounced: u64,
+}
+
+/// The counters of all services.
+#[must_use]
+pub fn counters(router: &Router) -> Counters {
+    router.state(THIS).counters
+}
+
+impl Counters {
+    /// The dropped events by their causes in metrics.
+    #[must_use]
+    pub const fn dropped(&self) -> [(&'static str, u64); 4] {
+        [
+            ("queue_full", self.queue_full),
+            ("offline", self.offline),
+            ("policy", self.policy),
+            ("bounced", self.bounced),
+        ]
+    }
+
+    pub(super) fn checksum(&self) -> u64 {
+        if *self == Self::default() {
+            return 0;
+        }
+        let dropped = checksum_numbers(self.dropped().map(|(_, count)| count));
+        checksum_numbers([self.queued, dropped])
+    }
+
+    const fn note(&mut self, fits: bool) {
+        match fits {
+            true => self.queued += 1,
+            false => self.queue_full += 1,
+        }
+    }
+}
+
+/// Refuses a publication of so many bytes if its events must wait offline, and there is no space
+/// for them. The publisher can retry, whereas subscribers would not notice the gap.
+pub(super) fn check(cx: &Effects<'_>, id: NodeId<'_>, bytes: usize) -> Result<(), PepError> {
+    let node = existing(cx, id)?;
+    let config = node.config();
+    if !config.notifies || !config.waits_offline() || node.subscriber_count() == 0 {
+        return Ok(());
+    }
+
+    let each = ENVELOPE_BYTES + if config.sends_payloads { bytes } else { 0 };
+    let all = (each * node.subscriber_count()) as u64;
+    if all > COPIED_BYTES {
+        let text = "the events of this item exceed 16 MiB together; make it smaller, or set \
+                    pubsub#deliver_payloads to false";
+        return Err(PepError::unacceptable(text).with("payload-too-big"));
+    }
+
+    let budget = cx.offline_budget();
+    if budget.used + all > budget.limit {
+        return Err(PepError::full(
+            "too many messages wait for delivery; publish again later",
+        ));
+    }
+
+    // Anybody can subscribe to an open node, and must not use up the quota for the publisher's
+    // chat.
+    let spared = match cx.payer() {
+        Party::User(_) => shares::daily_quota(cx) / 4,
+        _ => 0,
+    };
+    Ok(shares::check_quota(cx, each as u64 + spared, 0)?)
+}
+
+/// Sends an event to all subscribers of a node.
+pub(super) fn notify(cx: &mut Effects<'_>, id: NodeId<'_>, event: Xml) {
+    if let Some(node) = notifying(cx, id).filter(|it| it.subscriber_count() > 0) {
+        let readers = node.subscribers();
+        let readers = readers.filter(|it| access::admits(node, it));
+        let recipients = Recipients::among(cx, id, node, readers);
+        recipients.send(cx, id.service, event);
+    }
+}
+
+/// Tells a JID that somebody else has changed its subscription (XEP-0060, 8.8.4).
+pub(super) fn notify_one(cx: &mut Effects<'_>, id: NodeId<'_>, jid: &str, event: Xml) {
+    if let Some(node) = notifying(cx, id) {
+        let recipients = Recipients::among(cx, id, node, [jid]);
+        recipients.send(cx, id.service, event);
+    }
+}
+
+/// Sends a client that is about to become available the last items of the nodes that offer this.
+pub(super) fn see_presence(cx: &mut Effects<'_>, envelope: &Envelope<'_>) {
+    let Envelope { sender, stanza, .. } = *envelope;
+    let is_initial = settings(cx).is_on
+        && envelope.origin.is_client()
+        && presence::availability(cx, sender).is_none()
+        && stanza.to().is_none()
+        && stanza.stanza_type().is_none();
+    let Some(client) = is_initial.then(|| cx.jid_of(sender)).flatten() else {
+        return;
+    };
+
+    for key in state::naming(cx, client.bare_str()) {
+        let id = NodeId::of(&key);
+        let is_wanted = notifying(cx, id).is_some_and(|it| {
+            it.config().send_last == SendLast::OnPresence
+                && (it.is_subscribed(client.as_str()) || it.is_subscribed(client.bare_str()))
+        });
+        if !is_wanted || !access::reaches(cx, id.service, client.as_str()) {
+            continue;
+        }
+
+        match has_space(cx, sender) {
+            true => send_last_of(cx, sender, client.as_str(), id.service, id.name),
+            false => count_overflow(cx),
+        }
+    }
+}
+
+/// Counts the error for an event. The subscription stays, because most causes pass.
+pub(super) fn returned(cx: &mut Effects<'_>, error: &RoutedStanza) {
+    let from = error.from().unwrap_or_default();
+    if !state::naming(cx, bare(&from)).is_empty() {
+        cx.change_state(THIS, |it| it.counters.bounced += 1);
+    }
+}
+
+/// Counts an event for which a queue has no space.
+pub(in crate::modules::pep) fn count_overflow(cx: &mut Effects<'_>) {
+    if cx.level() >= Level::PUBSUB {
+        cx.change_state(THIS, |it| it.counters.queue_full += 1);
+    }
+}
+
+/// The node, if it sends events now.
+pub(super) fn notifying<'a>(router: &'a Router, id: NodeId<'_>) -> Option<&'a Node> {
+    let is_served = serves(router, id.service) && access::admit(router, id.service).is_ok();
+    node(router, id).filter(|it| is_served && it.config().notifies)
+}
+
+/// Where one event goes.
+#[derive(Default)]
+struct Recipients {
+    waits_offline: bool,
+    /// The clients that share a headline.
+    clients: Vec<SessionId>,
+    others: Vec<Jid>,
+    counters: Counters,
+}
+
+impl Recipients {
+    fn among<'a>(
+        router: &Router,
+        id: NodeId<'_>,
+        node: &Node,
+        jids: impl IntoIterator<Item = &'a str>,
+    ) -> Self {
+        let mut all = Self {
+            waits_offline: node.config().waits_offline(),
+            ..Self::default()
+        };
+
+        for jid in jids {
+            let domain = access::domain_of(jid);
+            if !access::reaches(router, id.service, jid) {
+                all.counters.policy += 1;
+            } else if !all.waits_offline && router.is_local(domain) {
+                let before = all.clients.len();
+                all.clients.extend(clients_at(router, jid));
+                all.counters.offline += u64::from(all.clients.len() == before);
+            } else if router
+                .bridge(domain)
+                .is_some_and(|it| it.sessions().next().is_none())
+            {
+                all.counters.offline += 1;
+            } else {
+                all.others.extend(Jid::from_normalized(jid).ok());
+            }
+        }
+
+        // A client can be subscribed by both its JIDs.
+        all.clients.sort_unstable();
+        all.clients.dedup();
+        all
+    }
+
+    fn send(mut self, cx: &mut Effects<'_>, service: &str, event: Xml) {
+        let id = format!("{:016x}", next_id(cx));
+        let kind = match self.waits_offline {
+            true => "normal",
+            false => "headline",
+        };
+        let attributes = [("from", service), ("id", id.as_str()), ("type", kind)];
+        let event = element("event").ns(EVENT).child(event);
+        let stanza = RoutedStanza::made(Kind::Message, &attributes, &event);
+
+        match self.waits_offline {
+            true => self.post(cx, service, &stanza),
+            false => self.broadcast(cx, &stanza),
+        }
+
+        cx.change_state(THIS, |it| {
+            it.counters.queued += self.counters.queued;
+            it.counters.queue_full += self.counters.queue_full;
+            it.counters.offline += self.counters.offline;
+            it.counters.policy += self.counters.policy;
+        });
+    }
+
+    fn broadcast(&mut self, cx: &mut Effects<'_>, stanza: &RoutedStanza) {
+        let position = cx.reserve(1);
+        for client in &self.clients {
+            self.counters.note(share(cx, *client, stanza, position));
+        }
+
+        for jid in &self.others {
+            self.counters.note(match cx.bridge(jid.domain()).is_some() {
+                true => cx.broadcast_to_bridge(jid, stanza),
+                false => cx.broadcast_to_route(jid, stanza, position),
+            });
+        }
+    }
+
+    /// The sender's quota is charged afterwards, so it refuses the next publication and never a
+    /// part of this one.
+    fn post(&mut self, cx: &mut Effects<'_>, service: &str, stanza: &RoutedStanza) {
+        let Ok(jid) = Jid::from_normalized(service) else {
+            return;
+        };
+        let author = Author {
+            jid,
+            nick: None,
+            in_any_room: false,
+        };
+
+        let mut stored = 0;
+        for to in &self.others {
+            let copy = stanza.with(Some(to.as_str()), "");
+            let fits = cx.post_uncharged(&author, to.domain(), &copy);
+            self.counters.note(fits);
+
+            if fits && cx.is_local(to.domain()) && clients_at(cx, to.as_str()).next().is_none() {
+                stored += copy.bytes.len() as u64;
+            }
+        }
+
+        if stored > 0 {
+            shares::charge_quota(cx, stored);
+        }
+    }
+}
+
+/// The most bytes that one publication may copy for subscribers.
+const COPIED_BYTES: u64 = 16 << 20;
+/// About what a queued event takes besides its payload.
+const ENVELOPE_BYTES: usize = 384;
