@@ -105,6 +105,9 @@ spec:
     passwordChange: false
     webClient: true
     organization: Example Ltd
+    pubsub: true
+    pubsubCreators:
+      - admin@calls.example.test
     upload:
       url: https://files.calls.example.test
       fileSize: 100Mi

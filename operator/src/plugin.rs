@@ -164,6 +164,8 @@ enum Command {
     /// Manage chat rooms: list, show, add, set, remove and more.
     #[command(alias = "rooms")]
     Room(Passed),
+    /// Manage publish-subscribe nodes, and publish to them.
+    Pubsub(Passed),
     /// Import users and rooms from local Prosody or ejabberd files.
     Import(Import),
     /// List, show or create backups.
@@ -286,6 +288,7 @@ impl Cli {
             Command::Erasure(passed) => return remote().await?.pass("erasure", passed).await,
             Command::Store(passed) => return remote().await?.pass("store", passed).await,
             Command::App(passed) => return remote().await?.pass("app", passed).await,
+            Command::Pubsub(passed) => return remote().await?.pass("pubsub", passed).await,
             Command::Announce(passed) => return remote().await?.pass("announce", passed).await,
             Command::Abuse(passed) => return remote().await?.pass("abuse", passed).await,
             Command::Federation(passed) => return remote().await?.pass("federation", passed).await,

@@ -46,6 +46,8 @@ REQUESTS = [
     ("list_conversations", "history", {"name": BOB}, 200),
     ("list_conversations", "history", {"name": BOB, "with": HALL}, 200),
     ("mark_read", "send_as", {"name": BOB, "with": HALL}, 200),
+    ("publish_item", "send send_as", {"node": "news", "domain": OWN, "from": ANN, "id": "1", "xml": "<a xmlns='urn:a'/>"}, 200),
+    ("retract_item", "send send_as", {"node": "news", "domain": OWN, "from": ANN, "id": "1"}, 200),
     ("read_events", "events", {}, 200),
 ]
 
@@ -63,6 +65,8 @@ def shop(shared_cluster: Cluster) -> BackEnd:
         call(node, "put_user", name=name, password=PASSWORD)
     for name in HALL, "hall", "hidden":
         call(node, "create_room", name=name)
+    call(node, "set_pubsub", enabled=True)
+    node.printed(f"pubsub add news --domain {OWN} --publish-model open")
     return BackEnd.add(node, "shop", scopes=SCOPES, domains=[OWN, f"conference.{OWN}"], events=["*"])
 
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::domains::OBJECT;
 use super::{CaRef, ClientsSpec, IngressSpec, S3Spec, WebSocketSpec, XmppClusterSpec};
 
-/// The chat services. Each service except the web client is enabled by default.
+/// The chat services. All except the web client and publish-subscribe are enabled by default.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ChatSpec {
@@ -50,6 +50,18 @@ pub struct ChatSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100))]
     pub organization: Option<String>,
+    /// Serves publish-subscribe (XEP-0060) at `pubsub.<domain>` for each domain. Switching it off
+    /// keeps its nodes. Requires cluster level 8. Default false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pubsub: Option<bool>,
+    /// Addresses and domains that may create publish-subscribe nodes, at most 100. Default: a
+    /// domain's registered users and bridges.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 100),
+        inner(length(min = 1, max = 1023), regex(pattern = r"[@.]"))
+    )]
+    pub pubsub_creators: Vec<String>,
     /// File uploads (XEP-0363).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upload: Option<UploadSpec>,
@@ -153,6 +165,13 @@ impl XmppClusterSpec {
     #[must_use]
     pub fn has_web_client(&self) -> bool {
         self.chat.as_ref().and_then(|it| it.web_client) == Some(true)
+    }
+
+    /// The creators of nodes, if the spec asks for the publish-subscribe service.
+    #[must_use]
+    pub fn pubsub_creators(&self) -> Option<&Vec<String>> {
+        let chat = self.chat.as_ref()?;
+        (chat.pubsub == Some(true)).then_some(&chat.pubsub_creators)
     }
 
     /// The database, if it is not the members' own.

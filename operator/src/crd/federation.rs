@@ -34,7 +34,7 @@ pub struct FederationSpec {
     #[schemars(length(max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub domains: Vec<FederatedDomain>,
-    /// The domains of the room services that remote users may use, such as
+    /// The room services and publish-subscribe services that remote users may use, such as
     /// `conference.example.test`. At most 32. The domain that a service belongs to needs the
     /// mode `List` or `Open`. By default, all rooms are closed to remote users.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -32,7 +32,8 @@ const GROUPS: [(&str, &[&str]); 4] = [
     (
         "Users and data",
         &[
-            "user", "group", "room", "announce", "import", "backup", "store", "erasure", "abuse",
+            "user", "group", "room", "pubsub", "announce", "import", "backup", "store", "erasure",
+            "abuse",
         ],
     ),
     (

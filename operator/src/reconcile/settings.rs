@@ -125,12 +125,12 @@ impl Reconciler {
         driver
             .drive(rooms::DefaultRooms::read(ctx, &grants))
             .await?;
+        driver.drive(chat::ChatServices::read(ctx, &grants)).await?;
         // The second review records the users that have just been listed.
         driver
             .drive(grants::Review::read(ctx, Some(grants)))
             .await?;
 
-        driver.drive(chat::ChatServices::read(ctx)).await?;
         driver.drive(limits::Limits::read(ctx)).await?;
         needs_mark |= driver.drive(groups::Groups::read(ctx)).await?;
         driver.drive(federation::Federating::read(ctx)).await?;

@@ -49,6 +49,9 @@ pub struct Record {
     /// The same for the web client and the name of the organisation.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_web_client: bool,
+    /// The same for the publish-subscribe service.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_pubsub: bool,
     /// The ports that members may still need, whatever the spec says now: they read and then empty
     /// a database that the store leaves.
     pub ports: BTreeSet<u16>,

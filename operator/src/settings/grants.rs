@@ -36,6 +36,9 @@ pub enum Grant {
     Withdrawn,
 }
 
+/// Stands for the publish-subscribe service among the room services. No domain has this name.
+pub const PUBSUB: &str = "pubsub.*";
+
 /// The users whom the spec lists.
 #[must_use]
 pub fn listed(spec: &XmppClusterSpec, secrets: &Secrets) -> Listed {
@@ -55,6 +58,9 @@ pub fn listed(spec: &XmppClusterSpec, secrets: &Secrets) -> Listed {
     }
     if let Some(it) = spec.rooms.as_ref().filter(|it| it.enabled) {
         listed.insert(it.domain_in(spec), users(&[&it.owners, &it.creators]));
+    }
+    if let Some(creators) = spec.pubsub_creators() {
+        listed.insert(PUBSUB.to_owned(), users(&[creators]));
     }
     if let Some(Ok((Request::SetJitsi(it), _))) =
         spec.jitsi.as_ref().map(|it| jitsi_request(it, secrets))

@@ -37,11 +37,13 @@ def test_a_drill_is_isolated_until_it_takes_over(bed: Bed, served: str) -> None:
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": served, "name": "passphrase"}}
     bed.apply(secret | {"stringData": {"secret": "correct horse battery staple"}})
     shop = {"name": "shop", "events": ["user.*"], "webhook": {"url": start_webhook(bed, served)}}
-    spec = {"domain": "example.test", "replicas": 1, "drainSeconds": 0, "chat": {}, "applications": [shop]}
+    spec = {"domain": "example.test", "replicas": 1, "drainSeconds": 0, "chat": {"pubsub": True}, "applications": [shop]}
 
     original = Cluster(bed, served).create(**spec, backup=KEY | {"schedule": "0 3 29 2 *", "volume": {"size": "1Gi"}})
     original.becomes_whole(1)
     eventually(lambda: original.condition("ApplicationsReady")["status"] == "True", "the webhook is set", CHANGE)
+    eventually(lambda: original.condition("ChatReady")["status"] == "True", "publish-subscribe is on", CHANGE)
+    original.xmpp("pubsub", "add", "news")
     original.xmpp("user", "add", "juliet", given="correct horse battery\n")
     eventually(lambda: has_posted(original) and has_ingress(original), "the original acts as production", CHANGE)
     bed.kubectl("create", "job", "now", "--from=cronjob/xmpp-backup", "--namespace", served)
@@ -54,6 +56,7 @@ def test_a_drill_is_isolated_until_it_takes_over(bed: Bed, served: str) -> None:
     drill = Cluster(bed, served, "drill").create(**spec | {"chat": files}, restoreFrom=KEY | {"volume": {"claimName": "xmpp-backups"}})
     drill.becomes_whole(1, within=3 * CHANGE)
     eventually(lambda: drill.condition("ChatReady")["status"] == "True", "chat works without the bucket", CHANGE)
+    assert [it["node"] for it in drill.xmpp("pubsub", "list")] == ["news"]
     assert "juliet" in [it["name"] for it in drill.xmpp("user", "list")]
     assert drill.xmpp("user", "invite")["url"].startswith(f"https://drill.{served}.svc")
 

@@ -43,6 +43,8 @@ mod operator_records;
 #[cfg(feature = "internal")]
 mod preflight;
 #[cfg(feature = "internal")]
+mod pubsub;
+#[cfg(feature = "internal")]
 mod restored;
 mod rooms;
 #[cfg(feature = "v0_5")]
@@ -105,6 +107,11 @@ pub use self::names::{NameKind, NameVisitor};
 pub use self::operator_records::OperatorRecords;
 #[cfg(feature = "internal")]
 pub use self::preflight::{DomainRemoval, UserCheck};
+#[cfg(feature = "internal")]
+pub use self::pubsub::{
+    NewItem, PublishedItem, Pubsub, PubsubChange, PubsubNode, PubsubNodeChange, PubsubNodeDetails,
+    PubsubNodePage,
+};
 #[cfg(feature = "internal")]
 pub use self::restored::{ApplicationSecrets, MAX_KEPT_TOKENS, RestoredSecrets};
 #[cfg(feature = "v0_5")]
@@ -217,6 +224,18 @@ declare::responses! {
     /// The conversations of a user.
     #[cfg(feature = "internal")]
     Conversations(ConversationPage),
+    /// The settings of the publish-subscribe service.
+    #[cfg(feature = "internal")]
+    Pubsub(Pubsub),
+    /// A page of publish-subscribe nodes.
+    #[cfg(feature = "internal")]
+    PubsubNodes(PubsubNodePage),
+    /// One publish-subscribe node.
+    #[cfg(feature = "internal")]
+    PubsubNode(Box<PubsubNodeDetails>),
+    /// An item that was accepted.
+    #[cfg(feature = "internal")]
+    PublishedItem(PublishedItem),
     /// A message that was accepted.
     #[cfg(feature = "v0_5")]
     SentMessage(SentMessage),

@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use clap::Subcommand;
 use serde_json::json;
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Chat, ErasureTarget, Request, Upload, UploadState, call};
+use xmpp_node_api::admin::{Chat, ErasureTarget, PubsubChange, Request, Upload, UploadState, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::AdminClient;
 
@@ -21,15 +21,15 @@ use super::home::node_file::NodeFile;
 use super::setup::success;
 use super::target::Target;
 use super::user::is_unknown;
-use super::{Answer, Failure, Output, kept, managed, room};
+use super::{Answer, Failure, Output, kept, managed, pubsub, room};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ChatCommand {
     /// Enable chat for the whole cluster.
     ///
-    /// The first run enables all services except the web client. After `xmpp chat disable`, this
-    /// command restores the services that were enabled before. Omitted options keep their
-    /// current values.
+    /// The first run enables all services except the web client and publish-subscribe. After
+    /// `xmpp chat disable`, this command restores the services that were enabled before. Omitted
+    /// options keep their current values.
     Enable(Box<Options>),
     /// Show the enabled services and any missing configuration.
     Show,
@@ -66,7 +66,10 @@ impl ChatCommand {
         let client = target.client()?;
         require_level(&client.status().await?, "chat")?;
         let before = settings(&client).await?;
-        if must_be_enabled && options::is_off(&before) {
+        let pubsub = pubsub::settings(&client).await?;
+        // Publish-subscribe may be the only service that is meant to be on.
+        let is_off = options::is_off(&before) && !(must_be_enabled && pubsub.enabled);
+        if must_be_enabled && is_off {
             return Err(Failure::refused(
                 "chat is disabled",
                 managed::either(
@@ -76,18 +79,30 @@ impl ChatCommand {
             ));
         }
         let web_client = options.as_ref().map_or(Ok(None), |it| it.web_client())?;
+        let pubsub_change = match &options {
+            Some(options) => options.pubsub(is_off && pubsub.paused),
+            None => PubsubChange {
+                enabled: pubsub.enabled.then_some(false),
+                paused: Some(true),
+                creators: None,
+            },
+        };
+
         let (wanted, kept, text) = match options {
             Some(options) => {
                 let upload = upload_state(&client, &before).await?.settings;
                 let yes = options.yes;
-                let restored = match options::is_off(&before) {
+                let restored = match is_off {
                     true => current_settings(&client, None)
                         .await?
                         .and_then(|it| it.disabled_chat),
                     false => None,
                 };
-                let wanted = options
-                    .applied_to(restored.unwrap_or_else(|| before.clone()), upload.clone())?;
+                let start = restored.unwrap_or_else(|| before.clone());
+                let wanted = match !is_off || pubsub.paused {
+                    true => options.changes_to(start, upload.clone())?,
+                    false => options.applied_to(start, upload.clone())?,
+                };
                 // The node names the invalid field, so there is nothing to confirm.
                 let is_invalid = Request::SetChat(wanted.clone().into()).fault().is_some();
                 let targets = shortened(&before, upload.as_ref(), &wanted);
@@ -114,6 +129,12 @@ impl ChatCommand {
                 "Success: disabled chat; settings and stored data are kept\n",
             ),
         };
+
+        // This comes first, so that nothing changes if the service's address is taken.
+        if pubsub_change.enabled.is_some() || pubsub_change.creators.is_some() {
+            let done = client.call(&Request::SetPubsub(pubsub_change)).await;
+            done.map_err(|it| pubsub::needs_upgrade(it.into()))?;
+        }
         client.call(&Request::SetChat(Box::new(wanted))).await?;
         kept::warn(kept);
         if let Some(request) = web_client {
@@ -204,7 +225,8 @@ async fn show(client: &AdminClient, heading: &str, output: Output) -> Result<Ans
     let upload = upload_state(client, &chat).await?;
     let rooms = room::services(client).await?;
     let pending = room::pending_erasures(client).await?;
-    let shown = Shown::new(chat, upload, &status, &rooms, &pending);
+    let pubsub = pubsub::settings(client).await?;
+    let shown = Shown::new(chat, upload, pubsub, &status, &rooms, &pending);
     Answer::of(output, &shown, || format!("{heading}{}", shown.text()))
 }
 

@@ -81,7 +81,7 @@ const GROUPS: [(&str, &str); 7] = [
     ("Getting started", "init invite join demo"),
     (
         "Users and services",
-        "user group room domain chat federation app callbridge jitsi web announce",
+        "user group room pubsub domain chat federation app callbridge jitsi web announce",
     ),
     ("Cluster and storage", "cluster acme store erasure abuse"),
     ("Backup and migration", "backup restore rescue data import"),
@@ -142,6 +142,10 @@ xmpp federation set --open-rooms conference.example.test
 xmpp federation test partner.test
 xmpp federation links
 xmpp federation block --file blocklist.txt
+xmpp pubsub list
+xmpp pubsub add news --owner ann --subscribe bob
+xmpp pubsub set news --access whitelist --member bob
+xmpp pubsub publish news -   # Read one XML element from standard input
 xmpp announce - --online   # Read the text from standard input
 xmpp announce Welcome! --group staff
 xmpp app add alerts --post-to ops

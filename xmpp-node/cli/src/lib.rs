@@ -17,6 +17,7 @@ pub mod migration;
 pub mod pki;
 
 mod prompt;
+mod pubsub;
 
 mod abuse;
 mod access;
@@ -176,6 +177,9 @@ enum Command {
     /// Manage chat rooms.
     #[command(subcommand)]
     Room(RoomCommand),
+    /// Manage publish-subscribe nodes, and publish to them.
+    #[command(subcommand)]
+    Pubsub(pubsub::PubsubCommand),
     /// Send a message to all users.
     Announce(AnnounceCommand),
     /// Manage applications: API tokens, incoming hooks and webhooks.
@@ -360,6 +364,10 @@ impl Cli {
             Command::User(command) => command.execute(&self.target.client()?, output).await,
             Command::Group(command) => command.execute(&self.target.client()?, output).await,
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
+            Command::Pubsub(command) => {
+                let done = command.execute(&target.client()?, output).await;
+                done.map_err(pubsub::needs_upgrade)
+            }
             Command::Announce(command) => command.execute(&target.client()?, output).await,
             Command::App(command) => command.execute(&target.client()?, output).await,
             Command::Chat(command) => command.execute(target, output).await,

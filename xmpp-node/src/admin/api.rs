@@ -218,7 +218,7 @@ fn interrupted() -> AdminError {
 
 /// The requests that carry messages. They are frequent and have limits of their own, so they are
 /// only counted, and wait for no permit.
-const TRAFFIC: [&str; 2] = ["send_message", "read_events"];
+const TRAFFIC: [&str; 3] = ["send_message", "publish_item", "read_events"];
 /// Long enough for an election.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a request can still succeed after the node has stopped serving.

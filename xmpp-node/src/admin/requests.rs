@@ -28,6 +28,7 @@ mod jitsi;
 mod majority;
 mod operator_records;
 mod paging;
+mod pubsub;
 mod reach;
 mod rooms;
 mod self_service;
@@ -227,6 +228,16 @@ impl Node {
             SetPushTimeout { seconds } => self.set_push_timeout(seconds).await?,
             ShowUpload {} => self.upload_state(),
             ShowChat {} => self.chat(),
+            SetPubsub(change) => self.set_pubsub(change).await?,
+            ShowPubsub {} => self.pubsub(),
+            ListPubsubNodes { domain, after } => self.pubsub_nodes(domain.as_deref(), after.as_deref())?,
+            ShowPubsubNode { node, domain } => self.pubsub_node(domain.as_deref(), &node)?,
+            SetPubsubNode(change) => self.set_pubsub_node(&change).await?,
+            RemovePubsubNode { node, domain } => self.remove_pubsub_node(domain.as_deref(), &node).await?,
+            PublishItem(item) => self.publish_item(&item, caller).await?,
+            RetractItem { node, domain, id, from } => {
+                self.retract_item(domain.as_deref(), &node, id, from.as_deref(), caller).await?
+            },
             SendMessage(message) => self.send_message(&message, caller).await?,
             Import(import) => self.import(*import).await?,
             MergeImport(merge) => self.merge_import(*merge).await?,

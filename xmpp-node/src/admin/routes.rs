@@ -271,16 +271,20 @@ fn field_fault(path: &str, error: &str) -> String {
     }
 }
 
-/// Gives a message without a `key` that of the header `Idempotency-Key`.
+/// Gives a message or an item without a `key` that of the header `Idempotency-Key`.
 pub(super) fn with_key(mut request: Request, headers: &HeaderMap) -> Request {
-    if let Request::SendMessage(message) = &mut request
-        && let Some(value) = headers.get("idempotency-key").filter(|it| !it.is_empty())
-    {
+    let field = match &mut request {
+        Request::SendMessage(message) => &mut message.key,
+        Request::PublishItem(item) => &mut item.key,
+        _ => return request,
+    };
+
+    if let Some(value) = headers.get("idempotency-key").filter(|it| !it.is_empty()) {
         // A lossy conversion would make different keys equal.
         let bytes = value.as_bytes();
         let escaped = |_| bytes.escape_ascii().to_string();
         let key = str::from_utf8(bytes).map_or_else(escaped, str::to_owned);
-        message.key.get_or_insert(key);
+        field.get_or_insert(key);
     }
     request
 }

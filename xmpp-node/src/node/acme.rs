@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
-use xmpp_core::modules::{acme, erasure, federation, invitations, jitsi, upload};
+use xmpp_core::modules::{acme, erasure, federation, invitations, jitsi, pep, upload};
 use xmpp_core::router::Router;
 use xmpp_doctor::records::https_host;
 
@@ -79,8 +79,12 @@ impl Node {
         let services = services.filter(|it| !erasure::is_suspended(router, it));
         let bridges = federation::settings(router).bridges.iter();
         let bridges = bridges.filter(|it| federation::policy(router, it).is_some());
+        // Only other servers connect to this name, so a closed service needs no DNS record.
+        let opened = federation::settings(router).services.iter();
+        let pubsub = opened.filter(|it| pep::service::serves(router, it));
         let served = domains
             .chain(services)
+            .chain(pubsub)
             .chain(bridges)
             .filter(|it| !is_of_jitsi(router, it));
         served.cloned().chain(public_hosts(router)).collect()

@@ -3,6 +3,7 @@
 //! Even a request without an answer is only a problem of this topic: a database that is away must
 //! not keep members from being repaired.
 
+mod pubsub;
 mod retention;
 mod web_client;
 
@@ -13,6 +14,7 @@ use xmpp_node_api::admin::{Call, Chat, ErasureTarget, ErrorCode, Request, Respon
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
 use xmpp_node_client::admin::ClientError;
 
+use self::pubsub::Pubsub;
 use super::run::refused;
 use super::{Results, Run, Setting, State, hash, level, needs_level, no_leader};
 use crate::api::to_json;
@@ -21,19 +23,25 @@ use crate::plan::copies::is_taking_over;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::chat::{self, Record, Wanted};
 use crate::settings::domains::{self, Problem};
+use crate::settings::grants::Grants;
 
 /// Key of the cluster's record: the [`Record`] of chat.
 const RECORD: &str = "chat";
 /// The cluster level that has a push timeout.
 const PUSH_TIMEOUT_LEVEL: u16 = Level::SLEEP.0;
 
-/// What the spec asks for; `None` if the field was removed.
-pub(super) struct ChatServices(Result<Option<Wanted>, Problem>);
+pub(super) struct ChatServices {
+    /// What the spec asks for; `None` if the field was removed.
+    wanted: Result<Option<Wanted>, Problem>,
+    pubsub: Option<Pubsub>,
+}
 
 impl ChatServices {
-    pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
+    pub(super) fn read(ctx: &ReconcileContext<'_>, grants: &Grants) -> Option<Self> {
         let wanted = chat::wanted(&with_volumes(ctx), &ctx.observed.secrets);
-        (wanted != Ok(None) || record(ctx).is_on).then_some(Self(wanted))
+        let pubsub = Pubsub::read(&ctx.cluster.spec, grants);
+        let record = record(ctx);
+        (wanted != Ok(None) || record.is_on || record.has_pubsub).then_some(Self { wanted, pubsub })
     }
 }
 
@@ -45,7 +53,11 @@ impl Setting for ChatServices {
         let store = leader.store.as_ref();
         let store = store.map(|it| (it.backend, it.moving.map(|(to, _)| to)));
         let facts = to_json(&(store, web_client::is_absent(leader)));
-        Some(hash(&(facts, with_volumes(ctx).volume_size())))
+        Some(hash(&(
+            facts,
+            &self.pubsub,
+            with_volumes(ctx).volume_size(),
+        )))
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
@@ -56,7 +68,7 @@ impl Setting for ChatServices {
         }
 
         let mut record = record(run.ctx);
-        let mut outcome = match &self.0 {
+        let mut outcome = match &self.wanted {
             Err(_) => return Ok(()),
             Ok(Some(wanted)) => {
                 let asked = run.ctx.cluster.spec.chat.as_ref();
@@ -64,6 +76,7 @@ impl Setting for ChatServices {
                 record.is_on = true;
                 record.has_push_timeout |= timeout.is_some();
                 record.has_web_client |= web_client::field(&run.ctx.cluster.spec).is_some();
+                record.has_pubsub |= self.pubsub.is_some();
                 record.ports = record.ports_with(&wanted.ports);
                 run.note(RECORD, Some(&record)).await?;
 
@@ -78,6 +91,13 @@ impl Setting for ChatServices {
             Ok(None) => run.end().await.map(|()| record.is_on = false),
         };
 
+        // Switching it on would begin a store in SQLite while the wanted database is unusable.
+        if record.has_pubsub && (outcome.is_ok() || run.leader.store.is_some()) {
+            let done = run.set_pubsub(self.pubsub.as_ref()).await;
+            record.has_pubsub = self.pubsub.is_some() || done.is_err();
+            run.problems.extend(done.err());
+        }
+
         if outcome.is_ok() && record.has_web_client {
             outcome = run.set_web_client().await;
             record.has_web_client =
@@ -90,7 +110,7 @@ impl Setting for ChatServices {
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
-        let (holds, text) = match (self.0, state) {
+        let (holds, text) = match (self.wanted, state) {
             (Err((reason, what)), _) => {
                 let after = "until this is fixed, the chat settings are not updated";
                 (Some(false), (reason, format!("{what}; {after}")))
@@ -101,7 +121,10 @@ impl Setting for ChatServices {
                 let waits = matches!(problem.0, "NoQuorum" | "Changing");
                 ((!waits).then_some(false), problem)
             }
-            (Ok(Some(wanted)), _) => (Some(true), served(ctx, &wanted)),
+            (Ok(Some(wanted)), _) => match self.pubsub.and_then(|it| it.withheld) {
+                Some(problem) => (Some(false), problem),
+                None => (Some(true), served(ctx, &wanted)),
+            },
             (Ok(None), _) => return,
         };
         results.set("ChatReady", holds, text);

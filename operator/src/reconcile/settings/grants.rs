@@ -6,7 +6,7 @@ use xmpp_node_api::admin::{ErrorCode, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
-use super::{Results, Run, Setting, State, hash};
+use super::{Results, Run, Setting, State, hash, level};
 use crate::keyring;
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
 use crate::settings::grants::{self, Grant, Grants, Listed};
@@ -42,15 +42,23 @@ impl Setting for Review {
         let ctx = run.ctx;
         let leader = run.leader;
         let held = run.room_services().await?.services;
+        let has_pubsub =
+            self.listed.contains_key(grants::PUBSUB) && level(leader) >= Level::PUBSUB.0;
+        let creators = match has_pubsub {
+            true => Some(run.request(call::ShowPubsub {}).await?.creators),
+            false => None,
+        };
 
         for (service, users) in &self.listed {
             let held = held.iter().find(|it| it.domain == *service);
+            let creators = creators.as_ref().filter(|_| service == grants::PUBSUB);
             for user in users {
                 let is_listed = held.map(|it| {
                     [&it.owners, &it.creators, &it.senders]
                         .iter()
                         .any(|it| it.contains(user))
                 });
+                let is_listed = is_listed.or_else(|| creators.map(|it| it.contains(user)));
                 let is_removed = match self.grants.get(service, user) {
                     Some(Grant::Withdrawn) => continue,
                     _ if leader.removed_users_listed.contains(user) => true,

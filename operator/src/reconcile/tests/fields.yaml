@@ -373,6 +373,10 @@ groups:
     level: 7
     given: {}
     rows: {webClient: true, organization: Verona}
+  - at: {chat: {storage.size: 1Gi}}
+    level: 8
+    given: {pubsub: true}
+    rows: {pubsub: false, pubsubCreators: [example.test]}
   - at: {chat.postgresql: {}}
     given: {secretName: db1}
     rows: {secretName: db2, key: other}

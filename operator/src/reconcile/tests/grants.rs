@@ -38,6 +38,34 @@ fn remove(member: &Member, name: &str) {
 }
 
 #[tokio::test]
+async fn pubsub_waits_for_its_level_and_withholds_a_removed_creator() {
+    let (mut world, member) = started("127.88.2.182").await;
+    let chat = json!({ "pubsub": true, "pubsubCreators": ["ann@example.test"] });
+    let spec = json!({ "chat": chat, "storage": { "size": "10Gi" } });
+    member.state().level = 7;
+    add(&member, "ann");
+    requests(&mut world, &spec).await;
+    assert_eq!(world.condition("ChatReady").1, "WaitsForLevel");
+
+    member.state().level = 8;
+    requests(&mut world, &spec).await;
+    assert_eq!(
+        member.state().settings.pubsub.creators,
+        ["ann@example.test"]
+    );
+
+    remove(&member, "ann");
+    add(&member, "ann");
+    requests(&mut world, &spec).await;
+    assert_eq!(member.state().settings.pubsub.creators, ["nobody.invalid"]);
+    assert_eq!(world.condition("ChatReady").1, "RemovedUserListed");
+    assert_ne!(world.condition("Ready").1, "RemovedUserListed");
+
+    requests(&mut world, &json!({ "chat": null })).await;
+    assert!(!member.state().settings.pubsub.enabled);
+}
+
+#[tokio::test]
 async fn a_removed_user_is_listed_again_only_by_a_new_edit() {
     let (mut world, member) = started("127.88.2.64").await;
     member.state().level = 7;

@@ -17,6 +17,9 @@ impl Reserved {
         let defaults = OF_CHAT.iter().chain(of_jitsi);
         let mut reserved = Self(defaults.map(|it| (*it).to_owned()).collect());
 
+        let pubsub = spec.pubsub_creators().map(|_| "pubsub".to_owned());
+        reserved.0.extend(pubsub);
+
         let federated = spec.federation.iter().flat_map(|it| &it.bridges);
         reserved.0.extend(federated.cloned());
         reserved.add_subdomains(&to_json(spec), &format!(".{}", spec.domain));

@@ -616,6 +616,74 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
         check: [field("organization", organization.as_deref().and_then(chat::organization_fault))], object: [], change: [];
+    /// Changes the publish-subscribe service. Requires level 8.
+    #[cfg(feature = "internal")]
+    "set_pubsub" SetPubsub(body: PubsubChange) -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [body.fault()], object: [], change: [body.audited()];
+    /// Shows the settings of the publish-subscribe service.
+    #[cfg(feature = "internal")]
+    "show_pubsub" ShowPubsub {} -> Pubsub,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Lists the publish-subscribe nodes of a domain, also while the service is off.
+    #[cfg(feature = "internal")]
+    "list_pubsub_nodes" ListPubsubNodes {
+        /// The domain. Defaults to the first domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        domain: Option<String>,
+        /// The `next` of the previous page.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+    } -> PubsubNodePage,
+        role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
+    /// Shows a publish-subscribe node with its affiliations and subscriptions.
+    #[cfg(feature = "internal")]
+    "show_pubsub_node" ShowPubsubNode {
+        /// The name of the node.
+        node: String,
+        /// The domain whose service has the node. Defaults to the caller's first domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        domain: Option<String>,
+    } -> Box<PubsubNodeDetails>,
+        role: Reader, writes: false, runs: CaughtUp, check: [pubsub::name("node", node)], object: [], change: [];
+    /// Creates or changes a publish-subscribe node.
+    #[cfg(feature = "internal")]
+    "set_pubsub_node" SetPubsubNode(body: Box<PubsubNodeChange>) -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [body.fault()],
+        object: [pubsub::audited(body.domain.as_deref(), &body.node)], change: [body.audited()];
+    /// Deletes a publish-subscribe node with its items.
+    #[cfg(feature = "internal")]
+    "remove_pubsub_node" RemovePubsubNode {
+        /// The name of the node.
+        node: String,
+        /// The domain whose service has the node. Defaults to the caller's first domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        domain: Option<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [pubsub::name("node", node)],
+        object: [pubsub::audited(domain.as_deref(), node)], change: [];
+    /// Publishes an item to a publish-subscribe node, and returns when the cluster has accepted it.
+    #[cfg(feature = "internal")]
+    "publish_item" PublishItem(body: Box<NewItem>) -> PublishedItem,
+        role: Admin, writes: true, runs: Locally, check: [body.fault()],
+        object: [pubsub::audited(body.domain.as_deref(), &body.node)], change: [],
+        scopes: [Send, SendAs], names: [domain("domain", body.domain.get_or_insert_default()), address("from", &mut body.from)];
+    /// Deletes an item of a publish-subscribe node.
+    #[cfg(feature = "internal")]
+    "retract_item" RetractItem {
+        /// The name of the node.
+        node: String,
+        /// The domain whose service has the node. Defaults to the caller's first domain.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        domain: Option<String>,
+        /// The item's ID.
+        id: String,
+        /// The user who retracts it, as in `publish_item`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        from: Option<String>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [pubsub::name("node", node), pubsub::name("id", id)],
+        object: [pubsub::audited(domain.as_deref(), node)], change: [],
+        scopes: [Send, SendAs], names: [domain("domain", domain.get_or_insert_default()), address("from", from)];
     /// Sets how long a disconnected session with a push registration remains resumable. Requires
     /// level 6.
     "set_push_timeout" SetPushTimeout {
@@ -985,7 +1053,7 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Returns one page of the data of a user or room, including password keys.
     "export" Export {
-        /// The bare address of the user or the room.
+        /// The bare address of the user or the room, or the domain of a publish-subscribe service.
         owner: String,
         /// The value of `next` from the previous page.
         #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -26,18 +26,24 @@ pub struct DomainRemoval {
     pub shared_rooms: Vec<String>,
     /// Number of further such rooms.
     pub more: u64,
+    /// Number of publish-subscribe nodes that are erased with the domain.
+    pub pubsub_nodes: u64,
 }
 
 impl DomainRemoval {
-    /// The report for all of these rooms.
+    /// The report for all of these rooms, and so many publish-subscribe nodes.
     #[must_use]
-    pub fn new(mut shared_rooms: Vec<String>) -> Self {
+    pub fn new(mut shared_rooms: Vec<String>, pubsub_nodes: u64) -> Self {
         let more = shared_rooms.len().saturating_sub(LISTED_ROOMS) as u64;
         shared_rooms.truncate(LISTED_ROOMS);
-        Self { shared_rooms, more }
+        Self {
+            shared_rooms,
+            more,
+            pubsub_nodes,
+        }
     }
 
-    /// A sentence without its full stop; `None` if nobody else loses a room.
+    /// A sentence without its full stop; `None` if nobody else loses a room or a node.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
         let rooms = self.shared_rooms.join(", ");
@@ -45,8 +51,17 @@ impl DomainRemoval {
             0 => String::new(),
             more => format!(" and {more} more"),
         };
-        (!rooms.is_empty())
-            .then(|| format!("Users of other domains will lose rooms that they use: {rooms}{more}"))
+        let rooms = (!rooms.is_empty()).then(|| {
+            format!("Users of other domains will lose rooms that they use: {rooms}{more}")
+        });
+
+        let nodes = self.pubsub_nodes;
+        let nodes = (nodes > 0)
+            .then(|| format!("The domain's publish-subscribe nodes ({nodes}) will be erased"));
+        rooms
+            .into_iter()
+            .chain(nodes)
+            .reduce(|a, b| format!("{a}. {b}"))
     }
 }
 

@@ -212,6 +212,36 @@ fn the_tag_of_every_request_is_its_name() {
             enabled: Some(true),
             organization: Some("Verona".into()),
         },
+        #[cfg(feature = "internal")]
+        Request::SetPubsub(PubsubChange::default()),
+        #[cfg(feature = "internal")]
+        Request::ShowPubsub {},
+        #[cfg(feature = "internal")]
+        Request::ListPubsubNodes {
+            domain: None,
+            after: None,
+        },
+        #[cfg(feature = "internal")]
+        Request::ShowPubsubNode {
+            node: name(),
+            domain: None,
+        },
+        #[cfg(feature = "internal")]
+        Request::SetPubsubNode(Box::default()),
+        #[cfg(feature = "internal")]
+        Request::RemovePubsubNode {
+            node: name(),
+            domain: None,
+        },
+        #[cfg(feature = "internal")]
+        Request::PublishItem(Box::new(NewItem::new(name(), Secret::new(name())))),
+        #[cfg(feature = "internal")]
+        Request::RetractItem {
+            node: name(),
+            domain: None,
+            id: name(),
+            from: None,
+        },
         Request::SetPushTimeout { seconds: Some(60) },
         Request::ShowUpload {},
         Request::ShowStorage {},

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use bytesize::ByteSize;
 use clap::{Args, ValueEnum};
-use xmpp_node_api::admin::{Chat, Request, Upload, UploadBucket};
+use xmpp_node_api::admin::{Chat, PubsubChange, Request, Upload, UploadBucket};
 
 use crate::kept::Kept;
 use crate::{Failure, prompt};
@@ -27,6 +27,10 @@ pub(crate) struct Options {
     /// Name that invitations and the web client show, or '' to show the domain.
     #[arg(long, value_name = "NAME", alias = "organisation")]
     organization: Option<String>,
+    /// Address or domain that may create publish-subscribe nodes. Can be repeated, and replaces
+    /// the list. Pass '' for the default: a domain's users and bridges.
+    #[arg(long, value_name = "ADDRESS")]
+    pubsub_creator: Option<Vec<String>>,
     /// Skip the confirmation prompt when a shorter retention erases messages or files.
     #[arg(long)]
     pub(super) yes: bool,
@@ -94,6 +98,8 @@ enum Service {
     PasswordChange,
     /// Chat in the browser with Converse.js. It is off unless you enable it.
     WebClient,
+    /// Publish-subscribe at pubsub.DOMAIN (XEP-0060). It is off unless you enable it.
+    Pubsub,
 }
 
 /// The value of an option that can also bring the default back.
@@ -104,14 +110,7 @@ impl Options {
     /// The settings that follow `before`: all services if none was on, and what the options name.
     /// `upload` has the settings of uploads, also if these are disabled.
     pub(super) fn applied_to(&self, before: Chat, upload: Option<Upload>) -> Result<Chat, Failure> {
-        if let Some(both) = self.with.iter().find(|it| self.without.contains(it)) {
-            let name = both.to_possible_value().unwrap_or_default();
-            return Err(Failure::Usage(format!(
-                "{} is listed in both --with and --without",
-                name.get_name()
-            )));
-        }
-        let mut chat = match is_off(&before) {
+        let chat = match is_off(&before) {
             true => Chat {
                 archive_days: before.archive_days,
                 archive_daily_bytes: before.archive_daily_bytes,
@@ -120,6 +119,23 @@ impl Options {
             },
             false => before,
         };
+        self.changes_to(chat, upload)
+    }
+
+    /// The same, but only with what the options name.
+    pub(super) fn changes_to(
+        &self,
+        mut chat: Chat,
+        upload: Option<Upload>,
+    ) -> Result<Chat, Failure> {
+        if let Some(both) = self.with.iter().find(|it| self.without.contains(it)) {
+            let name = both.to_possible_value().unwrap_or_default();
+            return Err(Failure::Usage(format!(
+                "{} is listed in both --with and --without",
+                name.get_name()
+            )));
+        }
+
         for (service, is_on) in [
             (Service::Archive, &mut chat.archive),
             (Service::Pep, &mut chat.pep),
@@ -158,6 +174,21 @@ impl Options {
         match request.fault() {
             Some(fault) => Err(Failure::Usage(format!("--organization: {}", fault.reason))),
             None => Ok((is_named || self.organization.is_some()).then_some(request)),
+        }
+    }
+
+    /// The change of the publish-subscribe service. A paused one returns unless it is named.
+    pub(super) fn pubsub(&self, is_paused: bool) -> PubsubChange {
+        let enabled = match self.without.contains(&Service::Pubsub) {
+            true => Some(false),
+            false => (is_paused || self.with.contains(&Service::Pubsub)).then_some(true),
+        };
+        let creators = self.pubsub_creator.as_ref();
+
+        PubsubChange {
+            enabled,
+            paused: None,
+            creators: creators.map(|all| all.iter().filter(|it| !it.is_empty()).cloned().collect()),
         }
     }
 

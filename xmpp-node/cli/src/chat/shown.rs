@@ -5,7 +5,7 @@ use serde::Serialize;
 use xmpp_core::modules::archive;
 use xmpp_doctor::status::apps::refused_push;
 use xmpp_doctor::{Platform, setup};
-use xmpp_node_api::admin::{Chat, Rooms, Upload, UploadLimits, UploadState};
+use xmpp_node_api::admin::{Chat, Pubsub, Rooms, Upload, UploadLimits, UploadState};
 use xmpp_node_api::status::{NodeStatus, WebClientStatus};
 use xmpp_node_client::text::store_text;
 
@@ -24,6 +24,9 @@ pub(super) struct Shown {
     /// A node older than 0.5.0 has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     web_client: Option<WebClientStatus>,
+    /// Absent while all its settings have their defaults.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pubsub: Option<Pubsub>,
     /// The domains of rooms.
     rooms: Vec<String>,
     #[serde(skip)]
@@ -47,6 +50,7 @@ impl Shown {
     pub(super) fn new(
         chat: Chat,
         upload: UploadState,
+        pubsub: Pubsub,
         status: &NodeStatus,
         rooms: &Rooms,
         pending_erasures: &str,
@@ -59,7 +63,7 @@ impl Shown {
 
         let rooms: Vec<String> = rooms.services.iter().map(|it| it.domain.clone()).collect();
         let platform = Platform::current();
-        let missing = match is_off(&chat) {
+        let missing = match is_off(&chat) && !pubsub.enabled {
             true => vec![format!(
                 "all chat services: {}",
                 managed::either(
@@ -86,6 +90,7 @@ impl Shown {
             disabled_upload,
             limits,
             web_client: web_client_of(status).cloned(),
+            pubsub: (pubsub != Pubsub::default()).then_some(pubsub),
             rooms,
             store: status.store.as_ref().map(store_text),
             push_gap: push_gap.map(|it| format!("{}: {}", it.effect, it.fix.on(&platform))),
@@ -135,6 +140,7 @@ impl Shown {
         ];
         let rows = rows
             .into_iter()
+            .chain([("Pubsub", pubsub(&self.pubsub.clone().unwrap_or_default()))])
             .chain(self.web_client.iter().flat_map(web_client));
         let store = self.store.iter().map(|it| ("Store", it.clone()));
         let missing = self.missing.iter().map(|it| ("Missing", it.clone()));
@@ -189,6 +195,15 @@ fn missing(chat: &Chat, disabled_upload: Option<&Upload>, status: &NodeStatus) -
     .into_iter()
     .flatten()
     .collect()
+}
+
+fn pubsub(settings: &Pubsub) -> String {
+    let services = settings.services.join(", ");
+    match (settings.enabled, settings.creators.join(", ").as_str()) {
+        (false, _) => "off".to_owned(),
+        (true, "") => format!("on, at {services}"),
+        (true, creators) => format!("on, at {services}; only {creators} may create nodes"),
+    }
 }
 
 fn web_client_of(status: &NodeStatus) -> Option<&WebClientStatus> {

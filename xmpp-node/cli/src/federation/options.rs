@@ -37,11 +37,12 @@ pub(crate) struct Options {
     /// Reject messages from remote users who are not contacts of the recipient.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     reject_strangers: Option<bool>,
-    /// Let remote users enter the rooms of a room service, such as conference.example.test.
-    #[arg(long, value_name = "SERVICE", value_delimiter = ',', value_parser = typed_name)]
+    /// Let remote users use a room service or a publish-subscribe service, such as
+    /// conference.example.test or pubsub.example.test.
+    #[arg(long, visible_alias = "open-service", value_name = "SERVICE", value_delimiter = ',', value_parser = typed_name)]
     open_rooms: Vec<String>,
-    /// Close a room service to remote users, and remove them from its rooms.
-    #[arg(long, value_name = "SERVICE", value_delimiter = ',', value_parser = typed_name)]
+    /// Close such a service to remote users, and remove them from its rooms.
+    #[arg(long, visible_alias = "close-service", value_name = "SERVICE", value_delimiter = ',', value_parser = typed_name)]
     close_rooms: Vec<String>,
     /// Let a bridge federate.
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = typed_name)]

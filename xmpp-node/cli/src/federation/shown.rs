@@ -126,7 +126,7 @@ impl Shown {
                 row(
                     "Not in effect",
                     format!(
-                        "{name}, because the domain that it belongs to has neither the mode list nor open"
+                        "{name}, because the domain that it belongs to has neither the mode list nor open, or the service is off"
                     ),
                 );
             }

@@ -159,7 +159,7 @@ pub(super) fn reworded(request: &str, error: AdminError) -> AdminError {
             let code = ErrorCode::LimitReached;
             return AdminError { code, ..error };
         }
-        (_, "send_message") => return error,
+        (_, "send_message" | "publish_item" | "retract_item") => return error,
         (ErrorCode::UnknownUser, _) => "find_users lists the users",
         (ErrorCode::UnknownRoom, _) => "find_rooms lists the rooms",
         (ErrorCode::UnknownDomain, _) => {

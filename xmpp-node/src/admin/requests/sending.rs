@@ -3,7 +3,7 @@
 //! `apply` decides whether the users and the room exist, so a send takes one round trip to a
 //! majority and no read index. No error names anything that the request has not named.
 
-mod errors;
+pub(super) mod errors;
 
 use tokio::time::timeout;
 use xmpp_base::security::sealing;
@@ -36,9 +36,7 @@ impl Node {
         self.catch_up_with(to.domain()).await;
         let author = self.author(message, &to, application)?;
         let key = key_of(message, &to, application);
-        let attempt = sealing::random()
-            .map(u64::from_le_bytes)
-            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+        let attempt = new_attempt()?;
 
         let began = self.streams.applied.now();
         let verdict = || -> Option<Verdict> {
@@ -55,7 +53,8 @@ impl Node {
                 tag_len: routed.tag_len,
                 message: Data(routed.bytes),
             };
-            self.propose_message(&stanza, command).await?;
+            self.propose_message(&stanza, command, Level::SESSIONLESS_AUTHORS)
+                .await?;
         }
 
         let verdict = verdict().ok_or_else(errors::unknown_outcome)?;
@@ -82,7 +81,7 @@ impl Node {
     }
 
     /// An unknown domain may have just been added through another node.
-    async fn catch_up_with(&self, domain: &str) {
+    pub(super) async fn catch_up_with(&self, domain: &str) {
         let contact = &self.streams.contact;
         let is_known = {
             let router = self.streams.applied.router();
@@ -154,15 +153,20 @@ impl Node {
         Ok(stanza)
     }
 
-    async fn propose_message(&self, stanza: &Stanza, command: Command) -> Result<(), AdminError> {
+    pub(super) async fn propose_message(
+        &self,
+        stanza: &Stanza,
+        command: Command,
+        needed: Level,
+    ) -> Result<(), AdminError> {
         // Without a quorum, the commands of callers who retry would pile up.
         if *self.streams.welcome.borrow() == Welcome::Shut {
             return Err(errors::no_quorum());
         }
-        let mut reservation = pace_author(&self.streams, stanza).map_err(errors::slow_room)?;
+        let mut reservation = pace_author(&self.streams, stanza)
+            .map_err(|wait| errors::slow_readers(stanza.kind, wait))?;
         reservation.wait().await;
 
-        let needed = Level::SESSIONLESS_AUTHORS;
         match self.configure_at_level(&command.into(), needed).await {
             Err(ConsensusError::Timeout) => Err(errors::unknown_outcome()),
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(AdminError::new(
@@ -174,7 +178,7 @@ impl Node {
     }
 }
 
-fn sender_of(application: &Application, from: Option<Jid>) -> Result<Jid, AdminError> {
+pub(super) fn sender_of(application: &Application, from: Option<Jid>) -> Result<Jid, AdminError> {
     let name = &application.name;
     let own = application.user.as_ref();
     match from {
@@ -182,6 +186,12 @@ fn sender_of(application: &Application, from: Option<Jid>) -> Result<Jid, AdminE
         Some(from) if application.has(Scope::SendAs) || own == Some(&from) => Ok(from),
         Some(_) => Err(errors::not_own_user(name)),
     }
+}
+
+pub(super) fn new_attempt() -> Result<u64, AdminError> {
+    sealing::random()
+        .map(u64::from_le_bytes)
+        .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))
 }
 
 fn key_of(message: &NewMessage, to: &Jid, application: Option<&Application>) -> Option<Key> {

@@ -69,6 +69,7 @@ pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) groups: BTreeMap<String, GroupDetails>,
     reach: BTreeMap<String, DomainStatus>,
     self_service: BTreeMap<String, xmpp_node_api::admin::SelfService>,
+    pub(in crate::reconcile) pubsub: xmpp_node_api::admin::Pubsub,
     push_timeout: Option<u64>,
     web_client: (bool, String),
     store: Option<Value>,
@@ -121,6 +122,7 @@ impl State {
             "list_rooms" => self.rooms(),
             "list_erasures" => json!(self.erasures()),
             "show_chat" => held.chat.clone().unwrap_or_else(|| json!({})),
+            "show_pubsub" => json!(held.pubsub),
             "show_limits" => self.limits(),
             "show_storage" => {
                 let files = json!({ "store_bytes": 1, "bucket_bytes": 0 });
@@ -201,6 +203,7 @@ impl State {
             "set_jitsi" => held.jitsi = Some(fields.clone()),
             "remove_jitsi" => held.jitsi = None,
             "set_chat" => self.set_chat(fields),
+            "set_pubsub" => held.pubsub = serde_json::from_value(fields.clone()).expect("settings"),
             "set_push_timeout" => held.push_timeout = fields["seconds"].as_u64(),
             "set_web_client" => {
                 let name = fields["organization"].as_str().expect("a name");

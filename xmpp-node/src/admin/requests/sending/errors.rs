@@ -9,20 +9,21 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::reach;
 use xmpp_core::modules::sending::{self, KEYS_OF_ONE, Receipt, Verdict};
 use xmpp_core::router::{Bounce, ExceededLimit, Router};
+use xmpp_core::stanza::Kind;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
 /// The request that has got a verdict.
 #[derive(Clone, Copy)]
-pub(super) struct Attempt<'a> {
+pub(crate) struct Attempt<'a> {
     /// The name of the application; empty for an administrator.
-    pub(super) caller: &'a str,
-    pub(super) from: &'a Jid,
-    pub(super) to: &'a Jid,
+    pub(crate) caller: &'a str,
+    pub(crate) from: &'a Jid,
+    pub(crate) to: &'a Jid,
     /// The cluster's time before the verdict, so that one at midnight does not cost a whole day.
-    pub(super) began: u64,
+    pub(crate) began: u64,
 }
 
-pub(super) fn receipt(
+pub(crate) fn receipt(
     router: &Router,
     verdict: Verdict,
     attempt: Attempt<'_>,
@@ -112,7 +113,7 @@ fn bounced(bounce: &Bounce, from: &Jid, to: &Jid) -> AdminError {
 }
 
 /// Adds what lifts a limit, and when.
-fn limited(error: AdminError, limit: ExceededLimit, now: u64) -> AdminError {
+pub(crate) fn limited(error: AdminError, limit: ExceededLimit, now: u64) -> AdminError {
     match limit {
         ExceededLimit::Backlog => error,
         ExceededLimit::DailyQuota => error
@@ -133,7 +134,7 @@ fn limited(error: AdminError, limit: ExceededLimit, now: u64) -> AdminError {
     }
 }
 
-pub(super) fn invalid(field: &str, error: impl Display) -> AdminError {
+pub(crate) fn invalid(field: &str, error: impl Display) -> AdminError {
     AdminError::new(ErrorCode::Invalid, format!("{field}: {error}"))
 }
 
@@ -158,14 +159,17 @@ pub(super) fn no_quorum() -> AdminError {
     AdminError::new(ErrorCode::Unavailable, text).with_fix("retry later, or on another node")
 }
 
-pub(super) fn slow_room(wait: Duration) -> AdminError {
-    let text = "to: the occupants of the room cannot read the messages as fast as they are sent";
+pub(super) fn slow_readers(kind: Kind, wait: Duration) -> AdminError {
+    let text = match kind == Kind::Iq {
+        true => "node: the subscribers cannot read the items as fast as they are published",
+        false => "to: the occupants of the room cannot read the messages as fast as they are sent",
+    };
     AdminError::new(ErrorCode::TooManyRequests, text)
         .with_fix(RETRY)
         .with_retry_after(wait)
 }
 
-pub(super) fn unknown_outcome() -> AdminError {
+pub(crate) fn unknown_outcome() -> AdminError {
     let text = "the cluster has not confirmed the message in time, but may still deliver it";
     AdminError::new(ErrorCode::Timeout, text)
         .with_fix("repeat the request with the same `key`, which prevents a duplicate")

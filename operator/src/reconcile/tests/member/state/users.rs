@@ -27,6 +27,8 @@ impl State {
     }
 
     pub(in crate::reconcile) fn unlist(&mut self, address: &str) {
+        self.settings.pubsub.creators.retain(|it| it != address);
+
         let services = self.settings.services.values_mut();
         let fields = services
             .filter_map(Value::as_object_mut)

@@ -1,0 +1,108 @@
+//! The options of `xmpp pubsub add` and `xmpp pubsub set`.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use xmpp_node_api::admin::{PubsubNodeChange, Request};
+
+use super::NodeName;
+use crate::{Failure, disjoint};
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    #[command(flatten)]
+    pub(super) named: NodeName,
+    /// Title that apps show.
+    #[arg(long, value_name = "TEXT")]
+    title: Option<String>,
+    /// Description that apps show.
+    #[arg(long, value_name = "TEXT")]
+    description: Option<String>,
+    /// Who may read and subscribe: anybody, or only owners, publishers and members [default:
+    /// open].
+    #[arg(long, value_name = "MODEL", value_parser = ["open", "whitelist"])]
+    access: Option<String>,
+    /// Who may publish, besides owners and publishers [default: publishers].
+    #[arg(long, value_name = "MODEL", value_parser = ["publishers", "subscribers", "open"])]
+    publish_model: Option<String>,
+    /// Number of items to keep. Older items are erased [default: 2000].
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..=2000))]
+    pub(super) max_items: Option<u64>,
+    /// Type of the events. Only normal ones wait for offline subscribers [default: headline].
+    #[arg(long, value_name = "TYPE", value_parser = ["headline", "normal"])]
+    notification_type: Option<String>,
+    /// Add an owner. This option and the following ones can be repeated.
+    #[arg(long, value_name = "ADDRESS")]
+    owner: Vec<String>,
+    /// Add a publisher.
+    #[arg(long, value_name = "ADDRESS")]
+    publisher: Vec<String>,
+    /// Add a member, who may read a node with a whitelist.
+    #[arg(long, value_name = "ADDRESS")]
+    member: Vec<String>,
+    /// Ban an address.
+    #[arg(long, value_name = "ADDRESS")]
+    outcast: Vec<String>,
+    /// Remove an owner, a publisher, a member or a ban.
+    #[arg(long, value_name = "ADDRESS")]
+    unaffiliate: Vec<String>,
+    /// Add a subscriber.
+    #[arg(long, value_name = "ADDRESS")]
+    subscribe: Vec<String>,
+    /// Remove a subscriber.
+    #[arg(long, value_name = "ADDRESS")]
+    unsubscribe: Vec<String>,
+}
+
+impl Options {
+    pub(super) fn request(&self) -> Result<Request, Failure> {
+        let settings = [
+            ("title", self.title.clone()),
+            ("description", self.description.clone()),
+            ("access_model", self.access.clone()),
+            ("publish_model", self.publish_model.clone()),
+            ("max_items", self.max_items.map(|it| it.to_string())),
+            ("notification_type", self.notification_type.clone()),
+        ];
+        let settings = settings
+            .into_iter()
+            .filter_map(|(key, value)| Some((key.to_owned(), value?)));
+
+        disjoint(
+            "--subscribe and --unsubscribe",
+            &self.subscribe,
+            &self.unsubscribe,
+        )?;
+        let added = self.subscribe.iter().map(|it| (it.clone(), true));
+        let removed = self.unsubscribe.iter().map(|it| (it.clone(), false));
+
+        Ok(Request::SetPubsubNode(Box::new(PubsubNodeChange {
+            node: self.named.name.clone(),
+            domain: self.named.domain.clone(),
+            settings: settings.collect(),
+            affiliations: self.affiliations()?,
+            subscriptions: added.chain(removed).collect(),
+        })))
+    }
+
+    fn affiliations(&self) -> Result<BTreeMap<String, String>, Failure> {
+        let mut all = BTreeMap::new();
+        for (name, addresses) in [
+            ("owner", &self.owner),
+            ("publisher", &self.publisher),
+            ("member", &self.member),
+            ("outcast", &self.outcast),
+            ("none", &self.unaffiliate),
+        ] {
+            for address in addresses {
+                let earlier = all.insert(address.clone(), name.to_owned());
+                if let Some(other) = earlier.filter(|it| it != name) {
+                    return Err(Failure::Usage(format!(
+                        "{address} can have only one affiliation, not both {other} and {name}"
+                    )));
+                }
+            }
+        }
+        Ok(all)
+    }
+}

@@ -1,0 +1,140 @@
+//! Requests that switch the publish-subscribe service and show it. `orders` changes its nodes.
+
+pub(super) mod errors;
+mod orders;
+mod stanza;
+
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::pep::service::{self, Command, NodeId};
+use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_node_api::admin::{
+    AdminError, Pubsub, PubsubChange, PubsubNode, PubsubNodeDetails, PubsubNodePage,
+};
+use xmpp_replication::consensus::ConsensusError;
+
+use super::rooms::any_address;
+use crate::node::Node;
+
+impl Node {
+    pub(super) fn pubsub(&self) -> Pubsub {
+        let router = self.streams.applied.router();
+        let settings = service::settings(&router);
+        Pubsub {
+            enabled: settings.is_on,
+            paused: settings.is_paused,
+            creators: settings.creators.clone(),
+            services: service::services(&router).map(str::to_owned).collect(),
+        }
+    }
+
+    pub(super) async fn set_pubsub(&self, change: PubsubChange) -> Result<(), AdminError> {
+        let old = service::settings(&self.streams.applied.router()).clone();
+        let mut wanted = old.clone();
+        if let Some(enabled) = change.enabled {
+            wanted.is_on = enabled;
+            wanted.is_paused = !enabled && change.paused == Some(true);
+        }
+        if let Some(creators) = &change.creators {
+            let router = self.streams.applied.router();
+            let all = creators.iter().map(|it| {
+                let whole = completed(&router, &self.settings.domain, it);
+                any_address(&router, "creators", &whole).map(|it| it.to_string())
+            });
+            wanted.creators = all.collect::<Result<_, _>>()?;
+        }
+
+        // The defaults need no level. Switching on again takes addresses that have become free.
+        if wanted == old && !wanted.is_on {
+            return Ok(());
+        }
+        if self.streams.applied.router().level() >= Level::PUBSUB {
+            self.require_store().await?;
+        }
+
+        let command = Command::Set(wanted).into();
+        let done = self.configure_at_level(&command, Level::PUBSUB).await;
+        done.map_err(|error| match error {
+            ConsensusError::Refused(ConfigureError::Exists) => {
+                errors::taken(&self.streams.applied.router())
+            }
+            error => self.level_failure(error, Level::PUBSUB),
+        })
+    }
+
+    pub(super) fn pubsub_nodes(
+        &self,
+        domain: Option<&str>,
+        after: Option<&str>,
+    ) -> Result<PubsubNodePage, AdminError> {
+        let address = service::address(self.pubsub_domain(domain)?.as_str());
+        let after = NodeId {
+            service: &address,
+            name: after.unwrap_or_default(),
+        };
+
+        let router = self.streams.applied.router();
+        let mut rest = service::nodes_after(&router, after);
+        let page = rest.by_ref().take(PAGE);
+        let nodes: Vec<_> = page.map(|(id, node)| summary(id, node)).collect();
+        let next = rest.next().and(nodes.last()).map(|it| it.node.clone());
+        Ok(PubsubNodePage { nodes, next })
+    }
+
+    pub(super) fn pubsub_node(
+        &self,
+        domain: Option<&str>,
+        name: &str,
+    ) -> Result<Box<PubsubNodeDetails>, AdminError> {
+        let address = service::address(self.pubsub_domain(domain)?.as_str());
+        let id = NodeId {
+            service: &address,
+            name,
+        };
+
+        let router = self.streams.applied.router();
+        let node = service::node(&router, id).ok_or_else(|| errors::no_node(id))?;
+        let affiliations = node.affiliations();
+        let affiliations = affiliations.map(|(jid, it)| (jid.to_owned(), it.as_str().to_owned()));
+        Ok(Box::new(PubsubNodeDetails {
+            summary: summary(id, node),
+            affiliations: affiliations.collect(),
+            subscriptions: node.subscribers().map(str::to_owned).collect(),
+        }))
+    }
+
+    fn pubsub_domain(&self, domain: Option<&str>) -> Result<Jid, AdminError> {
+        self.local_domain(domain.unwrap_or(&self.settings.domain))
+    }
+}
+
+fn summary(id: NodeId<'_>, node: &service::Node) -> PubsubNode {
+    let settings = node.fields().into_iter().filter_map(|(key, values)| {
+        Some((
+            key.strip_prefix(FIELD_PREFIX)?.to_owned(),
+            values.join("\n"),
+        ))
+    });
+
+    PubsubNode {
+        service: id.service.to_owned(),
+        node: id.name.to_owned(),
+        settings: settings.collect(),
+        items: node.item_count() as u64,
+        subscribers: node.subscriber_count() as u64,
+    }
+}
+
+/// Adds the domain to a user's name. A text with a dot is a bridge or a domain, unless only a user
+/// has that name.
+fn completed(router: &Router, domain: &str, text: &str) -> String {
+    let user = format!("{text}@{domain}");
+    let is_known = || router.user(&user.to_lowercase()).is_some() && !router.is_domain_taken(text);
+    match !text.contains(['@', '/']) && (!text.contains('.') || is_known()) {
+        true => user,
+        false => text.to_owned(),
+    }
+}
+
+/// The nodes of one answer. The router is locked while they are read.
+const PAGE: usize = 200;
+const FIELD_PREFIX: &str = "pubsub#";

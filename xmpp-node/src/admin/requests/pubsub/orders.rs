@@ -1,0 +1,225 @@
+//! Changes publish-subscribe nodes for an administrator or an application. `apply` decides about
+//! rights and limits, as it does for a client.
+
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::applications::Application;
+use xmpp_core::modules::pep::service::{self, Action, Affiliation, Order};
+use xmpp_core::modules::sending::{self, Command, Key, Receipt, Verdict};
+use xmpp_core::router::{Level, Router};
+use xmpp_node_api::admin::{AdminError, NewItem, PublishedItem, PubsubNodeChange};
+
+use super::{FIELD_PREFIX, completed, errors, stanza};
+use crate::admin::requests::rooms::{any_address, normalised};
+use crate::admin::requests::sending::errors::{Attempt, invalid, receipt, unknown_outcome};
+use crate::admin::requests::sending::{new_attempt, sender_of};
+use crate::node::Node;
+
+/// Who acts at the service of a domain, in one attempt.
+struct Actor<'a> {
+    application: Option<&'a Application>,
+    domain: Jid,
+    /// A user, or the domain for an administrator.
+    author: Jid,
+    attempt: u64,
+}
+
+impl Node {
+    pub(crate) async fn set_pubsub_node(
+        &self,
+        change: &PubsubNodeChange,
+    ) -> Result<(), AdminError> {
+        let actor = self.actor(change.domain.as_deref(), None, None)?;
+        let action = action_of(
+            &self.streams.applied.router(),
+            actor.domain.as_str(),
+            change,
+        )?;
+        self.submit(&actor, &change.node, action, None)
+            .await
+            .map(drop)
+    }
+
+    pub(crate) async fn remove_pubsub_node(
+        &self,
+        domain: Option<&str>,
+        node: &str,
+    ) -> Result<(), AdminError> {
+        let actor = self.actor(domain, None, None)?;
+        self.submit(&actor, node, Action::Remove, None)
+            .await
+            .map(drop)
+    }
+
+    pub(crate) async fn publish_item(
+        &self,
+        item: &NewItem,
+        application: Option<&Application>,
+    ) -> Result<PublishedItem, AdminError> {
+        if let Some(domain) = &item.domain {
+            self.catch_up_with(domain).await;
+        }
+        let actor = self.actor(item.domain.as_deref(), item.from.as_deref(), application)?;
+
+        let id = |attempt| {
+            item.id
+                .clone()
+                .unwrap_or_else(|| sending::origin_id(attempt))
+        };
+        let action = Action::Publish {
+            id: id(actor.attempt),
+            payload: item.xml.expose().trim().to_owned(),
+        };
+        let receipt = self
+            .submit(&actor, &item.node, action, key_of(item, &actor))
+            .await?;
+
+        // With a key, an earlier attempt may have published the item.
+        Ok(PublishedItem {
+            id: id(receipt.attempt),
+        })
+    }
+
+    pub(crate) async fn retract_item(
+        &self,
+        domain: Option<&str>,
+        node: &str,
+        id: String,
+        from: Option<&str>,
+        application: Option<&Application>,
+    ) -> Result<(), AdminError> {
+        let actor = self.actor(domain, from, application)?;
+        self.submit(&actor, node, Action::Retract { id }, None)
+            .await
+            .map(drop)
+    }
+
+    fn actor<'a>(
+        &self,
+        domain: Option<&str>,
+        from: Option<&str>,
+        application: Option<&'a Application>,
+    ) -> Result<Actor<'a>, AdminError> {
+        let domain = self
+            .pubsub_domain(domain)
+            .map_err(|error| match application {
+                // The advice for administrators suggests other domains.
+                Some(_) => error.with_fix("name a domain of users, or omit `domain`"),
+                None => error,
+            })?;
+
+        let from = from.map(|it| match it.contains('@') {
+            true => normalised("from", it),
+            false => normalised("from", &format!("{it}@{domain}")),
+        });
+        let author = match (from.transpose()?, application) {
+            (from, Some(application)) => sender_of(application, from)?,
+            (from, None) => from.unwrap_or_else(|| domain.clone()),
+        };
+
+        Ok(Actor {
+            application,
+            domain,
+            author,
+            attempt: new_attempt()?,
+        })
+    }
+
+    async fn submit(
+        &self,
+        actor: &Actor<'_>,
+        node: &str,
+        action: Action,
+        key: Option<Key>,
+    ) -> Result<Receipt, AdminError> {
+        let applied = &self.streams.applied;
+        let order = Order {
+            service: service::address(actor.domain.as_str()),
+            node: node.to_owned(),
+            action,
+        };
+
+        let began = applied.now();
+        let verdict = || sending::verdict(&applied.router(), actor.attempt, key.as_ref());
+        if verdict().is_none() {
+            let stanza = stanza::equivalent(&order, &actor.author, self.streams.limits.framer)?;
+            let command = Command::Pubsub {
+                token: actor.application.and_then(|it| it.tokens.first().copied()),
+                author: actor.author.clone(),
+                attempt: actor.attempt,
+                key: key.clone(),
+                order: order.clone(),
+            };
+            self.propose_message(&stanza, command, Level::PUBSUB)
+                .await?;
+        }
+
+        let attempt = Attempt {
+            caller: actor.application.map_or("", |it| it.name.as_str()),
+            from: &actor.author,
+            to: &actor.domain,
+            began,
+        };
+        match verdict().ok_or_else(unknown_outcome)? {
+            Verdict::Bounced(it) => Err(errors::rejected(&applied.router(), &order, &it, attempt)),
+            other => receipt(&applied.router(), other, attempt),
+        }
+    }
+}
+
+fn action_of(
+    router: &Router,
+    domain: &str,
+    change: &PubsubNodeChange,
+) -> Result<Action, AdminError> {
+    let mut affiliations = Vec::new();
+    for (text, name) in &change.affiliations {
+        let jid = any_address(router, "affiliations", &completed(router, domain, text))?;
+        let affiliation = Affiliation::parse(name);
+        if affiliation.is_some() {
+            errors::require_user(router, "affiliations", &jid)?;
+        } else if name != "none" {
+            let rule = format!("{name:?} is not owner, publisher, member, outcast or none");
+            return Err(invalid("affiliations", rule));
+        }
+        affiliations.push((jid, affiliation));
+    }
+
+    let mut subscriptions = Vec::new();
+    for (text, &subscribes) in &change.subscriptions {
+        let jid = router.parse_jid(&completed(router, domain, text));
+        let jid = jid.map_err(|error| invalid("subscriptions", format!("{text:?}: {error}")))?;
+        if subscribes {
+            errors::require_user(router, "subscriptions", &jid)?;
+        }
+        subscriptions.push((jid, subscribes));
+    }
+
+    let fields = change.settings.iter();
+    let fields = fields.map(|(key, value)| (format!("{FIELD_PREFIX}{key}"), value.clone()));
+    Ok(Action::Set {
+        fields: fields.collect(),
+        affiliations,
+        subscriptions,
+    })
+}
+
+fn key_of(item: &NewItem, actor: &Actor<'_>) -> Option<Key> {
+    let key = item.key.as_deref()?;
+    let fields = [
+        key,
+        actor.domain.as_str(),
+        item.node.as_str(),
+        item.id.as_deref().unwrap_or_default(),
+        item.from.as_deref().unwrap_or_default(),
+        item.xml.expose(),
+    ];
+
+    Some(Key {
+        caller: actor
+            .application
+            .map(|it| it.name.clone())
+            .unwrap_or_default(),
+        hash: sending::hash(&[key]),
+        request: sending::hash(&fields),
+    })
+}
