@@ -20,9 +20,10 @@ from chat_servers import certificate  # noqa: E402
 from servers import DOMAIN, ONE, TWO, free_port  # noqa: E402
 from wire import Server  # noqa: E402
 
-__all__ = ["DOMAIN", "PASSWORD", "ROOMS", "Client", "Former", "Site", "ejabberd", "migrate", "prosody", "servers", "site_of"]
+__all__ = ["DOMAIN", "FEEDS", "PASSWORD", "ROOMS", "Client", "Former", "Site", "ejabberd", "migrate", "prosody", "servers", "site_of"]
 
 ROOMS = f"conference.{DOMAIN}"
+FEEDS = f"pubsub.{DOMAIN}"
 #: The stores with which prosody-migrator can write XEP-0227.
 PORTABLE = '{ "accounts", "roster", "vcard", "private", "archive-archive", "pep-pubsub" }'
 
@@ -59,6 +60,8 @@ authentication = "internal_hashed"
 modules_enabled = {{ "blocklist"; "bookmarks"; "mam"; "pep"; "private"; "roster"; "saslauth"; "vcard4"; "vcard_legacy" }}
 Component "{ROOMS}" "muc"
 modules_enabled = {{ "muc_mam" }}
+Component "{FEEDS}" "pubsub"
+admins = {{ "ann@{DOMAIN}" }}
 """
 
     def add_user(name: str) -> None:

@@ -86,6 +86,16 @@ def test_a_closed_domain_follows_names_and_restores_and_can_be_reverted(harness:
     assert play(harness.binaries, steps.split("; ")) is None
 
 
+def test_a_pubsub_node_follows_memberships_names_and_restores(harness: Harness) -> None:
+    steps = (
+        "switch_feed on; affiliate_feed ann publisher app; subscribe ann; publish ann i1; rename ann cyd; connect cyd d1; back_up; "
+        "affiliate_feed cyd none command; set_feed_access open; restore; connect cyd d2; set_reach domain nobody; set_reach all nobody; "
+        "switch_feed off; remove cyd; add cyd another; switch_feed on"
+    )
+
+    assert play(harness.binaries, steps.split("; ")) is None
+
+
 def test_the_usual_seeds_take_every_kind_of_step() -> None:
     taken = {step.split()[0] for seed in USUAL_SEEDS for step in generate(seed, LENGTH)}
 

@@ -10,9 +10,10 @@ from pathlib import Path
 import pytest
 
 import belongings
+import feeds
 import former_servers
-from belongings import ANN, BOB, DAN, fill, seen
-from former_servers import DOMAIN, PASSWORD, ROOMS, Client, Former, Site, site_of
+from belongings import ANN, BOB, CAT, DAN, fill, seen
+from former_servers import DOMAIN, FEEDS, PASSWORD, ROOMS, Client, Former, Site, site_of
 from harness import Harness, Node, need
 from mariadb import mariadb
 from postgres import postgres
@@ -28,9 +29,11 @@ def data(node: Node, *arguments: object, given: bytes = b"") -> tuple[int, dict]
     return done.returncode, json.loads(done.stdout or done.stderr)
 
 
-def prepare(node: Node) -> Site:
+def prepare(node: Node, pubsub: bool = False) -> Site:
     node.xmpp("room", "serve")
     node.xmpp("chat", "enable")
+    if pubsub:
+        node.xmpp("chat", "set", "--with", "pubsub")
     return site_of(node.client_direct[1], node.ca)
 
 
@@ -53,12 +56,14 @@ def prosody(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Seen]:
     directory = tmp_path_factory.mktemp("prosody")
     with former_servers.prosody(directory / "live") as server:
         fill(server.site)
+        feeds.fill(server.site)
         shutil.copytree(server.directory, directory / "data")
         return directory / "data", seen(server.site)
 
 
 def fill_ejabberd(server: Former, export: Callable[[], object]) -> Seen:
     fill(server.site)
+    feeds.fill(server.site)
     export()
     before = seen(server.site)
     # ejabberd tells a sender its own address in an anonymous room. Here the archive does not have it.
@@ -85,7 +90,10 @@ async def test_prosodys_folder_brings_everything(harness: Harness, prosody: tupl
     assert [len(it) for it in before["archives"]] == [12, 9, 3, 0] and len(before["room"]["archive"]) == 3
     async with harness.node() as node:
         site = prepare(node)
+        arrive(node, folder, lacking=("nodes of a pubsub service",))
+        node.xmpp("chat", "set", "--with", "pubsub")
         arrive(node, folder)
+        feeds.check(site)
         assert seen(site) == before
         # What people have changed stays.
         Client(site, ANN).set(f"<query xmlns='jabber:iq:roster'><item jid='{BOB}' name='Bobby'/></query>")
@@ -93,6 +101,27 @@ async def test_prosodys_folder_brings_everything(harness: Harness, prosody: tupl
         assert data(node, "import", "-", given=packed)[0] == 0
         after = seen(site)
         assert after["rosters"][0][BOB][0] == "Bobby" and without(after, "rosters") == without(before, "rosters")
+
+
+async def test_a_later_import_gives_a_removed_users_nodes_to_nobody(harness: Harness, prosody: tuple[Path, Seen], tmp_path: Path) -> None:
+    folder = shutil.copytree(prosody[0], tmp_path / "source")
+    async with harness.node() as node:
+        site = prepare(node, pubsub=True)
+        arrive(node, folder)
+        node.ask("remove_user", {"name": ANN})
+        node.user("ann", PASSWORD)
+        node.ask("remove_pubsub_node", {"node": feeds.NEWS})
+        next(folder.glob(f"*/pubsub_nodes/{feeds.STAFF}.dat")).unlink()
+
+        differences = data(node, "import", folder)[1]["differences"]
+        assert [it.split()[2] for it in differences if it.startswith("pubsub nodes")] == ["kept", "left"], differences
+
+        # These items need several pages.
+        data(node, "import", "--current", folder)
+        for key in range(5):
+            feeds.publish(Client(site, CAT), feeds.NEWS, str(key), "x" * 200_000)
+        report = data(node, "export", "--domain", FEEDS, tmp_path / "feeds.xml")[1]
+        assert report["found"] == {"pubsub nodes": 2, "pubsub items": 9} and ANN not in (tmp_path / "feeds.xml").read_text()
 
 
 async def test_prosodys_xep_0227_brings_all_that_it_has(harness: Harness, prosody: tuple[Path, Seen], tmp_path: Path) -> None:
@@ -109,8 +138,9 @@ async def test_prosodys_xep_0227_brings_all_that_it_has(harness: Harness, prosod
 async def test_ejabberds_dump_brings_everything(harness: Harness, ejabberd: tuple[Path, Seen]) -> None:
     folder, before = ejabberd
     async with harness.node() as node:
-        site = prepare(node)
+        site = prepare(node, pubsub=True)
         arrive(node, folder / "dump", lacking=("last activity",))
+        feeds.check(site)
         assert seen(site) == before
 
 
@@ -128,8 +158,9 @@ async def moves_from_sql(harness: Harness, settings: dict, export: Callable[[Pat
     with former_servers.ejabberd(harness.directory / "ejabberd", settings) as server:
         before = fill_ejabberd(server, lambda: export(source))
     async with harness.node() as node:
-        site = prepare(node)
+        site = prepare(node, pubsub=True)
         arrive(node, source, *options, lacking=("last activity",))
+        feeds.check(site)
         assert seen(site) == before
 
 
@@ -192,8 +223,9 @@ async def test_an_export_comes_back_whole(harness: Harness, prosody: tuple[Path,
     export, (folder, before) = harness.directory / name, prosody
     (harness.directory / "groups").write_text(f"[Staff]\n{BOB}=Bob\n{DAN}\n")
     async with harness.node() as node:
-        site = prepare(node)
+        site = prepare(node, pubsub=True)
         arrive(node, folder, harness.directory / "groups")
+        feeds.check(site)
         belongings.say_more(site)
         assert data(node, "export", export)[0] == 0 and data(node, "export", export)[0] == 2
         here = seen(site)
@@ -203,8 +235,9 @@ async def test_an_export_comes_back_whole(harness: Harness, prosody: tuple[Path,
     assert {it.stat().st_mode & 0o777 for it in [export, *export.glob("*")] if it.is_file()} == {0o600}
     (second := harness.directory / "second").mkdir()
     async with Harness(second, harness.binaries, harness.port + 10).node() as node:
-        site = prepare(node)
+        site = prepare(node, pubsub=True)
         arrive(node, export)
+        feeds.check(site)
         assert seen(site) == here
 
 

@@ -75,10 +75,11 @@ fn run(data: &[u8]) -> BTreeSet<&'static str> {
             "refused: {line}"
         );
     }
-    if level == Level::NEWEST && !choices.one_in(4) {
-        let first = &mut Choices::new(&[]);
-        let line = GRAMMAR.generate("federate", first);
-        assert!(world.input(&line, first), "refused: {line}");
+    if level == Level::NEWEST {
+        world.prepare("open_feed");
+        if !choices.one_in(4) {
+            world.prepare("federate");
+        }
     }
     // A module with more inputs is chosen more often. Half of a run goes to a few modules, so that
     // it builds up their state.

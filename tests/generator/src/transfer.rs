@@ -5,8 +5,9 @@ use std::path::Path;
 
 use xmpp_core::framer::Limits;
 use xmpp_core::jid::{BareJid, Jid};
+use xmpp_core::modules::pep::service;
 use xmpp_core::modules::store::time_of_day;
-use xmpp_core::modules::transfer::{self, Command, Text};
+use xmpp_core::modules::transfer::{self, Command, ServiceNode, Text};
 use xmpp_core::modules::{erasure, shared_roster};
 use xmpp_core::router::{Level, Router};
 use xmpp_core::scram::Credentials;
@@ -86,6 +87,10 @@ pub(crate) fn read(path: &Path) -> Result<(Vec<Record>, Remarks), xmpp_migrate::
 
 /// Imports records as a node does, and returns what is left out.
 pub(crate) fn import(world: &mut World, records: Vec<Record>) -> Vec<String> {
+    if world.router.level() >= Level::PUBSUB {
+        world.prepare("set_pubsub");
+    }
+
     let now = Timestamp::from_unix_ms(world.now);
     let converter = Converter::new(&world.router, &records, Box::new(NoSecrets), now, 100);
     let (steps, left_out) = converter.convert(records.clone());
@@ -108,7 +113,7 @@ pub(crate) fn import(world: &mut World, records: Vec<Record>) -> Vec<String> {
     left_out
 }
 
-/// The records of all users and persistent rooms.
+/// The records of all users, persistent rooms and pubsub nodes.
 pub(crate) fn exported(World { router, store, .. }: &World) -> Vec<Record> {
     let users = router.users_after("").map(|(jid, _)| (jid, true));
     let rooms = GRAMMAR
@@ -131,7 +136,7 @@ pub(crate) fn exported(World { router, store, .. }: &World) -> Vec<Record> {
             Some(String::from_utf8_lossy(&row.data.0).into_owned())
         }
     };
-    let mut records = Vec::new();
+    let mut records: Vec<Record> = Vec::new();
     for (owner, is_user) in users.chain(rooms.filter_map(|it| Some((BareJid::of(it)?, false)))) {
         let stored = transfer::stored(router, owner)
             .into_iter()
@@ -161,6 +166,31 @@ pub(crate) fn exported(World { router, store, .. }: &World) -> Vec<Record> {
             .chain([RecordData::Archive(archive)]);
         records.extend(all.map(|data| Record {
             owner: owner.to_string(),
+            data,
+        }));
+    }
+
+    for (id, node) in service::all_nodes(router) {
+        let items = service::transfer::items_of(node).into_iter();
+        let items = items.filter_map(|it| {
+            Some(export::service_item(
+                id.name,
+                &it,
+                text(it.payload.clone())?,
+            ))
+        });
+        let mut rules = ServiceNode::of(id.name, node);
+
+        // Guests and the users of suspended domains are not exported.
+        rules.subscribers.retain(|it| {
+            BareJid::of(it).is_none_or(|user| {
+                !router.is_local(user.domain())
+                    || records.iter().any(|it| it.owner == user.as_str())
+            })
+        });
+        let all = [export::service_node(rules)].into_iter().chain(items);
+        records.extend(all.map(|data| Record {
+            owner: id.service.to_owned(),
             data,
         }));
     }
@@ -234,14 +264,18 @@ fn inventory(records: &[Record]) -> Vec<String> {
                     ),
                 )
             }),
+            RecordData::Node(node) if node.roles.is_some() => add("feed", format!("{node:?}")),
             RecordData::Node(node) => {
                 add(
                     "node",
                     format!("{:?}", (&node.name, &node.members, &node.outcasts)),
                 );
-                node.items
-                    .iter()
-                    .for_each(|it| add("item", format!("{} {}", node.name, it.id)));
+                node.items.iter().for_each(|it| {
+                    add(
+                        "item",
+                        format!("{} {} {:?}", node.name, it.id, it.publisher),
+                    )
+                });
             }
         }
     }

@@ -17,6 +17,7 @@ HOST_PASSWORD = "password-of-the-host"
 #: Receives one note from each desk.
 NOTARY = f"notary@{DOMAIN}"
 APP_SERVER = f"push.{DOMAIN}"
+FEEDS = f"pubsub.{DOMAIN}"
 MUC, PUBSUB = "http://jabber.org/protocol/muc", "http://jabber.org/protocol/pubsub"
 FAST = "HT-SHA-256-NONE"
 
@@ -133,6 +134,15 @@ class App(Connection):
     def configure(self, room: str, **values: object) -> None:
         fields = form(f"{MUC}#roomconfig", {f"muc#roomconfig_{name}": value for name, value in values.items()})
         self.set(f"<query xmlns='{MUC}#owner'>{fields}</query>", room)
+
+    def publish(self, key: str, text: str = "") -> bool:
+        item = f"<item id='{key}'><body xmlns='urn:example'>{text}</body></item>"
+        return self.may("set", f"<pubsub xmlns='{PUBSUB}'><publish node='feed'>{item}</publish></pubsub>", FEEDS)
+
+    def feed(self) -> dict[str, str]:
+        """The publisher of each item that this client can read."""
+        answer = self.ask("get", f"<pubsub xmlns='{PUBSUB}'><items node='feed'/></pubsub>", FEEDS)
+        return {it.get("id"): it.get("publisher") for it in answer.iterfind("*/*/{*}item")}
 
     def archive(self, to: str, query: str) -> list[str] | None:
         """The texts in an archive; `None` if the query is refused."""

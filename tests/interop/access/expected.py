@@ -12,6 +12,9 @@ def facts(model: Model) -> Iterator[str]:
     yield from (f"link {it} works" for it in state.links())
     yield from (f"{it} is the server's contact" for it in state.lists["contacts"])
     yield from _of_groups(state)
+    if state.feed.is_on:
+        yield "the feed has news by host"
+        yield from (f"the feed has {key} by {it}" for key, it in state.feed.items.items() if "erasure" not in state.accounts[it].reasons)
     for token in state.application.tokens if state.application else ():
         yield from _of_application(state, token)
 
@@ -54,6 +57,8 @@ def _of_new_session(state: State, name: str) -> Iterator[str]:
         yield f"{name} reaches another domain"
     if name in state.lists["readers"]:
         yield f"{name} reads the private node"
+    if state.reads_feed(name):
+        yield f"{name} reads the feed"
 
     for place, room in state.rooms.items():
         if room.permits("senders", name) and room.permits("creators", name):
@@ -85,6 +90,8 @@ def _of_devices(state: State, name: str, can_resume: bool) -> Iterator[str]:
             yield f"{name} has the session {kind}-{key}"
             if kind == "desk" or can_resume and not devices.has_former_password:
                 yield from (f"{kind}-{key} receives the message to {it}" for it in (name, *devices.rooms))
+                if name in state.feed.subscribers and state.reads_feed(name):
+                    yield f"{kind}-{key} receives the message to feed"
 
         for place, room in state.rooms.items() if "desk" in devices.live else ():
             if place in devices.rooms or room.may_enter(name):

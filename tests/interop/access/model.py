@@ -31,6 +31,7 @@ class Model:
         method, *arguments = step.split()
         outcome = getattr(self, method)(*arguments)
 
+        self.state.feed.prune()
         model_groups.drop_empty(self.state)
         for group in self.state.groups.values():
             group.links &= set(self.state.invitations)
@@ -143,6 +144,7 @@ class Model:
                 names.add(new)
 
         state.pass_application(name, new)
+        state.feed.rename(name, new)
         state.forget(name)
         state.accounts[new] = account
         account.end(SESSIONS | PUSH | BEARER)
@@ -354,6 +356,32 @@ class Model:
         for account in self.state.accounts.values():
             for devices in account.devices.values():
                 devices.rooms.discard("board")
+
+    # Publish-subscribe
+
+    def switch_feed(self, position: str) -> None:
+        require(self.state.feed.is_on != (position == "on"))
+        self.state.feed.is_on = position == "on"
+
+    def set_feed_access(self, access: str) -> None:
+        require(self.state.feed.is_on)
+        self.state.feed.is_open = access == "open"
+
+    def affiliate_feed(self, name: str, affiliation: str, _by: str) -> None:
+        require(self.state.feed.is_on)
+        self.state.feed.affiliations[name] = affiliation
+
+    def subscribe(self, name: str) -> str | None:
+        require(self.secret(name))
+        if not self.state.reads_feed(name):
+            return REFUSED
+        self.state.feed.subscribers.add(name)
+
+    def publish(self, name: str, key: str) -> str | None:
+        require(self.secret(name))
+        if not self.state.reads_feed(name) or self.state.feed.affiliations.get(name) not in ("publisher", "owner"):
+            return REFUSED
+        self.state.feed.items[key] = name
 
     # Applications
 

@@ -21,6 +21,8 @@ def facts(world: World) -> Iterator[str]:
     yield from (f"{name} has the session {it}" for name in NAMES for it in sessions[name])
 
     yield from _write_to_everybody(world, text)
+    if world.host.publish("news", f"{text} feed"):
+        yield from (f"the feed has {key} by {it.split('@')[0]}" for key, it in world.host.feed().items())
     yield from _of_desks(world, text)
     yield from _of_phones(world, sessions, text)
     yield from _of_tokens_and_links(world)
@@ -155,6 +157,8 @@ def _of_new_session(app: App, name: str, text: str) -> Iterator[str]:
     yield from (f"{name} reads the note of {it}" for it in app.archive("", form("urn:xmpp:mam:2", {"with": NOTARY})))
     if app.may("get", f"<pubsub xmlns='{PUBSUB}'><items node='private'/></pubsub>", HOST):
         yield f"{name} reads the private node"
+    if app.feed():
+        yield f"{name} reads the feed"
 
     for who, to in ("another domain", f"other-{HOST}"), *((it, address(it)) for it in NAMES):
         if app.ask("get", "<query xmlns='urn:example'/>", to).find("*/{*}policy-violation") is None:

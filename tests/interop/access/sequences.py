@@ -79,6 +79,14 @@ GROUPS = {
     "recreate_directory_group {link}": 1,
     "log_in {name}": 20,
 }
+#: The same in every fifth sequence.
+FEED = {
+    "affiliate_feed {name} none|member|publisher|publisher|owner|outcast app|command": 4,
+    "subscribe {name}": 4,
+    "publish {name} {key}": 2,
+    "set_feed_access open|whitelist": 2,
+    "switch_feed on|on|on|on|off": 3,
+}
 
 
 def generate(seed: int, length: int) -> list[str]:
@@ -99,7 +107,9 @@ def generate(seed: int, length: int) -> list[str]:
     if seed % 4 == 2:
         steps = _with_reach(steps, dice)
     steps = _with_application(steps, random.Random(seed), user)
-    return _with_groups(steps, random.Random(seed), user) if seed % 3 == 2 else steps
+    if seed % 3 == 2:
+        steps = _with_groups(steps, random.Random(seed), user)
+    return _with_feed(steps, random.Random(seed), user) if seed % 5 == 0 else steps
 
 
 def _choose(weights: dict[str, float], dice: random.Random, variables: dict[str, list[str]]) -> str:
@@ -116,6 +126,14 @@ def _with_groups(others: list[str], dice: random.Random, user: str) -> list[str]
             with suppress(Inapplicable):
                 model.take(step)
                 steps.append(step)
+    return steps
+
+
+def _with_feed(others: list[str], dice: random.Random, user: str) -> list[str]:
+    steps = ["switch_feed on", f"affiliate_feed {user} publisher command", f"subscribe {user}", f"publish {user} first"]
+    for number, step in enumerate(others):
+        own = _choose(FEED, dice, {"name": [*NAMES, user], "key": [f"i{number}"]})
+        steps += [own, step] if dice.random() < 0.4 else [step]
     return steps
 
 

@@ -176,6 +176,37 @@ class Room:
 
 
 @dataclass
+class Feed:
+    """A node of the publish-subscribe service at the host's domain."""
+
+    is_on: bool = False
+    is_open: bool = False
+    affiliations: dict[str, str] = field(default_factory=dict)
+    subscribers: set[str] = field(default_factory=set)
+    #: The publisher of each item.
+    items: dict[str, str] = field(default_factory=dict)
+
+    def admits(self, name: str) -> bool:
+        own = self.affiliations.get(name, "none")
+        return own != "outcast" and (self.is_open or own != "none")
+
+    def prune(self) -> None:
+        self.subscribers = set(filter(self.admits, self.subscribers))
+
+    def rename(self, name: str, new: str) -> None:
+        if (own := self.affiliations.get(name, "none")) != "none":
+            self.affiliations[new] = own
+        if name in self.subscribers:
+            self.subscribers.add(new)
+        self.items = {key: new if it == name else it for key, it in self.items.items()}
+
+    def forget(self, name: str) -> None:
+        self.affiliations.pop(name, None)
+        self.subscribers.discard(name)
+        self.items = {key: it for key, it in self.items.items() if it != name}
+
+
+@dataclass
 class Application:
     """The back end of the tenant."""
 
@@ -194,6 +225,7 @@ class State:
     #: The `inviters`, the `contacts` of the server, the `readers` of a private PEP node, and the `helpers` in `reach_also`.
     lists: dict[str, set[str]] = field(default_factory=lambda: {it: set() for it in ("inviters", "contacts", "readers", "helpers")})
     groups: dict[str, Group] = field(default_factory=dict)
+    feed: Feed = field(default_factory=Feed)
     reach: str = "all"
     #: The name in each invitation of an administrator, or `anybody`.
     invitations: dict[str, str] = field(default_factory=dict)
@@ -220,6 +252,7 @@ class State:
         if self.accounts.pop(name, None):
             self.freed.add(name)
         self.pass_application(name, None)
+        self.feed.forget(name)
         self.invitations = {key: it for key, it in self.invitations.items() if it != name}
         for names in *self.lists.values(), *self.service_lists():
             names.discard(name)
@@ -232,6 +265,9 @@ class State:
 
     def is_taken(self, name: str) -> bool:
         """Whether an invitee cannot choose this name."""
+        if self.feed.affiliations.get(name, "none") not in ("none", "outcast"):
+            return True
+
         granted = (self.lists[it] for it in ("inviters", "contacts", "helpers"))
         lists = self.accounts, self.freed, self.invitations.values(), *granted, *self.service_lists()
         return any(name in it for it in lists) or any(it.affiliations.get(name, "outcast") != "outcast" for it in self.rooms.values())
@@ -244,6 +280,9 @@ class State:
 
         first, second = (self.accounts.get(it, Account()) for it in (name, other))
         return bool(first.friendships & second.friendships or self.groups_of(name) & self.groups_of(other))
+
+    def reads_feed(self, name: str) -> bool:
+        return self.feed.is_on and self.reach == "all" and self.feed.admits(name)
 
     def may_invite(self, name: str) -> bool:
         return not self.directory and bool({name, EVERYBODY} & self.lists["inviters"])

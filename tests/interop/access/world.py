@@ -11,7 +11,7 @@ from application_api import BackEnd
 from harness import wait_until
 
 from . import source
-from .app import APP_SERVER, HOST, MUC, NOTARY, PUBSUB, SERVICES, TENANT, App, address
+from .app import APP_SERVER, FEEDS, HOST, MUC, NOTARY, PUBSUB, SERVICES, TENANT, App, address, form
 from .deployment import Deployment, seconds
 from .directory import Directories
 from .model import REFUSED, Model
@@ -288,6 +288,38 @@ class World(Deployment):
         self.ask("put_room_service", **service | {"owners": []})
         self.ask("set_room", name=address("board"), affiliations=FOUNDER | {HOST: "none"})
         self.ask("put_room_service", **service)
+
+    # Publish-subscribe
+
+    def switch_feed(self, position: str) -> None:
+        self.ask("set_pubsub", enabled=position == "on")
+
+        # This fails if the service is off, or has the node from an earlier time.
+        settings = form(f"{PUBSUB}#node_config", {"pubsub#access_model": "whitelist"})
+        self.host.ask("set", f"<pubsub xmlns='{PUBSUB}'><create node='feed'/><configure>{settings}</configure></pubsub>", FEEDS)
+
+    def set_feed_access(self, access: str) -> None:
+        settings = form(f"{PUBSUB}#node_config", {"pubsub#access_model": access})
+        self.host.set(f"<pubsub xmlns='{PUBSUB}#owner'><configure node='feed'>{settings}</configure></pubsub>", FEEDS)
+
+    def affiliate_feed(self, name: str, affiliation: str, by: str) -> None:
+        if by == "command":
+            self.ask("set_pubsub_node", node="feed", affiliations={address(name): affiliation})
+        else:
+            item = f"<affiliation jid='{address(name)}' affiliation='{affiliation}'/>"
+            self.host.set(f"<pubsub xmlns='{PUBSUB}#owner'><affiliations node='feed'>{item}</affiliations></pubsub>", FEEDS)
+
+    def subscribe(self, name: str) -> str | None:
+        app = self._session(name, "browser")
+        is_done = app.may("set", f"<pubsub xmlns='{PUBSUB}'><subscribe node='feed' jid='{address(name)}'/></pubsub>", FEEDS)
+        app.end()
+        return None if is_done else REFUSED
+
+    def publish(self, name: str, key: str) -> str | None:
+        app = self._session(name, "browser")
+        is_done = app.publish(key)
+        app.end()
+        return None if is_done else REFUSED
 
     # Applications
 

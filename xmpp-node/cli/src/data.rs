@@ -6,6 +6,7 @@ mod export;
 mod import;
 mod other_servers;
 mod previous;
+mod pubsub;
 mod renames;
 mod report;
 mod skipped;

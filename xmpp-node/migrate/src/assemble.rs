@@ -11,9 +11,9 @@ use xmpp_node_api::time::Timestamp;
 
 use crate::piece::{Collector, Piece, domain_of};
 use crate::sorter::Entry;
-use crate::{Error, Label, Remark, Remarks, avatar, vcard, vcard4};
+use crate::{Error, Label, Remark, Remarks, avatar, pubsub, vcard, vcard4};
 
-const RECORD_BYTES: usize = 256 << 10;
+pub(crate) const RECORD_BYTES: usize = 256 << 10;
 /// More contacts than a roster may have, so that the node names those that are too many.
 const RECORD_CONTACTS: usize = 2000;
 const OMEMO: [&str; 2] = ["eu.siacs.conversations.axolotl.", "urn:xmpp:omemo:"];
@@ -195,6 +195,16 @@ impl Assembler<'_> {
         let Some(mut head) = self.head.take() else {
             return;
         };
+        if let Some(service) = pubsub::service_of(&self.owner).map(str::to_owned) {
+            self.owner = service;
+            for node in head.nodes.into_values() {
+                for part in pubsub::records(&self.owner, node, &mut self.remarks.left_out) {
+                    self.give(RecordData::Node(part));
+                }
+            }
+            return;
+        }
+
         let is_room =
             self.source.room_domains.contains(domain_of(&self.owner)) && head.user.is_none();
         self.has_owner = if is_room {
@@ -350,6 +360,11 @@ impl Head {
                 node.outcasts.extend(new.outcasts);
                 node.subscribers.extend(new.subscribers);
                 node.items.extend(new.items);
+                if let Some(more) = new.roles {
+                    let roles = node.roles.get_or_insert_default();
+                    roles.owners.extend(more.owners);
+                    roles.publishers.extend(more.publishers);
+                }
             }
             other => self.others.push(other),
         }

@@ -63,10 +63,10 @@ mod tests {
                 "<vCard xmlns='vcard-temp'><PHOTO><BINVAL>{photo}</BINVAL></PHOTO></vCard>"
             );
             let node = PepNode {
-                items: vec![PepItem {
-                    id: "1".to_owned(),
-                    payload: format!("<data xmlns='{DATA}'>AAAA</data>"),
-                }],
+                items: vec![PepItem::new(
+                    "1".to_owned(),
+                    format!("<data xmlns='{DATA}'>AAAA</data>"),
+                )],
                 ..PepNode::default()
             };
             let mut nodes =

@@ -5,14 +5,14 @@ mod mnesia;
 mod rooms;
 mod sql;
 
-use xmpp_node_api::admin::transfer::{Contact, PepNode, RecordData, UserData};
+use xmpp_node_api::admin::transfer::{Contact, NodeRoles, PepNode, RecordData, UserData};
 
 pub(crate) use self::mnesia::read as read_dump;
 use crate::erlang::Term;
 use crate::piece::{self, Collector, Piece, SharedGroup, domain_of};
 use crate::sorter::{Entry, Sorter};
 use crate::xml::{CLIENT, Element};
-use crate::{Error, Remark};
+use crate::{Error, Remark, pubsub};
 
 const MUC_USER: &str = "http://jabber.org/protocol/muc#user";
 
@@ -87,6 +87,10 @@ impl<'a> Rows<'a> {
                 Piece::Data(data) => {
                     if let RecordData::Node(mut node) = *data {
                         node.subscribers.retain(|it| it != owner);
+                        for item in node.items.iter_mut().filter(|_| !pubsub::is_service(owner)) {
+                            item.publisher = None;
+                            item.time = None;
+                        }
                         self.out.add_at(
                             owner,
                             time,
@@ -137,18 +141,14 @@ impl<'a> Rows<'a> {
 
     /// A node, which is of PEP if its host is a user.
     fn node(&mut self, number: &str, host: &str, name: &str) -> Result<(), Error> {
-        let owner = if host.contains('@') { host } else { "" };
-        match owner {
-            "" => self.out.remarks.left_out.add(Remark::PubsubService, host),
-            _ => self.out.add(
-                owner,
-                Piece::node(PepNode {
-                    name: name.to_owned(),
-                    ..PepNode::default()
-                }),
-            )?,
-        }
-        self.of_node(number, 0, Piece::Link(owner.to_owned(), name.to_owned()))
+        let node = PepNode {
+            name: name.to_owned(),
+            roles: pubsub::is_service(host).then(NodeRoles::default),
+            ..PepNode::default()
+        };
+
+        self.out.add(host, Piece::node(node))?;
+        self.of_node(number, 0, Piece::Link(host.to_owned(), name.to_owned()))
     }
 
     fn of_node(&mut self, number: &str, time: u64, piece: Piece) -> Result<(), Error> {

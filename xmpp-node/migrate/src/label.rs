@@ -60,6 +60,8 @@ pub enum RecordKind {
     OfflineMessages,
     ArchivePreferences,
     ArchivedMessages,
+    PubsubNodes,
+    PubsubItems,
 }
 
 impl From<RecordKind> for Label {
@@ -82,6 +84,8 @@ impl From<RecordKind> for Label {
                 Self::new("preferences of archives", "archive preferences")
             }
             RecordKind::ArchivedMessages => Self::from("archived messages"),
+            RecordKind::PubsubNodes => Self::from("pubsub nodes"),
+            RecordKind::PubsubItems => Self::from("pubsub items"),
         }
     }
 }
@@ -238,7 +242,7 @@ impl From<Remark<'_>> for Label {
             ),
             Remark::PubsubService => Self::new(
                 "nodes of a pubsub service, which is not offered here",
-                "pubsub service nodes (only PEP is supported)",
+                "pubsub nodes, because the service is off or its name is not pubsub.DOMAIN",
             ),
             Remark::TemporaryRoom => Self::new(
                 "what belongs to rooms that are not persistent, or were destroyed",

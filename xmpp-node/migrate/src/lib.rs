@@ -23,6 +23,7 @@ mod peers;
 mod pie;
 mod piece;
 mod prosody;
+mod pubsub;
 mod renames;
 mod sorter;
 mod tables;
@@ -107,7 +108,13 @@ impl Source {
         self.collector.written
     }
 
-    /// The domains for which there is something.
+    /// The names of the nodes of each publish-subscribe service.
+    #[must_use]
+    pub const fn pubsub_nodes(&self) -> &BTreeMap<String, BTreeSet<String>> {
+        &self.collector.pubsub_nodes
+    }
+
+    /// The domains that have users or rooms.
     #[must_use]
     pub fn domains(&self) -> BTreeMap<String, DomainKind> {
         let kind = |domain| match self.collector.room_domains.contains(domain) {

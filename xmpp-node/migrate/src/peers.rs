@@ -29,6 +29,9 @@ pub fn peers(data: &RecordData) -> (&'static str, Vec<String>) {
         RecordData::Private(text) if text.contains(LEGACY_BOOKMARKS) => {
             (BOOKMARKS, bookmarked(text))
         }
+        RecordData::Node(node) if node.roles.is_some() => {
+            ("pubsub subscribers", node.subscribers.clone())
+        }
         RecordData::Node(node) if node.name == LEGACY_BOOKMARKS => (
             BOOKMARKS,
             node.items

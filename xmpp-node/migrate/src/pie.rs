@@ -26,7 +26,8 @@ const PIE: &str = "urn:xmpp:pie:0";
 const DRAFT: &str = "http://www.xmpp.org/extensions/xep-0227.html#ns";
 const SCRAM: &str = "urn:xmpp:pie:0#scram";
 const ARCHIVE: &str = "urn:xmpp:pie:0#mam";
-/// For what the standard lacks: rooms, shared groups, and that a user is disabled.
+/// For what the standard lacks: rooms, publish-subscribe services, shared groups, and
+/// that a user is disabled.
 const EXTENSION: &str = "urn:xmpp-cluster:pie:0";
 const INCLUDE: &str = "http://www.w3.org/2001/XInclude";
 const FORWARD: &str = "urn:xmpp:forward:0";
@@ -179,6 +180,7 @@ impl<'a> Documents<'a> {
                 self.out.has_rooms(host);
                 self.children(reader, Parent::Owner(&format!("{}@{host}", start.required("name")?)))
             }
+            (Parent::Host(host), "pubsub-service", EXTENSION) => self.children(reader, Parent::Owner(host)),
             (Parent::Owner(owner), "archive", ARCHIVE) => {
                 while let Some(result) = reader.child()? {
                     user::archived(owner, reader, &result, self.out)?;

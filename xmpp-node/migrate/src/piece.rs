@@ -10,7 +10,7 @@ use xmpp_node_api::admin::{AffiliationName, RoleName};
 use crate::renames::Renames;
 use crate::sorter::Sorter;
 use crate::xml::{CLIENT, DELAY, Element, MAM};
-use crate::{Error, Label, Options, Remark, Remarks};
+use crate::{Error, Label, Options, Remark, Remarks, pubsub};
 
 /// A part of what a user or a room has.
 #[derive(Debug, Serialize, Deserialize)]
@@ -65,7 +65,7 @@ impl Piece {
     pub(crate) fn item(node: &str, id: String, payload: String) -> Self {
         Self::node(PepNode {
             name: node.to_owned(),
-            items: vec![PepItem { id, payload }],
+            items: vec![PepItem::new(id, payload)],
             ..PepNode::default()
         })
     }
@@ -174,6 +174,7 @@ pub(crate) struct Collector {
     /// default access model.
     pub(crate) unknown_access: BTreeSet<String>,
     pub(crate) push_services: BTreeMap<String, u64>,
+    pub(crate) pubsub_nodes: BTreeMap<String, BTreeSet<String>>,
     pub(crate) renames: Renames,
     /// When the newest file was written.
     pub(crate) written: Option<std::time::SystemTime>,
@@ -185,6 +186,7 @@ impl Collector {
         Ok(Self {
             renames: Renames::new(options.renames.clone()),
             unknown_access: BTreeSet::new(),
+            pubsub_nodes: BTreeMap::new(),
             written: None,
             options,
             sorter: Sorter::new()?,
@@ -228,6 +230,16 @@ impl Collector {
         if !self.wants(domain) {
             return Ok(());
         }
+        if let Piece::Data(data) = &piece
+            && let RecordData::Node(node) = &**data
+            && pubsub::is_service(owner)
+        {
+            let names = self.pubsub_nodes.entry(owner.to_owned()).or_default();
+            names.extend(node.roles.is_some().then(|| node.name.clone()));
+            let key = pubsub::sort_key(owner, &node.name);
+            return self.sorter.push(&key, time, &piece);
+        }
+
         if matches!(&piece, Piece::Data(it) if matches!(**it, RecordData::Room(_))) {
             self.has_rooms(domain);
         }
@@ -289,6 +301,9 @@ impl Collector {
     ) {
         match affiliation {
             _ if jid == owner => {}
+            _ if pubsub::is_service(owner) => {
+                pubsub::affiliate(self, owner, node, jid, affiliation);
+            }
             "none" => {}
             "member" => node.members.push(jid.to_owned()),
             "outcast" => node.outcasts.push(jid.to_owned()),

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 use percent_encoding::percent_decode;
-use xmpp_node_api::admin::transfer::{Contact, RecordData, UserData};
+use xmpp_node_api::admin::transfer::{Contact, PepItem, RecordData, UserData};
 
 pub(crate) use self::groups::read as read_groups;
 use self::stanza::element;
@@ -21,13 +21,22 @@ use crate::input::{Input, confined};
 use crate::lua::{self, Value};
 use crate::piece::{self, Collector, Piece, domain_of};
 use crate::xml::CLIENT;
-use crate::{Error, Remark};
+use crate::{Error, Remark, pubsub};
 
 const FILES: &str = "files";
+/// Precedes the name of a node in that of the store of its items.
+const PUBSUB: &str = "pubsub_";
 
 /// Stores by which a host is recognised.
-const USUAL: [&str; 7] = [
-    "accounts", "roster", "private", "pep", "archive", "config", "muc_log",
+const USUAL: [&str; 8] = [
+    "pubsub_nodes",
+    "accounts",
+    "roster",
+    "private",
+    "pep",
+    "archive",
+    "config",
+    "muc_log",
 ];
 /// Stores that only Prosody needs.
 const BOOKKEEPING: [&str; 8] = [
@@ -91,6 +100,13 @@ fn read_host(root: &Path, folder: &Path, host: &str, out: &mut Collector) -> Res
             true => USUAL.contains(&store) || store == "blocklist" || has_values(&path),
             false => path.is_dir(),
         };
+        // The items of a service belong to no user, so they are beside the stores.
+        if let Some((items, ending)) = store.rsplit_once('.')
+            && items.starts_with(PUBSUB)
+            && !is_store
+        {
+            return read_file(root, &path, (host, items, &format!(".{ending}")), out);
+        }
         if !is_store {
             unknown_store(store.rsplit_once('.').map_or(store, |it| it.0), host, out);
             return Ok(());
@@ -129,7 +145,6 @@ fn unknown_store(store: &str, owner: &str, out: &mut Collector) {
         _ if BOOKKEEPING.contains(&store) => {
             return out.note(Remark::InternalStore(store), "");
         }
-        _ if store.starts_with("pubsub_") => Remark::PubsubService,
         "uploads" | "upload_stats" | "http_file_share" | "http_upload" => Remark::Upload,
         "cloud_notify" => Remark::PushRegistration,
         "lastlog" | "lastlog2" | "account_activity" => Remark::LastActivity,
@@ -171,6 +186,14 @@ fn read_file(
         {
             let read = open(&mut |input| list(input, (owner, &place), store, out));
             return out.skip(FILES, (owner, &place), read);
+        }
+        ("pubsub_nodes", "dat") => {
+            let read = open(&mut |input| nodes::read_one(host, name, &lua::returned(input)?, out));
+            return out.skip(FILES, (host, &place), read);
+        }
+        (_, "list") if store.starts_with(PUBSUB) && name.is_empty() => {
+            let read = open(&mut |input| list(input, (host, &place), store, out));
+            return out.skip(FILES, (host, &place), read);
         }
         ("cloud_notify", "dat") => {
             out.leave_out(Remark::PushRegistration, owner);
@@ -220,6 +243,7 @@ fn list(
         };
         match store.starts_with("pep_") {
             true => out.skip_state("PEP items", (owner, place), read)?,
+            false if store.starts_with(PUBSUB) => out.skip("pubsub items", (owner, place), read)?,
             false => out.skip("messages", (owner, place), read)?,
         }
     }
@@ -347,6 +371,12 @@ fn list_item(owner: &str, store: &str, item: &Value, out: &mut Collector) -> Res
         .attributes
         .retain(|it| it.0 != "stamp" && it.0 != "stamp_legacy");
     let id = item.get("key").text()?.to_owned();
+    if let Some(node) = store.strip_prefix(PUBSUB) {
+        let publisher = item.get("with").lossy();
+        let item = PepItem::new(id, stanza.xml());
+        return out.add(owner, pubsub::item(node, item, &publisher, Some(time)));
+    }
+
     match store.strip_prefix("pep_") {
         Some(node) => out.add(owner, Piece::item(node, id, stanza.xml())),
         None if stanza.name != "message" => {

@@ -86,7 +86,15 @@ impl Renames {
             RecordData::Node(node) => {
                 let lists = [&mut node.members, &mut node.outcasts, &mut node.subscribers];
                 lists.into_iter().flatten().for_each(address);
+                if let Some(roles) = &mut node.roles {
+                    let lists = [&mut roles.owners, &mut roles.publishers];
+                    lists.into_iter().flatten().for_each(address);
+                }
                 for item in &mut node.items {
+                    if let Some(publisher) = &mut item.publisher {
+                        self.address(publisher);
+                        continue;
+                    }
                     // Bookmarks and read markers have an address as their id.
                     self.address(&mut item.id);
                     self.xml(&mut item.payload);

@@ -4,6 +4,7 @@ mod damaged;
 mod details;
 mod ejabberd;
 mod formats;
+mod pubsub;
 mod rooms;
 
 use std::fs;

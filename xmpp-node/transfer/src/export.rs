@@ -1,8 +1,9 @@
 //! Turns the parts of a user or a room into records.
 
 use xmpp_core::jid::BareJid;
+use xmpp_core::modules::pep::service::Affiliation;
 use xmpp_core::modules::store::{Row, time_of_day};
-use xmpp_core::modules::transfer::{self, Part, PepNode, RoomData, Text};
+use xmpp_core::modules::transfer::{self, Part, PepNode, RoomData, ServiceItem, ServiceNode, Text};
 use xmpp_core::modules::{archive, muc};
 use xmpp_node_api::admin::transfer::{self as api, RecordData};
 use xmpp_node_api::admin::{AffiliationName, RoomSettings, Secret};
@@ -40,7 +41,8 @@ pub fn record_data(part: Part<Text>, texts: Vec<Option<String>>) -> Option<Recor
             });
             Some(RecordData::Room(room.into()))
         }
-        Part::Groups(_) | Part::GroupsWith(_) => None,
+        Part::ServiceNode(node) => Some(service_node(*node)),
+        Part::Groups(_) | Part::GroupsWith(_) | Part::ServiceItems(..) => None,
         Part::Contacts(all) => {
             (!all.is_empty()).then(|| RecordData::Contacts(all.into_iter().map(contact).collect()))
         }
@@ -76,19 +78,54 @@ pub fn record_data(part: Part<Text>, texts: Vec<Option<String>>) -> Option<Recor
                 members: with(true),
                 outcasts: with(false),
                 subscribers,
-                items: Vec::new(),
+                ..api::PepNode::default()
             };
             for (id, _) in items {
                 node.items.extend(
                     texts
                         .next()
                         .flatten()
-                        .map(|payload| api::PepItem { id, payload }),
+                        .map(|payload| api::PepItem::new(id, payload)),
                 );
             }
             Some(RecordData::Node(node))
         }
     }
+}
+
+/// The first record of a node of a publish-subscribe service.
+pub fn service_node(node: ServiceNode) -> RecordData {
+    let with = |wanted: Affiliation| -> Vec<String> {
+        let found = node.affiliations.iter().filter(|it| *it.1 == wanted);
+        found.map(|it| it.0.clone()).collect()
+    };
+
+    RecordData::Node(api::PepNode {
+        roles: Some(api::NodeRoles {
+            owners: with(Affiliation::Owner),
+            publishers: with(Affiliation::Publisher),
+        }),
+        members: with(Affiliation::Member),
+        outcasts: with(Affiliation::Outcast),
+        name: node.name,
+        config: node.config,
+        subscribers: node.subscribers.into_iter().collect(),
+        items: Vec::new(),
+    })
+}
+
+/// The record of one item of such a node, with the content of its payload.
+pub fn service_item(node: &str, item: &ServiceItem<Text>, payload: String) -> RecordData {
+    RecordData::Node(api::PepNode {
+        name: node.to_owned(),
+        items: vec![api::PepItem {
+            id: item.id.clone(),
+            payload,
+            publisher: Some(item.publisher.clone()),
+            time: Some(Timestamp::from_unix_ms(item.time)),
+        }],
+        ..api::PepNode::default()
+    })
 }
 
 /// The message in a row of the archive of `owner`.

@@ -4,11 +4,12 @@ use xmpp_core::jid::BareJid;
 use xmpp_core::modules::groups::Identity;
 use xmpp_core::modules::shared_roster::{Membership, Source};
 use xmpp_core::modules::transfer::{Group, UserGroups};
-use xmpp_core::router::Router;
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::MembershipSource;
 use xmpp_node_api::admin::transfer::{GroupData, GroupIdentity};
 
-/// What an export says about the groups of a user besides their names, if anything.
+/// What an export says about the groups of a user besides their names. Unlike `None`, an empty
+/// list ends what an earlier export has said.
 #[must_use]
 pub fn details(router: &Router, user: BareJid<'_>) -> Option<Vec<GroupData>> {
     let is_plain = |it: &Source| matches!(it, Source::Earlier | Source::Import);
@@ -24,7 +25,7 @@ pub fn details(router: &Router, user: BareJid<'_>) -> Option<Vec<GroupData>> {
             ..exported(group)
         })
         .collect();
-    (!details.is_empty()).then_some(details)
+    (router.level() >= Level::GROUP_SOURCES).then_some(details)
 }
 
 /// A source as the admin API has it.

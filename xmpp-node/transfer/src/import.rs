@@ -3,6 +3,7 @@
 
 mod grouping;
 mod messages;
+mod pubsub;
 mod repair;
 mod room;
 mod xml;
@@ -171,7 +172,12 @@ impl Converter {
     ) -> Result<Vec<Command>, String> {
         let owner = xml::jid(&*self.parse, &owner)?;
         if owner.local().is_none() || !owner.is_bare() {
-            return Err(reasons::INVALID_OWNER.to_owned());
+            return match data {
+                RecordData::Node(node) if owner.is_bare() => {
+                    self.service_commands(&owner, node, omissions)
+                }
+                _ => Err(reasons::INVALID_OWNER.to_owned()),
+            };
         }
         let domain = owner.domain();
         let service = self

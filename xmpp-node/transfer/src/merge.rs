@@ -2,6 +2,7 @@
 //! plans into a report.
 
 mod former;
+mod pubsub;
 mod report;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +20,7 @@ use xmpp_node_api::admin::merge::Merge;
 use xmpp_node_api::admin::transfer::{LeftOut, Record, RecordData, UserData};
 
 pub use self::former::{hold_retirements, spare_reused, take_freed, take_returning};
+pub use self::pubsub::report_missing_nodes;
 pub use self::report::report;
 use crate::import::{COMMAND_BYTES, Step};
 
@@ -81,7 +83,10 @@ impl Outline {
             RecordData::Node(node) => {
                 node.items.clear();
                 name = Some(node.name.clone());
-                Topic::Nodes
+                match record.owner.contains('@') {
+                    true => Topic::Nodes,
+                    false => Topic::ServiceNodes,
+                }
             }
             _ => return None,
         };
@@ -105,7 +110,9 @@ impl Outline {
 pub fn unconfirmed_nodes(outlines: &[Outline], owner: &Jid, plan: &Plan) -> Vec<usize> {
     let mut found = Vec::new();
     for change in &plan.changes {
-        if change.topic == Topic::Nodes && change.verdict == Verdict::Unconfirmed {
+        if matches!(change.topic, Topic::Nodes | Topic::ServiceNodes)
+            && change.verdict == Verdict::Unconfirmed
+        {
             let is_meant = |it: &Outline| {
                 it.owner.as_ref() == Some(owner) && it.node.as_ref() == Some(&change.key)
             };
@@ -181,6 +188,7 @@ pub fn commands(
         it.is_bare() && it.entity().is_some_and(is_imported)
     });
     let mut commands: Vec<_> = missing.map(|it| (0, Command::Retire(it))).collect();
+    let of_services = pubsub::commands(router, request, &steps);
     for (jid, mut lists) in gather(outlines, steps) {
         let Some(owner) = jid.entity() else { continue };
         let account = lists.get(&Topic::Accounts).map(|it| it.0);
@@ -244,6 +252,9 @@ pub fn commands(
             }
         }
     }
+
+    // Subscribers must exist before their subscriptions.
+    commands.extend(of_services);
     commands
 }
 

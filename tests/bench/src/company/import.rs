@@ -222,7 +222,7 @@ fn node(node: Node) -> RecordData {
     let items = node
         .items
         .into_iter()
-        .map(|(id, payload)| PepItem { id, payload });
+        .map(|(id, payload)| PepItem::new(id, payload));
     RecordData::Node(PepNode {
         name: node.name,
         config: fields.iter().map(field).collect(),

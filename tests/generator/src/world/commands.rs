@@ -14,6 +14,13 @@ use super::World;
 use crate::choices::Choices;
 
 impl World {
+    /// Sends a rule with its first options, which must succeed.
+    pub(crate) fn prepare(&mut self, rule: &str) {
+        let first = &mut Choices::new(&[]);
+        let line = crate::GRAMMAR.generate(rule, first);
+        assert!(self.input(&line, first), "refused: {line}");
+    }
+
     pub(super) fn command(&mut self, name: &str, argument: &str, choices: &mut Choices<'_>) {
         self.history.push(format!("!{name} {argument}"));
         let argument = &argument.replace("%deletions", &abuse::deletions(&self.router).to_string());
@@ -194,6 +201,7 @@ fn of_module(name: &str, json: &str) -> Command<'static> {
             match name {
                 $(stringify!($module) => parse::<modules::$module::Command>(json).into(),)*
                 "jitsi_rules" => parse::<modules::jitsi::rules::Command>(json).into(),
+                "pubsub" => parse::<modules::pep::service::Command>(json).into(),
                 "local_accounts" => {
                     parse::<modules::accounts::local_accounts::Command>(json).into()
                 }
@@ -201,7 +209,7 @@ fn of_module(name: &str, json: &str) -> Command<'static> {
             }
         };
     }
-    among!(abuse accounts acme applications archive contact_addresses conversations devices erasure events federation gateways groups invitations jitsi muc operator_records origins password pep push reach remote_presence roster self_service shared_certificate shared_roster sleep spam_reports store transfer upload web_accounts web_client)
+    among!(abuse accounts acme applications archive contact_addresses conversations devices erasure events federation gateways groups invitations jitsi muc operator_records origins password pep push reach remote_presence roster self_service sending shared_certificate shared_roster sleep spam_reports store transfer upload web_accounts web_client)
 }
 
 fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> T {

@@ -52,6 +52,11 @@ pub struct Merge {
     #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub returning: Option<std::collections::BTreeSet<String>>,
+    /// The names of all nodes that the source has in these publish-subscribe services. Other
+    /// imported nodes there are reported as `kept`.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pubsub_nodes: Option<BTreeMap<String, std::collections::BTreeSet<String>>>,
 }
 
 /// The result of a [`Merge`].
@@ -84,6 +89,7 @@ pub struct Merged {
 pub struct Differences {
     /// `users`, `accounts`, `passwords`, `shared_groups`, `contacts`, `blocked_addresses`,
     /// `display_names`, `room_groups`, `pep_nodes`, `rooms`, `room_settings`, `room_archives`,
+    /// `pubsub_nodes`, `pubsub_settings`,
     /// `affiliations`, `ban_reasons` or `reserved_nicknames`; or `removed_users` and
     /// `reused_names` for names that were freed in the cluster. `reused_rights` has the
     /// contacts and affiliations that were not given to the new user of such a name, and

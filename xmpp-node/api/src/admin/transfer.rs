@@ -77,7 +77,7 @@ pub struct Exported {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Record {
-    /// The bare address of the user or the room.
+    /// The bare address of the user or the room, or the domain of a publish-subscribe service.
     pub owner: String,
     /// The content of the record.
     pub data: RecordData,
@@ -100,7 +100,7 @@ pub enum RecordData {
     Private(String),
     /// The vCard of a user or a room (XEP-0054).
     Vcard(String),
-    /// A PEP node.
+    /// A node of PEP or of a publish-subscribe service.
     Node(PepNode),
     /// The user's offline messages, oldest first. IDs are optional.
     Waiting(Vec<Message>),
@@ -132,7 +132,8 @@ pub struct UserData {
     /// The name shown to members of the user's groups.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub display_name: String,
-    /// More about the `groups`, and the domain's group of all users. Requires level 8.
+    /// More about the `groups`, and the domain's group of all users. If it is absent, a merge
+    /// keeps what earlier imports have said about them. Requires level 8.
     #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub group_details: Option<Vec<GroupData>>,
@@ -283,6 +284,22 @@ pub struct PepNode {
     pub subscribers: Vec<String>,
     /// The PEP node's items, oldest first.
     pub items: Vec<PepItem>,
+    /// Only in the first record of a node of a publish-subscribe service. Further records of that
+    /// node only add items. Requires level 8.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub roles: Option<NodeRoles>,
+}
+
+/// The affiliations that only the nodes of a publish-subscribe service have.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct NodeRoles {
+    /// The bare addresses with the affiliation `owner`.
+    pub owners: Vec<String>,
+    /// The bare addresses with the affiliation `publisher`.
+    pub publishers: Vec<String>,
 }
 
 /// An item of a PEP node.
@@ -293,6 +310,29 @@ pub struct PepItem {
     pub id: String,
     /// The item's XML payload.
     pub payload: String,
+    /// In a publish-subscribe service: the address of the publisher; empty if it is not known.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub publisher: Option<String>,
+    /// In a publish-subscribe service: when the item was published; by default now.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<Timestamp>,
+}
+
+impl PepItem {
+    /// An item of a user's own node.
+    #[must_use]
+    pub const fn new(id: String, payload: String) -> Self {
+        Self {
+            id,
+            payload,
+            #[cfg(feature = "internal")]
+            publisher: None,
+            #[cfg(feature = "internal")]
+            time: None,
+        }
+    }
 }
 
 /// A stored message.

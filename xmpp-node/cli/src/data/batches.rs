@@ -22,7 +22,7 @@ use xmpp_node_client::admin::AdminClient;
 use super::renames::Spellings;
 use super::report::{Totals, kind_of};
 use super::skipped::{Skipped, remove_group_details, remove_room_extras};
-use super::wording;
+use super::{pubsub, wording};
 use crate::Failure;
 
 /// A batch is sent once it has so many bytes.
@@ -59,6 +59,8 @@ pub(super) struct Job {
     pub(super) merge: Option<Merge>,
     /// The domains of the cluster and of the source.
     pub(super) reachable: BTreeSet<String>,
+    /// The publish-subscribe services that can take nodes.
+    pub(super) pubsub_services: BTreeSet<String>,
 }
 
 /// The records of up to two requests. The rights come first, so that a ban holds before the
@@ -166,7 +168,7 @@ pub(super) async fn send(
     totals.remarks.left_out.extend(&made.remarks.left_out);
     totals.remarks.notes.extend(&made.remarks.notes);
     totals.remarks.differences.extend(&made.remarks.differences);
-    Ok(())
+    pubsub::report_missing(client, source, job, totals).await
 }
 
 /// Cuts the records of a source into batches, and counts them.
@@ -226,6 +228,17 @@ impl Maker {
     fn take(&mut self, mut record: Record) {
         let pass = self.job.pass;
         let left_out = &mut self.totals.remarks.left_out;
+        let is_of_service = !record.owner.contains('@');
+        if let RecordData::Node(node) = &record.data
+            && is_of_service
+            && !self.job.pubsub_services.contains(&record.owner)
+        {
+            if node.roles.is_some() {
+                left_out.add(pubsub::not_served(), &record.owner);
+            }
+            return;
+        }
+
         if self.job.level < Level::ROOM_ARCHIVE_SWITCH {
             remove_room_extras(&mut record, left_out);
         }
@@ -257,6 +270,7 @@ impl Maker {
         }
         let is_message = matches!(record.data, RecordData::Archive(_) | RecordData::Waiting(_));
         if is_message
+            || is_of_service
             || self
                 .head
                 .first()
@@ -284,13 +298,14 @@ impl Maker {
                     | RecordData::Room(_)
                     | RecordData::Contacts(_)
                     | RecordData::Blocked(_)
+                    | RecordData::Node(PepNode { roles: Some(_), .. })
             );
             if merges && is_right {
                 self.batch.bytes += size;
                 self.batch.rights.push(record);
                 continue;
             }
-            if let Some(rules) = rules_of(&record).filter(|_| merges) {
+            if let Some(rules) = rules_of(&record).filter(|it| merges && it.owner.contains('@')) {
                 self.batch.bytes += size_of_json(&rules);
                 self.batch.rights.push(rules);
             }

@@ -1,4 +1,5 @@
-//! `xmpp data export`: writes users and persistent rooms as XEP-0227. The result gets its name only
+//! `xmpp data export`: writes users, persistent rooms and pubsub nodes
+//! as XEP-0227. The result gets its name only
 //! when it is whole.
 
 use std::fs::{DirBuilder, File, OpenOptions};
@@ -8,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::{Args, ValueEnum};
+use xmpp_core::modules::pep::service;
 use xmpp_migrate::{Notes, Writer};
 use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Search, call};
 use xmpp_node_client::admin::{AdminClient, ClientError};
@@ -28,7 +30,7 @@ pub(crate) struct ExportArguments {
     /// Export only this user, by name or address. Can be repeated.
     #[arg(long, value_name = "NAME", conflicts_with = "domain")]
     user: Vec<String>,
-    /// Export only this user domain or room domain. Can be repeated.
+    /// Export only this domain of users, rooms or pubsub nodes. Can be repeated.
     #[arg(long, value_name = "DOMAIN")]
     domain: Vec<String>,
     /// Write the form that this server's importer needs instead of standard XEP-0227. TARGET must
@@ -39,7 +41,7 @@ pub(crate) struct ExportArguments {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Server {
-    /// For `ejabberdctl import_piefxis`. Skips rooms, archives and PEP.
+    /// For `ejabberdctl import_piefxis`. Skips rooms, archives, PEP and pubsub nodes.
     Ejabberd,
 }
 
@@ -177,9 +179,16 @@ impl ExportArguments {
         for domain in &self.domain {
             export.all(Some(domain.to_lowercase())).await?;
         }
-        if self.user.is_empty() && self.domain.is_empty() {
+        let wants_all = self.user.is_empty() && self.domain.is_empty();
+        if wants_all {
             export.all(None).await?;
         }
+        for name in domains.iter().map(|it| service::address(&it.name)) {
+            if wants_all || self.domain.iter().any(|it| it.to_lowercase() == name) {
+                export.owner_if_known(&name).await?;
+            }
+        }
+
         match export.found.0.is_empty() {
             true => Err(Failure::Usage(
                 "no matching users or persistent rooms were found".to_owned(),
@@ -208,12 +217,7 @@ impl Export<'_> {
                     (rooms.map(|it| it.jid).collect(), page.next)
                 };
                 for owner in owners {
-                    match self.owner(&owner).await {
-                        // It is anonymous, or was removed meanwhile.
-                        Err(Failure::Client(ClientError::Refused(it)))
-                            if it.code == ErrorCode::UnknownUser => {}
-                        done => done?,
-                    }
+                    self.owner_if_known(&owner).await?;
                 }
                 search.after = next;
                 if search.after.is_none() {
@@ -222,6 +226,16 @@ impl Export<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Skips an anonymous user, an owner that was removed meanwhile, and a service without nodes.
+    async fn owner_if_known(&mut self, owner: &str) -> Result<(), Failure> {
+        match self.owner(owner).await {
+            Err(Failure::Client(ClientError::Refused(it))) if it.code == ErrorCode::UnknownUser => {
+                Ok(())
+            }
+            done => done,
+        }
     }
 
     async fn owner(&mut self, owner: &str) -> Result<(), Failure> {

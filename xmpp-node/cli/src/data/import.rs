@@ -19,7 +19,7 @@ use xmpp_node_client::admin::AdminClient;
 use super::batches::{self, Job, Pass};
 use super::previous::Previous;
 use super::report::{Found, Report, Step, Totals, steps_text};
-use super::{access, with_progress};
+use super::{access, pubsub, with_progress};
 use crate::managed;
 use crate::{Answer, Failure, Output};
 
@@ -34,7 +34,7 @@ pub(crate) struct ImportArguments {
     /// anything.
     #[arg(long)]
     dry_run: bool,
-    /// Import only this user domain or room domain. Can be repeated.
+    /// Import only this domain of users, rooms or pubsub nodes. Can be repeated.
     #[arg(long, value_name = "DOMAIN")]
     domain: Vec<String>,
     /// Domain of the users in an ejabberd database without a `server_host` column.
@@ -106,6 +106,7 @@ impl ImportArguments {
             level,
             merge: previous.as_ref().map(|it| it.request.clone()),
             reachable: reachable_domains(client, &domains).await?,
+            pubsub_services: pubsub::served(client, &source, level).await?,
         };
         with_progress(
             output,
@@ -182,11 +183,12 @@ impl ImportArguments {
         let source = read.map_err(|error| Failure::Local(error.to_string()))?;
         let source =
             source.map_err(|error| Failure::Usage(format!("{error}. Nothing was imported")))?;
-        let domains = source.domains();
+        let services = source.pubsub_nodes().keys().cloned();
+        let domains: BTreeSet<_> = source.domains().into_keys().chain(services).collect();
         match self
             .domain
             .iter()
-            .find(|it| !domains.contains_key(&it.to_lowercase()))
+            .find(|it| !domains.contains(&it.to_lowercase()))
         {
             Some(domain) => Err(Failure::Usage(format!(
                 "--domain: the source has no data for {domain}; a dry run without --domain lists the available domains"

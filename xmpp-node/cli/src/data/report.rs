@@ -21,6 +21,10 @@ pub(super) fn kind_of(data: &RecordData) -> (RecordKind, u64) {
         RecordData::Blocked(it) => (RecordKind::Blocked, it.len()),
         RecordData::Private(_) => (RecordKind::PrivateXml, 1),
         RecordData::Vcard(_) => (RecordKind::Vcards, 1),
+        RecordData::Node(it) if it.roles.is_some() => (RecordKind::PubsubNodes, 1),
+        RecordData::Node(it) if it.items.iter().any(|it| it.publisher.is_some()) => {
+            (RecordKind::PubsubItems, it.items.len())
+        }
         RecordData::Node(it) => (RecordKind::PepItems, it.items.len()),
         RecordData::Waiting(it) => (RecordKind::OfflineMessages, it.len()),
         RecordData::ArchivePreferences(_) => (RecordKind::ArchivePreferences, 1),
@@ -105,6 +109,7 @@ impl Totals {
                 "contacts and affiliations".to_owned()
             }
             "failed_changes" => "entries".to_owned(),
+            "pubsub_settings" => "pubsub settings, affiliations and subscriptions".to_owned(),
             _ => topic_text(topic),
         };
         let (list, what) = match (found.outcome, topic) {
@@ -164,7 +169,7 @@ impl Totals {
                 &mut self.remarks.differences,
                 "kept, because the source may be incomplete or damaged",
             ),
-            (MergeOutcome::Kept, "users" | "rooms") => (
+            (MergeOutcome::Kept, "users" | "rooms" | "pubsub_nodes") => (
                 &mut self.remarks.differences,
                 "kept although the source no longer has them, because they may be in use in this cluster",
             ),

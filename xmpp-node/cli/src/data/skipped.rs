@@ -49,7 +49,7 @@ impl Skipped {
 /// Removes what a cluster below level 8 cannot store about groups.
 pub(super) fn remove_group_details(record: &mut Record, left_out: &mut Notes) {
     let had_any = match &mut record.data {
-        RecordData::User(user) => user.group_details.take().is_some(),
+        RecordData::User(user) => user.group_details.take().is_some_and(|it| !it.is_empty()),
         RecordData::Room(room) => room.group_details.take().is_some(),
         _ => false,
     };

@@ -18,6 +18,7 @@
 //! | `history` | what imports have withdrawn, and which changes would give it back |
 //! | `plan` | what a command would change; nodes report it |
 //! | `merge` | makes these changes |
+//! | `pubsub` | the plan and the changes for a node of a publish-subscribe service |
 //!
 //! Bound: eight bytes for each imported contact, blocked address, PEP node, setting and
 //! affiliation, and for each right that an import has withdrawn. Only administrators add them.
@@ -28,6 +29,7 @@ mod grouping;
 mod history;
 mod merge;
 mod plan;
+mod pubsub;
 mod rights;
 
 use serde::{Deserialize, Serialize};
@@ -37,6 +39,7 @@ pub use self::baseline::{Change, Topic, Verdict};
 use self::history::{History, Sources};
 pub use self::history::{former_passwords, is_outdated, would_return};
 pub use self::plan::{Plan, plan};
+pub use self::pubsub::NodeMerge;
 use super::accounts::DisabledBy;
 use super::muc::{self, RoomEvent, RoomExtras};
 use super::shared_roster::Membership;
@@ -45,8 +48,8 @@ use super::{accounts, erasure, incarnation};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Message, MessageId, Module, Stored};
 use crate::router::{
-    Added, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Router,
-    Shared, checksum,
+    Added, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, LargeMap, Level,
+    Router, Shared, checksum,
 };
 
 #[derive(Clone, Copy)]
@@ -65,15 +68,18 @@ pub enum Command {
     Retire(Jid),
     /// The same as [`Self::Merge`], with what is needed to give no access back.
     MergeWith(Box<Merge>, Box<Details>),
+    /// Merges a node of a publish-subscribe service, or adds it.
+    MergeNode(Box<NodeMerge>),
 }
 
 impl Command {
-    /// The user or the room.
+    /// The user, the room or the service.
     #[must_use]
     pub fn owner(&self) -> &Jid {
         match self {
             Self::Merge(merge) | Self::MergeWith(merge, _) => &merge.owner,
             Self::Retire(owner) => owner,
+            Self::MergeNode(merge) => &merge.service,
         }
     }
 }
@@ -155,6 +161,9 @@ pub(crate) struct OfUser(Option<Shared<Origin>>);
 pub(crate) struct OfRooms(
     Shared<ChecksummedMap<String, Origin>>,
     Added<{ Level::WITHDRAWN_ACCESS.0 }, Sources>,
+    /// By a checksum of the node's address. An entry outlasts its node, which must not return
+    /// without a confirmation.
+    Added<{ Level::PUBSUB.0 }, LargeMap<u64, pubsub::NodeOrigin>>,
 );
 
 impl Stored for OfUser {
@@ -173,7 +182,7 @@ impl Stored for OfRooms {
     }
 
     fn checksum(&self) -> u64 {
-        self.0.checksum() ^ self.1.checksum()
+        self.0.checksum() ^ self.1.checksum() ^ self.2.checksum()
     }
 }
 
@@ -234,6 +243,8 @@ impl Module for Origins {
             }
             Command::MergeWith(merge, details) => merge::merge(cx, &merge, *details),
             Command::Retire(owner) => merge::retire(cx, &owner),
+            Command::MergeNode(_) if cx.level() < Level::PUBSUB => Err(ConfigureError::LevelTooLow),
+            Command::MergeNode(merge) => pubsub::merge(cx, &merge),
         }
     }
 }

@@ -27,6 +27,8 @@ pub use super::archive::transfer::Message;
 pub use super::muc::transfer::RoomData;
 use super::muc::{self, RoomEvent};
 use super::pep::private_storage;
+pub use super::pep::service::transfer::{ServiceItem, ServiceNode};
+use super::pep::service::{self, NodeId};
 pub use super::pep::transfer::{PepNode, Text};
 pub use super::roster::items::Contact;
 use super::shared_roster::Membership;
@@ -54,7 +56,7 @@ pub enum Command {
     /// Adds a user. It is refused with [`ConfigureError::Exists`] if the user is in use here. One
     /// of a directory gets no password.
     User(Jid, Box<NewUser>),
-    /// Adds to what a user has, or a room that was imported.
+    /// Adds to what a user has, a room that was imported, or a publish-subscribe service.
     Add(Jid, Part),
     /// Appends messages to an archive that has this progress, all or none. The node has left out
     /// those that the archive has.
@@ -186,6 +188,20 @@ impl Module for Transfer {
             {
                 Err(ConfigureError::LevelTooLow)
             }
+            Command::Add(_, Part::ServiceNode(_) | Part::ServiceItems(..))
+                if cx.level() < Level::PUBSUB =>
+            {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::Add(owner, Part::ServiceNode(node)) => {
+                match service::transfer::imported(cx, node_id(&owner, &node.name))? {
+                    Some(_) => Ok(()),
+                    None => service::transfer::put_node(cx, owner.as_str(), &node),
+                }
+            }
+            Command::Add(owner, Part::ServiceItems(name, items)) => {
+                service::transfer::add_items(cx, node_id(&owner, &name), &items)
+            }
             Command::Add(owner, part) if cx.is_local(owner.domain()) => {
                 let user = accounts::registered(cx, &owner)?;
                 add_to_user(cx, user, part)
@@ -213,6 +229,13 @@ impl Module for Transfer {
             }
         }
     }
+}
+
+/// The address of a node in the commands of an import.
+#[must_use]
+pub fn node_id<'a>(service: &'a Jid, name: &'a str) -> NodeId<'a> {
+    let service = service.as_str();
+    NodeId { service, name }
 }
 
 /// What the archive of a user or a room has of imports.
@@ -388,6 +411,7 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
         Part::Groups(new) if has_only_name => {
             shared_roster::import(cx, user, Membership { name, ..new })
         }
+        Part::GroupsWith(new) if new == UserGroups::default() => Ok(()),
         Part::GroupsWith(new) if takes_groups => new.add(cx, user),
         Part::GroupsWith(new) if has_only_name => UserGroups { name, ..new }.add(cx, user),
         Part::Groups(_) | Part::GroupsWith(_) => Ok(()),
@@ -407,6 +431,8 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
         Part::Room(_)
         | Part::RoomWith(..)
         | Part::RoomOfGroups(..)
+        | Part::ServiceNode(_)
+        | Part::ServiceItems(..)
         | Part::Vcard(_)
         | Part::Node(_) => Err(ConfigureError::Unknown),
     }

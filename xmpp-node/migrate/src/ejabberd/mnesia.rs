@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use xmpp_node_api::admin::transfer::RecordData;
+use xmpp_node_api::admin::transfer::{PepItem, RecordData};
 
 use super::{Rows, contact, jid, rooms};
 use crate::erlang::{self, Term};
 use crate::input::{Input, TRUNCATED};
 use crate::piece::{Collector, Piece, domain_of};
 use crate::xml::{CLIENT, Content, Element};
-use crate::{Error, keys};
+use crate::{Error, keys, pubsub};
 
 /// A row, with the names of its fields.
 struct Row<'a>(&'a Term, &'a [String]);
@@ -218,11 +218,12 @@ impl Rows<'_> {
                     .transpose()?
                     .map(|it| it.xml())
                     .unwrap_or_default();
-                self.of_node(
-                    second,
-                    micros(row.get("modification")?.at(0))?,
-                    Piece::item("", first.text()?.to_owned(), payload),
-                )
+                let item = PepItem::new(first.text()?.to_owned(), payload);
+
+                let modification = row.get("modification")?;
+                let time = micros(modification.at(0))?;
+                let publisher = jid(modification.at(1)).unwrap_or_default();
+                self.of_node(second, time, pubsub::item("", item, &publisher, Some(time)))
             }
         }
     }

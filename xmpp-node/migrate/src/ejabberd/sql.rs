@@ -1,6 +1,6 @@
 //! The tables of ejabberd's SQL database, with the column `server_host` or without it.
 
-use xmpp_node_api::admin::transfer::RecordData;
+use xmpp_node_api::admin::transfer::{PepItem, RecordData};
 
 use super::compressed::{self, Decoded};
 use super::{Rows, contact, rooms};
@@ -8,7 +8,7 @@ use crate::erlang::Term;
 use crate::piece::{Piece, domain_of, micros};
 use crate::tables::Row;
 use crate::xml::{CLIENT, Element};
-use crate::{Error, Remark, keys};
+use crate::{Error, Remark, keys, pubsub};
 
 const ONLY_BODY: &str =
     "extensions of archived messages whose compressed XML is damaged (the body is imported)";
@@ -103,22 +103,7 @@ impl Rows<'_> {
             "pubsub_node" => self.node(row.text("nodeid")?, row.text("host")?, row.text("node")?),
             "pubsub_node_option" => self.option(row),
             "pubsub_state" => self.state(row),
-            "pubsub_item" => {
-                let time = row
-                    .text("modification")?
-                    .replace(':', "")
-                    .parse()
-                    .unwrap_or_default();
-                self.of_node(
-                    row.text("nodeid")?,
-                    time,
-                    Piece::item(
-                        "",
-                        row.text("itemid")?.to_owned(),
-                        row.text("payload")?.to_owned(),
-                    ),
-                )
-            }
+            "pubsub_item" => self.item(row),
             "prosody" | "prosodyarchive" => Err(Error::from(
                 "Prosody's SQL storage is not supported: convert it to files with prosody-migrator",
             )
@@ -170,6 +155,18 @@ impl Rows<'_> {
                 self.out.skip("PEP settings", ("", &place), Err(error))
             }
         }
+    }
+
+    fn item(&mut self, row: &Row<'_>) -> Result<(), Error> {
+        let item = PepItem::new(
+            row.text("itemid")?.to_owned(),
+            row.text("payload")?.to_owned(),
+        );
+        let publisher = row.optional("publisher").ok().flatten();
+        let time = row.text("modification")?.replace(':', "").parse().ok();
+
+        let piece = pubsub::item("", item, publisher.unwrap_or_default(), time);
+        self.of_node(row.text("nodeid")?, time.unwrap_or_default(), piece)
     }
 
     fn state(&mut self, row: &Row<'_>) -> Result<(), Error> {

@@ -8,7 +8,7 @@ use base64::prelude::BASE64_STANDARD;
 use xmpp_node_api::admin::Secret;
 use xmpp_node_api::admin::transfer::{RecordData, ScramKeys, UserData};
 
-use crate::{Label, Notes, RecordKind};
+use crate::{Label, Notes, RecordKind, pubsub};
 
 const LOCKED: &str = "users who are disabled or have no password get credentials that match no password: set one with \
      `ejabberdctl change_password`";
@@ -25,6 +25,10 @@ pub(super) fn adapt(owner: &str, is_room: bool, data: &mut RecordData, notes: &m
         RecordData::Room(_) => skip(RecordKind::Rooms.into(), 1),
         RecordData::Archive(all) => skip(RecordKind::ArchivedMessages.into(), all.len()),
         RecordData::ArchivePreferences(_) => skip(RecordKind::ArchivePreferences.into(), 1),
+        RecordData::Node(node) if pubsub::is_service(owner) => {
+            skip(RecordKind::PubsubNodes.into(), node.roles.iter().len());
+            skip(RecordKind::PubsubItems.into(), node.items.len());
+        }
         // The writer takes the photo of the vCard from them.
         RecordData::Node(node) => {
             skip(RecordKind::PepItems.into(), node.items.len());

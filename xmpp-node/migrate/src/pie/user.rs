@@ -2,13 +2,15 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use xmpp_node_api::admin::transfer::{Contact, PepNode, RecordData, RoomData, UserData};
+use xmpp_node_api::admin::transfer::{
+    Contact, NodeRoles, PepItem, PepNode, RecordData, RoomData, UserData,
+};
 
 use super::{DRAFT, EXTENSION, PIE, PRIVACY, PRIVATE, PUBSUB_OWNER, ROSTER, Reader, SCRAM};
 use crate::input::utf8;
 use crate::piece::{self, Collector, Piece, domain_of};
 use crate::xml::{CLIENT, Element, MAM};
-use crate::{Error, Remark, keys};
+use crate::{Error, Remark, keys, pubsub};
 
 const TIGASE_PLAIN: &str = "tigase:xep-0227:sasl:0#plain";
 
@@ -164,6 +166,7 @@ fn privacy(owner: &str, query: &Element, out: &mut Collector) -> Result<(), Erro
 fn node(owner: &str, part: &Element, out: &mut Collector) -> Result<(), Error> {
     let mut node = PepNode {
         name: part.required("node")?.to_owned(),
+        roles: pubsub::is_service(owner).then(NodeRoles::default),
         ..PepNode::default()
     };
     match part.name.as_str() {
@@ -214,17 +217,25 @@ pub(super) fn item(
     item: &Element,
     out: &mut Collector,
 ) -> Result<(), Error> {
-    if reader.inner_child()?.is_none() {
+    let mut payload = String::new();
+    if reader.inner_child()?.is_some() {
+        payload = reader.verbatim()?.payload();
+        reader.skip()?;
+    } else if !pubsub::is_service(owner) {
         out.leave_out(Remark::EmptyPepItem, owner);
         return Ok(());
     }
-    let payload = reader.verbatim()?.payload();
-    reader.skip()?;
+
     let read = items.required("node").and_then(|node| {
-        out.add(
-            owner,
-            Piece::item(node, item.required("id")?.to_owned(), payload),
-        )
+        let id = item.required("id")?.to_owned();
+        let piece = if pubsub::is_service(owner) {
+            let publisher = item.attribute("publisher").unwrap_or_default();
+            let time = item.attribute("stamp").and_then(piece::micros);
+            pubsub::item(node, PepItem::new(id, payload), publisher, time)
+        } else {
+            Piece::item(node, id, payload)
+        };
+        out.add(owner, piece)
     });
     out.skip("PEP items", (owner, owner), read)
 }

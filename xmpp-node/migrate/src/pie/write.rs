@@ -14,7 +14,7 @@ use super::{
     for_ejabberd, photo,
 };
 use crate::xml::{CLIENT, DELAY, Element, MAM, Verbatim};
-use crate::{Label, Notes, RecordKind, Remark};
+use crate::{Label, Notes, RecordKind, Remark, pubsub};
 
 const FORMS: &str = "jabber:x:data";
 
@@ -128,6 +128,21 @@ impl<W: Write> Writer<W> {
                 messages.iter().for_each(|it| self.wait(&owner, it));
                 Ok(())
             }
+            RecordData::Node(node) if pubsub::is_service(&owner) => {
+                if self.host.as_ref() != Some(&owner) || node.roles.is_some() {
+                    let service = Element::new("pubsub-service", EXTENSION);
+                    self.begin(&owner, service, "</pubsub-service>")?;
+                }
+                if node.roles.is_some() {
+                    let all = Element::new("pubsub", PUBSUB_OWNER).with(settings(&node));
+                    self.line(&all.xml())?;
+                }
+                writeln!(
+                    self.out,
+                    "<pubsub xmlns='{PUBSUB}'>{}</pubsub>",
+                    items(&node)
+                )
+            }
             RecordData::Node(node) => {
                 match self.nodes.last_mut().filter(|it| it.name == node.name) {
                     Some(last) => last.items.extend(node.items),
@@ -205,8 +220,13 @@ impl<W: Write> Writer<W> {
                 keeps(RecordKind::OfflineMessages.into(), &it.time, &mut it.stanza)
             }),
             RecordData::Node(node) => node.items.retain_mut(|it| {
+                let kind = match pubsub::is_service(owner) {
+                    true if it.payload.is_empty() => return true,
+                    true => RecordKind::PubsubItems,
+                    false => RecordKind::PepItems,
+                };
                 keeps(
-                    RecordKind::PepItems.into(),
+                    kind.into(),
                     &format_args!("{} {}", node.name, it.id),
                     &mut it.payload,
                 )
@@ -421,7 +441,10 @@ fn settings(node: &PepNode) -> impl Iterator<Item = Element> {
             })
             .collect::<Vec<_>>()
     };
+    let roles = node.roles.clone().unwrap_or_default();
     let affiliations = of_node("affiliations")
+        .with(list("affiliation", "owner", &roles.owners))
+        .with(list("affiliation", "publisher", &roles.publishers))
         .with(list("affiliation", "member", &node.members))
         .with(list("affiliation", "outcast", &node.outcasts));
     let subscriptions =
@@ -440,9 +463,12 @@ fn items(node: &PepNode) -> String {
         .with_attribute("node", &node.name)
         .start_tag();
     for item in &node.items {
+        let stamp = item.time.map(|it| it.to_string());
         text.extend([
             &Element::new("item", PUBSUB)
                 .with_attribute("id", &item.id)
+                .with_attribute("publisher", item.publisher.as_deref().unwrap_or_default())
+                .with_attribute("stamp", &stamp.unwrap_or_default())
                 .start_tag(),
             item.payload.as_str(),
             "</item>",

@@ -3,6 +3,8 @@
 //! A page ends after [`PAGE_BYTES`] of texts. Its `next` is the number of records that were given,
 //! or the id of the last row of the archive.
 
+mod pubsub;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use secrecy::ExposeSecret as _;
@@ -35,17 +37,17 @@ impl Node {
             )
             .with_fix("specify a complete address from `xmpp user list` or `xmpp room list`")
         };
-        let owner = jid.entity().ok_or_else(unknown)?;
+        let Some(owner) = jid.entity() else {
+            return self
+                .export_service(jid.as_str(), after)
+                .await?
+                .ok_or_else(unknown);
+        };
         let (row, given) = match after.map(|it| (it.parse::<RowId>(), it.parse::<usize>())) {
             None => (None, 0),
             Some((Ok(row), _)) => (Some(row), usize::MAX),
             Some((_, Ok(given))) => (None, given),
-            Some(_) => {
-                return Err(AdminError::new(
-                    ErrorCode::Invalid,
-                    "after: must be the `next` value of the previous page",
-                ));
-            }
+            Some(_) => return Err(invalid_page()),
         };
         let parts = match row {
             Some(_) => Vec::new(),
@@ -258,6 +260,13 @@ impl Node {
                 .map(|it| it.id),
         ))
     }
+}
+
+fn invalid_page() -> AdminError {
+    AdminError::new(
+        ErrorCode::Invalid,
+        "after: must be the `next` value of the previous page",
+    )
 }
 
 pub(super) fn no_store() -> AdminError {

@@ -5,6 +5,7 @@
 //! way, and nothing is proposed while the journal is half full.
 
 mod merge;
+mod pubsub;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -84,6 +85,7 @@ enum Kind {
     User,
     Part(&'static str),
     Archive,
+    Pubsub,
 }
 
 impl Node {
@@ -152,6 +154,7 @@ impl Node {
             let owner = owner.clone();
             let kind = match &mut command {
                 Command::User(..) => Kind::User,
+                Command::Add(_, Part::ServiceNode(_) | Part::ServiceItems(..)) => Kind::Pubsub,
                 Command::Add(_, part) => {
                     if let Part::Waiting(messages) = part {
                         let (_, rows) = self.stored_offline_messages(&owner).await?;
@@ -196,6 +199,7 @@ impl Node {
             };
             let reason = match (kind, refusal) {
                 (Kind::User, ConfigureError::Exists) => continue,
+                (Kind::Pubsub, refusal) => pubsub::reason(refusal),
                 (Kind::User, ConfigureError::Full) => {
                     "the cluster has the maximum number of users: raise the expected number of \
                      users, or clients.users if it is set, and import again"
@@ -304,7 +308,7 @@ impl Node {
 fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> bool {
     let (Command::User(jid, _) | Command::Add(jid, _) | Command::Archive(jid, ..)) = command;
     let Some(owner) = BareJid::of(jid.as_str()) else {
-        return false;
+        return pubsub::estimate(router, *record, command, done);
     };
     let progress = transfer::progress(router, owner);
     let is_confusable = || match router.is_local(owner.domain()) {
@@ -370,6 +374,7 @@ const fn bounds(part: &Part) -> &'static str {
              private_xml or pep storage budget is exhausted (see `xmpp cluster limits`)"
         }
         Part::Vcard(_) | Part::Node(_) => wire_text::import::PEP_FULL,
+        Part::ServiceNode(_) | Part::ServiceItems(..) => pubsub::reason(ConfigureError::Full),
         Part::Waiting(_) => wire_text::import::QUEUE_FULL,
         Part::ArchivePreferences(_) => {
             "the archive storage budget is exhausted (see `xmpp cluster limits`)"

@@ -15,7 +15,7 @@ const TOO_NEW: &str =
 const NO_DOMAIN: &str =
     "only a group is left out, whose domain the cluster does not serve: its members keep the room";
 
-/// `None` if the user has neither groups nor a display name.
+/// `None` if the record has no groups, details or display name.
 pub(super) fn of_user(
     domain: &str,
     user: api::UserData,
@@ -23,10 +23,13 @@ pub(super) fn of_user(
     omissions: &mut Omissions<'_>,
 ) -> Result<Option<Part>, &'static str> {
     let membership = Membership::new(&user.display_name, user.groups)?;
-    let details = user.group_details.unwrap_or_default();
-    if details.is_empty() || is_too_new(level, omissions) {
+    let details = user.group_details.filter(|it| match it.is_empty() {
+        true => level >= Level::GROUP_SOURCES,
+        false => !is_too_new(level, omissions),
+    });
+    let Some(details) = details else {
         return Ok((membership != Membership::default()).then_some(Part::Groups(membership)));
-    }
+    };
 
     let mut all = UserGroups::imported(domain, &membership);
     let mut everyone = None;

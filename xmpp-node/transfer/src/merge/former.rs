@@ -106,6 +106,9 @@ pub fn take_freed(
 /// Removes the new contacts and affiliations that the source has for a former user whose name
 /// belongs to somebody else now, or to nobody. Bans stay.
 pub fn spare_reused(router: &Router, request: &Merge, command: &mut Command, done: &mut Merged) {
+    if let Command::MergeNode(merge) = command {
+        return super::pubsub::spare_reused(router, request, merge, done);
+    }
     let (Command::Merge(merge) | Command::MergeWith(merge, _)) = &mut *command else {
         return;
     };
@@ -222,7 +225,7 @@ fn spare_readers(
 }
 
 /// Whether the source means somebody else by this JID than its present or next user here.
-fn is_former(router: &Router, request: &Merge, jid: &str) -> bool {
+pub(super) fn is_former(router: &Router, request: &Merge, jid: &str) -> bool {
     let stays_vacant = || {
         request
             .returning
@@ -240,7 +243,7 @@ fn is_confusable(router: &Router, jid: &str) -> bool {
         && BareJid::of(jid).is_some_and(|it| router.confusable_user(it).is_some())
 }
 
-fn topic_of_rights(router: &Router, jid: &str) -> &'static str {
+pub(super) fn topic_of_rights(router: &Router, jid: &str) -> &'static str {
     match router.user(jid) {
         Some(_) => "reused_rights",
         None if is_confusable(router, jid) => "confusable_rights",

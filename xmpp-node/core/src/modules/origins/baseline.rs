@@ -42,6 +42,10 @@ pub enum Topic {
     DisplayNames,
     /// The groups that have a room.
     RoomGroups,
+    /// A whole node of a publish-subscribe service. It occurs in no fingerprint.
+    ServiceNodes,
+    /// The settings and lists of such a node. Their fingerprints have [`Self::Settings`].
+    ServiceSettings,
 }
 
 impl Topic {
@@ -64,6 +68,8 @@ impl Topic {
             Self::Rooms => "rooms",
             Self::Archives => "room_archives",
             Self::BanReasons => "ban_reasons",
+            Self::ServiceNodes => "pubsub_nodes",
+            Self::ServiceSettings => "pubsub_settings",
         }
     }
 }

@@ -56,7 +56,11 @@ pub(super) fn here(router: &Router, owner: BareJid<'_>, topic: Topic) -> Entries
                 .unwrap_or_default()
         }
         Topic::Archives | Topic::BanReasons => extras(&transfer::room_extras(router, owner), topic),
-        Topic::Passwords | Topic::Users | Topic::Rooms => Entries::new(),
+        Topic::Passwords
+        | Topic::Users
+        | Topic::Rooms
+        | Topic::ServiceNodes
+        | Topic::ServiceSettings => Entries::new(),
     }
 }
 

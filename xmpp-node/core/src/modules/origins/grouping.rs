@@ -20,6 +20,15 @@ use crate::modules::transfer::{self, Group, RoomGroups, UserGroups};
 use crate::router::{ConfigureError, Effects, Level, Router, checksum};
 
 pub(super) const USER_TOPICS: [Topic; 3] = [Topic::Groups, Topic::Memberships, Topic::DisplayNames];
+/// The sources that have a [`word`].
+const OTHER_SOURCES: [Source; 6] = [
+    Source::Hand,
+    Source::Manifest,
+    Source::Invitation,
+    Source::Ldap,
+    Source::Oidc,
+    Source::Hook,
+];
 const BOOKMARK: &str = "bookmark";
 
 /// The groups in a user's list, under the names that they have here. `None` for other lists, and
@@ -27,11 +36,41 @@ const BOOKMARK: &str = "bookmark";
 pub(super) fn of_list(router: &Router, user: BareJid<'_>, list: &List) -> Option<UserGroups> {
     match list {
         List::Groups(it) if router.level() >= Level::GROUP_SOURCES => {
-            Some(UserGroups::imported(user.domain(), it))
+            Some(with_earlier_details(router, user, it))
         }
         List::GroupsWith(it) => Some(it.localised(router)),
         _ => None,
     }
+}
+
+/// A list of mere names, as an older client sends it, says nothing about the sources of the
+/// memberships or the group of all users. They remain as in the previous import.
+fn with_earlier_details(router: &Router, user: BareJid<'_>, names: &Membership) -> UserGroups {
+    let mut all = UserGroups::imported(user.domain(), names);
+    let Some(baseline) = origin(router, user).map(|it| &it.baseline) else {
+        return all;
+    };
+    let had = |key: String| baseline.had(Topic::Memberships, &key, Some(&right("present")));
+    let here = UserGroups::of(router, user);
+
+    for (group, sources) in &mut all.groups {
+        let earlier: Sources = OTHER_SOURCES
+            .into_iter()
+            .filter(|it| membership_key(group, *it).is_some_and(had))
+            .collect();
+        if !earlier.is_empty() && !imported(&here).contains(&group.name) {
+            sources.clear();
+        }
+        sources.extend(earlier);
+    }
+
+    if let Some(everyone) = here.everyone().filter(|it| had(everyone_key(it))) {
+        match all.groups.iter_mut().find(|it| it.0.name == everyone.name) {
+            Some(listed) => listed.0.has_everyone = true,
+            None => all.groups.push((everyone.clone(), Sources::new())),
+        }
+    }
+    all
 }
 
 /// The groups whose memberships belong to imports.
@@ -221,11 +260,14 @@ pub(super) fn split_baselines(cx: &mut Effects<'_>) {
 /// The key, the group and the source of each membership that has an entry of its own.
 fn other_sources(user: &UserGroups) -> impl Iterator<Item = (String, &Group, Source)> {
     user.groups.iter().flat_map(|(group, sources)| {
-        sources.iter().filter_map(move |it| {
-            let key = format!("{}, {}", group.name, word(*it)?);
-            Some((key, group, *it))
-        })
+        sources
+            .iter()
+            .filter_map(move |it| Some((membership_key(group, *it)?, group, *it)))
     })
+}
+
+fn membership_key(group: &Group, source: Source) -> Option<String> {
+    Some(format!("{}, {}", group.name, word(source)?))
 }
 
 fn is_imported(sources: &Sources) -> bool {

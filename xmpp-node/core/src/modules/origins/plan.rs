@@ -4,7 +4,7 @@ use super::baseline::{Baseline, Change, Entries, Topic, Verdict};
 use super::history::Review;
 use super::{
     Command, Details, List, Merge, Origin, entries, grouping, is_being_erased, is_disabled,
-    is_disabled_by, is_unrecorded, origin,
+    is_disabled_by, is_unrecorded, origin, pubsub,
 };
 use crate::jid::BareJid;
 use crate::modules::accounts::DisabledBy;
@@ -23,17 +23,19 @@ pub struct Plan {
 /// The plan of a command. It is empty if the owner does not exist yet.
 #[must_use]
 pub fn plan(router: &Router, command: &Command) -> Plan {
-    let Some(owner) = command
-        .owner()
-        .entity()
-        .filter(|it| transfer::progress(router, *it).is_ok())
-    else {
-        return Plan::default();
-    };
-    match command {
-        Command::Merge(merge) => Comparison::new(router, owner, merge, Details::default()).plan,
-        Command::MergeWith(merge, details) => Comparison::new(router, owner, merge, **details).plan,
-        Command::Retire(_) => Plan {
+    let owner = command.owner().entity();
+    let owner = owner.filter(|it| transfer::progress(router, *it).is_ok());
+
+    match (command, owner) {
+        (Command::MergeNode(merge), _) => pubsub::plan(router, merge),
+        (_, None) => Plan::default(),
+        (Command::Merge(merge), Some(owner)) => {
+            Comparison::new(router, owner, merge, Details::default()).plan
+        }
+        (Command::MergeWith(merge, details), Some(owner)) => {
+            Comparison::new(router, owner, merge, **details).plan
+        }
+        (Command::Retire(_), Some(owner)) => Plan {
             changes: retirement(router, owner).into_iter().collect(),
             sizes: Vec::new(),
         },

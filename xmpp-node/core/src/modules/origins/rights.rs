@@ -118,9 +118,11 @@ pub(super) fn of_list(router: &Router, owner: BareJid<'_>, list: &List) -> Table
             "",
             Rights::denying(it.archived == Some(false)),
         ),
-        List::Groups(it) => add(Topic::Groups, "", Rights::default().with_groups(&it.groups)),
-        List::GroupsWith(it) => {
-            let user = it.localised(router);
+        List::Groups(it) if router.level() < Level::GROUP_SOURCES => {
+            add(Topic::Groups, "", Rights::default().with_groups(&it.groups));
+        }
+        List::Groups(_) | List::GroupsWith(_) => {
+            let user = grouping::of_list(router, owner, list).unwrap_or_default();
             let imported = grouping::imported(&user);
             add(Topic::Groups, "", Rights::default().with_groups(&imported));
             for key in grouping::user_entries(&user, Topic::Memberships).keys() {

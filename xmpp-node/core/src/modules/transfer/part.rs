@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::waiting::had_waiting;
-use super::{Contact, Message, PepNode, RoomData, RoomGroups, UserGroups};
+use super::{
+    Contact, Message, PepNode, RoomData, RoomGroups, ServiceItem, ServiceNode, UserGroups,
+};
 use crate::jid::BareJid;
 use crate::modules::pep::{bookmarks, private_storage};
 use crate::modules::shared_roster::Membership;
@@ -42,6 +44,10 @@ pub enum Part<T = String> {
     GroupsWith(UserGroups),
     /// A room that belongs to groups, or gives bookmarks.
     RoomOfGroups(Box<RoomData>, muc::RoomExtras, RoomGroups),
+    /// A node of a publish-subscribe service.
+    ServiceNode(Box<ServiceNode>),
+    /// The name of such a node, and some of its items.
+    ServiceItems(String, Vec<ServiceItem>),
 }
 
 impl<T> Part<T> {
@@ -90,6 +96,8 @@ impl Part {
             Self::ArchivePreferences(text) => archive::transfer::preferences_fault(&parsed(text)?),
             Self::Groups(_)
             | Self::GroupsWith(_)
+            | Self::ServiceNode(_)
+            | Self::ServiceItems(..)
             | Self::Contacts(_)
             | Self::Blocked(_)
             | Self::Waiting(_) => None,
@@ -140,6 +148,7 @@ impl Part {
                 it.groups.iter().chain([&it.name]).map(|it| entry(it)).sum(),
                 0,
             ),
+            Self::GroupsWith(it) if *it == UserGroups::default() => ("shared_roster", 0, 0),
             Self::GroupsWith(it) => Self::Groups(it.membership()).cost(router, owner),
             Self::Contacts(contacts) => {
                 let new = contacts
@@ -176,6 +185,8 @@ impl Part {
                 }
             }
             Self::ArchivePreferences(text) => ("archive", 2 * entry(text), 0),
+            // They belong to no user or room.
+            Self::ServiceNode(_) | Self::ServiceItems(..) => ("pubsub", 0, 0),
         }
     }
 }

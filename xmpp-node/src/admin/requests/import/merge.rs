@@ -65,6 +65,7 @@ impl Node {
             imported: self.nothing_imported(left_out),
             ..Merged::default()
         };
+        merge::report_missing_nodes(&self.streams.applied.router(), &request, &mut done);
         merge::take_returning(
             &self.streams.applied.router(),
             &request,
@@ -203,6 +204,9 @@ impl Node {
 }
 
 fn kind_of(command: &origins::Command) -> Kind {
+    if matches!(command, origins::Command::MergeNode(_)) {
+        return Kind::Pubsub;
+    }
     let (origins::Command::Merge(merge) | origins::Command::MergeWith(merge, _)) = command else {
         return Kind::User;
     };

@@ -78,6 +78,31 @@ fn an_import_changes_only_its_own_memberships() {
 }
 
 #[test]
+fn a_list_of_names_keeps_the_details_of_the_previous_import() {
+    let mut chat = Chat::new();
+    let has_everyone = |chat: &Chat| groups::everyone(&chat.harness.router, HOME).is_some();
+    let detailed = UserGroups {
+        name: String::new(),
+        groups: vec![
+            (shared_group("A", false, None), [Source::Hand].into()),
+            (shared_group("B", false, None), [Source::Hand].into()),
+            (shared_group("All", true, None), [].into()),
+        ],
+    };
+    chat.merge(NEW, account(b"keys", false));
+    chat.merge(NEW, List::GroupsWith(detailed));
+
+    assert_eq!(chat.merge(NEW, by_names("", &["A", "B"])), NOTHING);
+    chat.merge(NEW, by_names("", &["A", "C"]));
+    assert_eq!(chat.grants(NEW), r#"{"A": {Hand}, "C": {Import}}"#);
+    assert!(has_everyone(&chat));
+
+    chat.merge(NEW, List::GroupsWith(UserGroups::default()));
+    assert_eq!(chat.grants(NEW), "{}");
+    assert!(!has_everyone(&chat));
+}
+
+#[test]
 fn an_imported_group_of_a_directory_never_merges_by_name() {
     let mut chat = Chat::new();
     let sales = shared_group("Sales", false, Some("1"));
