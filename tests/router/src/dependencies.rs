@@ -62,7 +62,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("archive", "clock erasure muc offload roster shares store"),
     (
         "pep",
-        "blocking caps clock disco erasure federation muc offload presence private_xml reach roster shared_roster store",
+        "blocking caps clock disco erasure federation muc offline offload presence private_xml reach roster shared_roster shares store",
     ),
     (
         "events",
@@ -83,7 +83,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("password", "abuse accounts"),
     (
         "invitations",
-        "abuse accounts blocking disco erasure groups incarnation muc roster self_service shared_roster upload",
+        "abuse accounts blocking disco erasure groups incarnation muc pep roster self_service shared_roster upload",
     ),
     ("devices", "accounts carbons invitations push"),
     (
@@ -94,7 +94,8 @@ const ALLOWED: &[(&str, &str)] = &[
         "origins",
         "accounts archive blocking erasure incarnation muc pep roster shared_roster transfer",
     ),
-    ("sending", "accounts applications archive erasure store"),
+    ("sending", "accounts applications archive erasure pep store"),
+    ("pubsub", "pep"),
     ("conversations", "archive incarnation muc pep store"),
     ("gateways", "pep roster sending"),
 ];

@@ -73,6 +73,7 @@ fn used() -> Fixture {
     let retract = "<retract xmlns='urn:xmpp:message-retract:1' id='m'/>";
     fixture.say("bob", "message", &format!("to='nobody@{DOMAIN}'>{retract}"));
     pep::use_pep(&mut fixture);
+    pep::service::use_service(&mut fixture);
     groups::use_groups(&mut fixture);
     remote_contacts::use_remote_contacts(&mut fixture);
     set_contacts(&mut fixture, "admin", &["xmpp:admin@example.test"]);

@@ -8,6 +8,7 @@ mod expiry;
 mod items;
 mod markers;
 mod notifications;
+pub(super) mod service;
 
 use std::ops::{Deref, DerefMut};
 

@@ -13,7 +13,7 @@
 //! - `invitations` comes before `roster` and `disco`.
 //! - `remote_presence` and `gateways` come before `roster`.
 //! - `pep` comes before `caps`, `jitsi` and `private_xml`.
-//! - `jitsi` comes before `muc`.
+//! - `pubsub` and `jitsi` come before `muc`.
 //! - `muc` and `shared_roster` come before `groups`.
 //! - A module that asks whether a leaving client was available comes before `presence`.
 
@@ -36,6 +36,7 @@ modules! {
     gateways::Gateways(Command),
     roster::Rosters(Command),
     pep::Pep(Command),
+    pubsub::Pubsub(Command),
     caps::Capabilities,
     jitsi::Jitsi(Command),
     muc::Muc(Command),

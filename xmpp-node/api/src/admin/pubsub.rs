@@ -75,6 +75,8 @@ pub struct PubsubNodeDetails {
     pub affiliations: BTreeMap<String, String>,
     /// The subscribed addresses.
     pub subscriptions: Vec<String>,
+    /// How many events of type `normal` were dropped because a queue was full, by subscriber.
+    pub dropped: BTreeMap<String, u64>,
 }
 
 /// A change of a publish-subscribe node. What it does not name stays as it is.

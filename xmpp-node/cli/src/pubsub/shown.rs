@@ -50,6 +50,9 @@ pub(super) fn details(details: &PubsubNodeDetails) -> String {
             .map(|it| ("Subscriber", it.clone())),
     );
 
+    let dropped = details.dropped.iter();
+    rows.extend(dropped.map(|(jid, count)| ("Dropped", format!("{count} for {jid} (queue full)"))));
+
     let line = |(label, value): &(&str, String)| format!("{label:<11}: {}\n", inline(value));
     rows.iter().map(line).collect()
 }

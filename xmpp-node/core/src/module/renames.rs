@@ -27,6 +27,8 @@ pub enum RenameObstacle {
     Invited,
     /// The erasure of the user is pending.
     PendingErasure,
+    /// The publish-subscribe service lists the user as a creator of nodes.
+    PubsubCreator,
     /// The settings of the room service with this domain name the user.
     RoomService(String),
     /// The user is one of Jitsi's programs.

@@ -204,7 +204,7 @@ fn is_privileged(router: &Router, user: BareJid<'_>) -> bool {
 }
 
 /// Whether a removed user had this name, or an administrator has invited somebody under it or has
-/// granted it privileges in a room service.
+/// granted it privileges in a service.
 fn is_reserved(router: &Router, user: &str, now: u64) -> bool {
     let mut invited = table(router).of_owner(user).iter();
     let services = router.room_services();
@@ -212,6 +212,10 @@ fn is_reserved(router: &Router, user: &str, now: u64) -> bool {
     incarnation::was_removed(router, user)
         || invited.any(|hash| find(router, *hash, now).is_some())
         || privileged.any(|it| it == user)
+        || super::pep::service::settings(router)
+            .creators
+            .iter()
+            .any(|it| it == user)
 }
 
 fn allows_multi_use(router: &Router, domain: &Jid) -> bool {

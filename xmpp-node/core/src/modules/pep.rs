@@ -8,7 +8,8 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `directory` | nodes and items, and their bounds; no side effects |
+//! | `service` | the second kind of owner: the service at `pubsub.DOMAIN` |
+//! | `directory`, `items` | nodes and items, and their bounds; no side effects |
 //! | `config` | the settings of a node, their form, and publish-options |
 //! | `access`, `refusal`, `wording` | who may read a node, the errors, and their texts |
 //! | `publishing`, `nodes` | the owner changes items, and nodes |
@@ -38,6 +39,7 @@ mod discovery;
 mod display_name;
 mod expiry;
 mod gateway;
+mod items;
 pub(super) mod markers;
 mod nodes;
 mod notifications;
@@ -49,6 +51,7 @@ mod reading;
 mod refusal;
 mod request;
 mod rooms;
+pub mod service;
 mod subscriptions;
 pub(super) mod transfer;
 mod vcard;
@@ -77,7 +80,7 @@ use crate::stanza::Kind;
 use crate::xml::Xml;
 
 pub(super) const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
-const OWNER: &str = "http://jabber.org/protocol/pubsub#owner";
+const OWNER: &str = ns::PUBSUB_OWNER;
 /// The bytes that a room's vCard, or an entry of [`State::named`], counts for.
 const ENTRY_BYTES: u64 = 256;
 
@@ -314,7 +317,7 @@ fn serve(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Outcome, PepErro
     let answer: Xml = match (namespace, kind, action.name) {
         (PUBSUB, "get", "subscriptions") => subscriptions::list_own(cx, request, &name),
         (PUBSUB, "get", "affiliations") => subscriptions::list_own_affiliations(cx, request, &name),
-        (OWNER, "get", "default") => nodes::show_default(cx),
+        (OWNER, "get", "default") => nodes::show_default(cx, &config::Config::for_node("")),
         (PUBSUB, _, "options" | "default") => return Err(PepError::NO_OPTIONS),
         (PUBSUB, "set", "create") if name.is_empty() => return Err(PepError::NO_INSTANT_NODES),
         _ if name.is_empty() => return Err(PepError::bad("nodeid-required")),
@@ -362,6 +365,7 @@ fn change_node<T: Default>(
     name: &str,
     change: impl FnOnce(&mut Node) -> T,
 ) -> T {
-    cx.change_user(THIS, user, |it| it.change(name, change))
+    let level = cx.level();
+    cx.change_user(THIS, user, |it| it.change(level, name, change))
         .unwrap_or_default()
 }

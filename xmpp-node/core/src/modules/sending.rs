@@ -1,4 +1,4 @@
-//! Messages from the HTTP API, and their idempotency keys.
+//! Messages and publications from the HTTP API, and their idempotency keys.
 //!
 //! The entry that sends a message also records its key, so a repetition has no effect on any node.
 //! A failure records no key, and may be retried. The state has only hashes: no address and no text.
@@ -14,6 +14,7 @@ pub use self::keys::KEYS_OF_ONE;
 use self::keys::Keys;
 use self::table::Table;
 use super::applications::{self, TokenHash};
+use super::pep::service::Order;
 use super::store::{Data, RowId};
 use super::{accounts, erasure};
 use crate::error::StanzaCondition;
@@ -47,6 +48,20 @@ pub enum Command {
         tag_len: u32,
         /// The message, from [`Draft::compose`].
         message: Data,
+    },
+    /// Changes a node of the publish-subscribe service, from [`Level::PUBSUB`] on. [`verdict`] then
+    /// has the result.
+    Pubsub {
+        /// The token of the application, unless an administrator makes the change.
+        token: Option<TokenHash>,
+        /// The bare JID of a user, or a local domain, which counts as an owner of every node.
+        author: Jid,
+        /// A random number that identifies this attempt.
+        attempt: u64,
+        /// The idempotency key.
+        key: Option<Key>,
+        /// The change.
+        order: Order,
     },
 }
 
@@ -125,52 +140,44 @@ impl Module for Sending {
     type Command = Command;
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
-        let Command::Send {
-            token,
-            mut author,
-            attempt,
-            key,
-            tag_len,
-            message,
-        } = command;
-
-        // The node has read the application without a read index.
-        if let Some(token) = token {
-            let caller = applications::with_token(cx, token).ok_or(ConfigureError::Unknown)?;
-            if applications::has_private_rooms(cx, &caller.name) {
-                author.in_any_room &= caller.user.as_ref() == Some(&author.jid);
-            }
-        }
-        if verdict(cx, attempt, key.as_ref()).is_some() {
-            return Ok(());
-        }
-
-        let message = RoutedStanza {
-            kind: Kind::Message,
-            answerable: true,
-            tag_len,
-            bytes: message.0,
-        };
-        let now = cx.now();
-        let has_space = |key: &Key| cx.change_state(THIS, |it| it.keys.make_space(key, now));
-        let verdict = match key.as_ref().is_none_or(has_space) {
-            true => send(cx, &author, attempt, &message),
-            false => Verdict::TooManyKeys,
-        };
-
-        if let (Some(token), Verdict::Sent(_)) = (token, &verdict) {
-            applications::refusals::note_accepted(cx, token);
-        }
-        cx.change_state(THIS, |it| match (key, verdict) {
-            (Some(key), Verdict::Sent(receipt)) => it.keys.insert(key, now, receipt),
-            (_, verdict) => {
-                if it.recent.len() >= RECENT {
-                    it.recent.pop(u64::MAX);
+        match command {
+            Command::Send {
+                token,
+                mut author,
+                attempt,
+                key,
+                tag_len,
+                message,
+            } => {
+                if let Some(caller) = token.and_then(|it| applications::with_token(cx, it))
+                    && applications::has_private_rooms(cx, &caller.name)
+                {
+                    author.in_any_room &= caller.user.as_ref() == Some(&author.jid);
                 }
-                it.recent.push(attempt, now, verdict);
+
+                let message = RoutedStanza {
+                    kind: Kind::Message,
+                    answerable: true,
+                    tag_len,
+                    bytes: message.0,
+                };
+                once(cx, token, attempt, key, |cx| {
+                    send(cx, &author, attempt, &message)
+                })
             }
-        });
-        Ok(())
+            Command::Pubsub { .. } if cx.level() < Level::PUBSUB => {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::Pubsub {
+                token,
+                author,
+                attempt,
+                key,
+                order,
+            } => once(cx, token, attempt, key, |cx| {
+                change_node(cx, &author, attempt, &order)
+            }),
+        }
     }
 
     fn session_of(_: &Command) -> Option<SessionId> {
@@ -193,6 +200,55 @@ impl Module for Sending {
         let first = recent.into_iter().chain(state.keys.deadline()).min()?;
         Some(first.next_multiple_of(MINUTE))
     }
+}
+
+/// Acts and records the verdict, unless the attempt or its key has one.
+fn once(
+    cx: &mut Effects<'_>,
+    token: Option<TokenHash>,
+    attempt: u64,
+    key: Option<Key>,
+    act: impl FnOnce(&mut Effects<'_>) -> Verdict,
+) -> Result<(), ConfigureError> {
+    // The node has read the application without a read index.
+    if token.is_some_and(|it| applications::with_token(cx, it).is_none()) {
+        return Err(ConfigureError::Unknown);
+    }
+    if verdict(cx, attempt, key.as_ref()).is_some() {
+        return Ok(());
+    }
+
+    let now = cx.now();
+    let has_space = |key: &Key| cx.change_state(THIS, |it| it.keys.make_space(key, now));
+    let verdict = match key.as_ref().is_none_or(has_space) {
+        true => act(cx),
+        false => Verdict::TooManyKeys,
+    };
+
+    if let (Some(token), Verdict::Sent(_)) = (token, &verdict) {
+        applications::refusals::note_accepted(cx, token);
+    }
+    cx.change_state(THIS, |it| match (key, verdict) {
+        (Some(key), Verdict::Sent(receipt)) => it.keys.insert(key, now, receipt),
+        (_, verdict) => {
+            if it.recent.len() >= RECENT {
+                it.recent.pop(u64::MAX);
+            }
+            it.recent.push(attempt, now, verdict);
+        }
+    });
+    Ok(())
+}
+
+fn change_node(cx: &mut Effects<'_>, author: &Jid, attempt: u64, order: &Order) -> Verdict {
+    let id = RowId {
+        time: cx.now(),
+        tag: attempt,
+    };
+    refusal(cx, author).unwrap_or_else(|| match order.execute(cx, author) {
+        Ok(()) => Verdict::Sent(Receipt { id, attempt }),
+        Err(bounce) => Verdict::Bounced(bounce),
+    })
 }
 
 /// Why nobody may act for the user or domain with this JID.

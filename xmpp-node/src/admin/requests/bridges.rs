@@ -268,6 +268,16 @@ impl Node {
                 format!("name: bridge {bridge} already exists"),
             )
             .with_fix("rotate the secret of the existing bridge, or remove the bridge first")),
+            Err(ConsensusError::Refused(ConfigureError::NameOfService))
+                if matches!(command, Command::PutBridge { domain, .. }
+                    if xmpp_core::modules::pep::service::serves(&self.streams.applied.router(), domain)) =>
+            {
+                let text = format!("name: the publish-subscribe service already uses the name {bridge}");
+                Err(AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                    "choose another name for the bridge, or run `xmpp chat set --without pubsub`",
+                    "choose another name for the bridge, or set spec.chat.pubsub to false",
+                )))
+            }
             Err(ConsensusError::Refused(ConfigureError::NameOfService)) => Err(AdminError::new(
                 ErrorCode::Conflict,
                 format!("name: the room service already uses the name {bridge}"),

@@ -98,6 +98,7 @@ impl Node {
         Ok(Box::new(PubsubNodeDetails {
             summary: summary(id, node),
             affiliations: affiliations.collect(),
+            dropped: node.dropped().map(|(jid, it)| (jid.to_owned(), it)).collect(),
             subscriptions: node.subscribers().map(str::to_owned).collect(),
         }))
     }

@@ -95,6 +95,7 @@ fn label(module: &str) -> String {
         "last_activity" => "Last activity",
         "muc" => "Rooms",
         "pep" => "Profiles and keys",
+        "pubsub" => "Publish-subscribe",
         "presence" => "Presence",
         "private_xml" => "Private XML storage",
         "push" => "Push registrations",

@@ -1,5 +1,6 @@
 //! Subscriptions, affiliations, events and discovery.
 
+use xmpp_core::modules::{archive, erasure};
 use xmpp_core::modules::federation::{self, Change};
 use xmpp_core::modules::pep::service::cost;
 use xmpp_core::modules::pep::service::events::{Counters, counters};
@@ -149,7 +150,127 @@ fn each_event_is_delivered_or_counted_and_chat_still_finds_space() {
             (counted.queued, counted.queue_full),
             (received, 30 - received)
         );
+
+        let node = service::node(&world.harness.router, NODE).expect("the node");
+        assert_eq!(node.dropped().next(), (settings == NORMAL).then_some((BOB, 30 - received)));
     }
+}
+
+#[test]
+fn several_subscriptions_bring_a_client_one_normal_event() {
+    let own = full("bob");
+    let jids = [BOB, &own, "bob@example.test/0", "bob@example.test/zz"];
+    for choice in 1..16 {
+        let mut world = World::with_node(NORMAL);
+        world.say("bob", "presence", ">");
+        for at in (0..jids.len()).filter(|at| choice >> at & 1 == 1) {
+            world.follow("bob", jids[at]);
+        }
+        world.put("ann", "a");
+
+        let stream = world.streams[1];
+        world.harness.detach(2, session("bob"), stream, true);
+        world.put("ann", "b");
+        renames::log_in(&mut world, "bob");
+        world.say("bob", "presence", ">");
+        assert_eq!(world.notified("bob"), "a b", "{choice:04b}");
+    }
+}
+
+#[test]
+fn a_normal_event_that_cannot_wait_is_refused_with_its_item() {
+    let quota = archive::Settings { is_on: true, days: None, daily_bytes: Some(200_000) };
+    let queues = LimitChange { state_bytes: Some(200_000), ..LimitChange::default() };
+
+    for limit in [archive::Command::Set(quota).into(), Command::SetLimits(Box::new(queues))] {
+        let mut world = World::with_node(NORMAL);
+        world.follow("bob", BOB);
+        world.harness.propose(1, &limit);
+
+        let large = publication("a", &payload("x", 160_000));
+        assert_eq!(world.act("ann", &large), "resource-constraint");
+        assert_eq!(world.listed("ann"), "");
+        world.reconfigure(&[("notification_type", "headline")]);
+        assert_eq!(world.act("ann", &large), "");
+    }
+}
+
+#[test]
+fn each_available_device_gets_a_normal_event_once() {
+    let mut world = World::followed(NORMAL);
+    let bind = Command::BindResource {
+        session: id(50),
+        username: "bob",
+        generation: world.harness.router.user("bob").expect("a user").generation(),
+        resource: "tablet",
+        on_conflict: OnConflict::Refuse,
+        most: 9,
+    };
+    let stream = world.harness.propose(2, &bind);
+    world.harness.send(2, 50, stream, &[&format!("<presence from='{BOB}/tablet'/>")]);
+
+    world.put("ann", "a");
+    world.ask("bob", "set", BOB, "<enable xmlns='urn:xmpp:carbons:2'/>");
+    world.put("ann", "b");
+    world.follow("bob", &full("bob"));
+    world.put("ann", "c");
+
+    // The second subscription brings the last item.
+    assert_eq!(ids(&world.harness.queue(50).concat()), "a b c");
+    assert_eq!(ids(&world.harness.queue(session("bob")).concat()), "a b b c");
+}
+
+#[test]
+fn a_last_item_that_the_store_cannot_give_is_counted() {
+    let mut world = World::with_node(&[]);
+    world.act("ann", &publication("a", &payload("x", 5000)));
+    world.ask("bob", "set", SERVICE, &wrapped(&format!("<subscribe node='n' jid='{BOB}'/>")));
+    world.harness.fail_lookup();
+    assert!(world.counted().dropped().contains(&("last_item", 1)));
+}
+
+#[test]
+fn the_dropped_events_of_pep_are_counted() {
+    let mut world = World::new();
+    world.publish("n", "a", "<p/>", OPEN);
+    world.pubsub("bob", "set", ANN, &format!("<subscribe node='n' jid='{}'/>", full("bob")));
+    world.shorten_queues(4);
+
+    for _ in 0..10 {
+        world.publish("n", "a", "<p/>", OPEN);
+        world.heard("ann");
+    }
+    assert_eq!((world.events("bob").len(), world.counted().queue_full), (4, 6));
+}
+
+#[test]
+fn nodes_rest_with_a_suspended_domain_and_end_with_a_removed_one() {
+    const AT: &str = "pubsub.t.test";
+    let domain = |exists: bool| Command::PutDomain {
+        name: "t.test",
+        settings: exists.then(|| Domain { sealed: vec![1] }),
+        ends_anonymous: true,
+    };
+    let target = || erasure::Target::Domain("t.test".to_owned());
+
+    let mut world = World::with_node(&[]);
+    world.harness.propose(1, &domain(true));
+    world.harness.propose(1, &switch(true, &[BOT]));
+    for action in ["<create node='n'/>".to_owned(), publication("a", "<p/>")] {
+        let stream = world.bridge;
+        world.harness.send(1, 99, stream, &[&set_by(BOT, &action).replace(SERVICE, AT)]);
+    }
+
+    for (command, expected) in [
+        (erasure::Command::Schedule(target(), 1 << 40).into(), "service-unavailable"),
+        (erasure::Command::Cancel(target()).into(), "a"),
+        (domain(false), "remote-server-not-found"),
+        (domain(true), "item-not-found"),
+    ] {
+        world.harness.propose(1, &command);
+        assert_eq!(ids(&world.pubsub("ann", "get", AT, "<items node='n'/>")), expected);
+    }
+    assert!(world.model.rows.is_empty());
 }
 
 #[test]

@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::directory::{ITEMS, Item, NAME_BYTES, Payload, bare};
+use super::items::{Sum, tags};
 use super::notifications::{notify, notify_owner, published, retracted};
 use super::publishing::{READ_BYTES, check_growth};
 use super::{PepError, change_node, directory, is_on, private_storage};
@@ -28,7 +29,7 @@ pub(super) const KEY: &str = "{storage:bookmarks}storage";
 const TOO_MANY: PepError = PepError::full("an account may have 2000 bookmarks; remove some");
 /// The XML tags and attributes in all bookmarks of a user. Each request for the older form parses
 /// them.
-const TAGS: usize = 32_768;
+const TAGS: u64 = 32_768;
 
 /// What both forms say of a room.
 #[derive(PartialEq, Eq)]
@@ -165,7 +166,7 @@ impl List {
         if list.is_cut {
             return Err(TOO_MANY);
         }
-        check_tags(cx, user, list.items.iter().filter_map(Item::inline))?;
+        check_tags(cx, user, list.items.iter().map(|it| Sum::Tags.of(it)).sum())?;
         let size = |items: &[Item]| items.iter().map(Item::size).sum::<u64>();
         check_growth(
             cx,
@@ -188,7 +189,7 @@ impl List {
             .map(|it| published(NODE, &it.id, it.inline().map(Xml::checked)))
             .collect();
         events.extend(old.into_keys().map(|id| retracted(NODE, [id])));
-        change_node(cx, user, NODE, |node| node.items = self.items);
+        change_node(cx, user, NODE, |node| node.items = self.items.into());
         for event in events {
             notify(cx, user, NODE, event);
         }
@@ -207,17 +208,13 @@ fn item(id: &str, mut new: Bookmark, old: Option<&Item>, time: u64) -> Item {
             return item.clone();
         }
     }
-    Item {
-        id: id.to_owned(),
-        time,
-        payload: Payload::Inline((*new.payload()).to_owned()),
-    }
+    Item::new(id.to_owned(), time, Payload::Inline(new.payload().into()))
 }
 
 fn items<'a>(router: &'a Router, user: BareJid<'_>) -> &'a [Item] {
     directory(router, user)
         .node(NODE)
-        .map_or(&[], |it| &it.items)
+        .map_or(&[], |it| &it.items[..])
 }
 
 /// The element in private storage, if its children can stand elsewhere.
@@ -265,7 +262,7 @@ pub(super) fn adopt(cx: &mut Effects<'_>, user: BareJid<'_>) {
         && let List { items, rest, .. } = List::read(cx, user, &storage)
         && !items.is_empty()
     {
-        change_node(cx, user, NODE, |node| node.items = items);
+        change_node(cx, user, NODE, |node| node.items = items.into());
         private_xml::shorten(cx, user, KEY, rest);
     }
 }
@@ -339,29 +336,28 @@ pub(super) fn check(
     id: &str,
     payload: &Child<'_>,
 ) -> Result<(), PepError> {
-    let all = items(cx, user);
+    let old = || directory(cx, user).node(NODE)?.item(id);
     if name != NODE {
         Ok(())
     } else if payload.name != "conference" {
         Err(PepError::bad("invalid-payload"))
-    } else if all.len() >= ITEMS.into() && all.iter().all(|it| it.id != id) {
+    } else if items(cx, user).len() >= ITEMS.into() && old().is_none() {
         Err(TOO_MANY)
     } else {
-        let others = all.iter().filter(|it| it.id != id).filter_map(Item::inline);
-        check_tags(cx, user, others.chain([payload.whole]))
+        let others = tags_of(cx, user) - old().map_or(0, |it| Sum::Tags.of(it));
+        check_tags(cx, user, others + tags(payload.whole))
     }
 }
 
-/// Checks the payloads that would replace a user's bookmarks. A list that is above the limit may
+fn tags_of(router: &Router, user: BareJid<'_>) -> u64 {
+    let node = directory(router, user).node(NODE);
+    node.map_or(0, |it| it.items.sum(Sum::Tags))
+}
+
+/// Checks the number of tags that a user's bookmarks would have. A list that is above the limit may
 /// shrink, and can be imported.
-fn check_tags<'a>(
-    cx: &Effects<'_>,
-    user: BareJid<'_>,
-    new: impl Iterator<Item = &'a str>,
-) -> Result<(), PepError> {
-    let tags = |text: &str| memchr::memchr2_iter(b'<', b'=', text.as_bytes()).count();
-    let old = items(cx, user).iter().filter_map(Item::inline).map(tags);
-    match cx.sender().is_some() && new.map(tags).sum::<usize>() > TAGS.max(old.sum()) {
+fn check_tags(cx: &Effects<'_>, user: BareJid<'_>, new: u64) -> Result<(), PepError> {
+    match cx.sender().is_some() && new > TAGS.max(tags_of(cx, user)) {
         true => Err(PepError::full(
             "the bookmarks of an account may have 32768 XML tags and attributes; remove some extensions",
         )),

@@ -1,15 +1,18 @@
 //! The settings of a node, and the forms that show, change and demand them (XEP-0060, 8.2 and
 //! 7.1.5).
 
+mod service;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::service::PublishModel;
 use super::directory::ITEMS;
 use super::{PepError, bookmarks, markers};
 use crate::data_form::{DataForm, Field};
 use crate::modules::roster::items::GROUPS;
-use crate::router::Level;
+use crate::router::{Added, Level};
 use crate::tag::Child;
 use crate::user_list::TEXT_BYTES;
 use crate::xml::Xml;
@@ -114,6 +117,8 @@ pub(super) struct Config {
     pub(super) notifies_delete: bool,
     pub(super) title: String,
     payload_type: String,
+    /// `None` in a user's node.
+    service: Added<{ Level::PUBSUB.0 }, Option<Box<service::Extras>>>,
 }
 
 impl Config {
@@ -139,6 +144,7 @@ impl Config {
             notifies_delete: true,
             title: String::new(),
             payload_type: String::new(),
+            service: Added::default(),
         }
     }
 
@@ -172,7 +178,10 @@ impl Config {
             .groups
             .iter()
             .map(|it| it.len() + size_of::<[u64; 4]>());
-        self.title.len() + self.payload_type.len() + groups.sum::<usize>()
+        self.title.len()
+            + self.payload_type.len()
+            + self.description().len()
+            + groups.sum::<usize>()
     }
 
     /// The settings after the form inside `parent`, if there is one. An unknown field is ignored,
@@ -209,7 +218,7 @@ impl Config {
                 ));
             }
         }
-        if name == bookmarks::NODE {
+        if name == bookmarks::NODE && self.service.is_none() {
             if new.access != Access::Whitelist || new.retention != Retention::Persistent {
                 return Err(PepError::unacceptable(
                     "bookmarks need the access model whitelist, and persistent items",
@@ -227,30 +236,49 @@ impl Config {
         name: &str,
         fields: &BTreeMap<String, Vec<String>>,
     ) -> Result<Self, PepError> {
-        let mut new = Self::for_node(name);
         // Bookmarks have the same settings here, whatever a client has asked for there.
-        for (var, values) in fields
-            .iter()
-            .filter(|(_, it)| !it.is_empty() && name != bookmarks::NODE)
-        {
-            // Other servers have further words for no expiry.
-            if let Err(error) = new.set(level, var, values.clone())
-                && var != ITEM_EXPIRE
+        match name {
+            bookmarks::NODE => Ok(Self::for_node(name)),
+            _ => Self::for_node(name).with_fields(level, fields),
+        }
+    }
+
+    /// Like [`Self::imported`], with these settings as the defaults.
+    pub(super) fn with_fields(
+        mut self,
+        level: Level,
+        fields: &BTreeMap<String, Vec<String>>,
+    ) -> Result<Self, PepError> {
+        for (var, values) in fields.iter().filter(|(_, it)| !it.is_empty()) {
+            // Other servers have further words for no limit.
+            let is_limit =
+                var == ITEM_EXPIRE || var == "pubsub#max_items" && self.service.is_some();
+            if let Err(error) = self.set(level, var, values.clone())
+                && !is_limit
             {
                 return Err(error);
             }
         }
-        Ok(new)
+        Ok(self)
     }
 
     /// Returns whether the field is known.
-    fn set(&mut self, level: Level, var: &str, mut values: Vec<String>) -> Result<bool, PepError> {
+    pub(super) fn set(
+        &mut self,
+        level: Level,
+        var: &str,
+        mut values: Vec<String>,
+    ) -> Result<bool, PepError> {
         if values.len() > GROUPS || values.iter().any(|it| it.len() > TEXT_BYTES) {
             return Err(PepError::unacceptable(
                 "a field has more than 32 values, or one of more than 1023 bytes",
             ));
         }
         let value = values.first().map_or("", |it| it.trim());
+        if self.set_for_service(var, value)? {
+            return Ok(true);
+        }
+
         let flag = || match value {
             "1" | "true" => Ok(true),
             "0" | "false" | "" => Ok(false),
@@ -300,31 +328,40 @@ impl Config {
         Ok(true)
     }
 
+    fn most_items(&self) -> String {
+        match self.max_items {
+            ITEMS => "max".to_owned(),
+            number => number.to_string(),
+        }
+    }
+
     /// The form for the owner, whose roster has these groups.
     pub(super) fn form(&self, level: Level, groups: impl IntoIterator<Item = String>) -> Xml {
         let text = |var: &str, label| Field::new(var, "text-single", label);
-        let most = match self.max_items {
-            ITEMS => "max".to_owned(),
-            number => number.to_string(),
-        };
-        let fields = [
+        let names = [
             text("pubsub#title", "Title").value(&self.title),
             text("pubsub#type", "Type of payloads").value(&self.payload_type),
-            choice("pubsub#access_model", "Who may read", &ACCESS, &self.access),
-            Field::new(
-                "pubsub#roster_groups_allowed",
-                "list-multi",
-                "Groups that may read",
-            )
-            .values(&self.groups)
-            .options(groups.into_iter().map(|it| (it.clone(), it))),
-            choice(
-                "pubsub#publish_model",
-                "Who may publish",
-                &[("publishers", ())],
-                &(),
-            ),
-            text("pubsub#max_items", "Most items").value(most),
+        ];
+        let of_owner = self.service_fields().unwrap_or_else(|| {
+            vec![
+                choice("pubsub#access_model", "Who may read", &ACCESS, &self.access),
+                Field::new(
+                    "pubsub#roster_groups_allowed",
+                    "list-multi",
+                    "Groups that may read",
+                )
+                .values(&self.groups)
+                .options(groups.into_iter().map(|it| (it.clone(), it))),
+                choice(
+                    "pubsub#publish_model",
+                    "Who may publish",
+                    &[("publishers", ())],
+                    &(),
+                ),
+            ]
+        });
+        let fields = [
+            text("pubsub#max_items", "Most items").value(self.most_items()),
             Field::boolean("pubsub#persist_items", "Keep items", self.persists()),
             choice(
                 "pubsub#send_last_published_item",
@@ -353,6 +390,8 @@ impl Config {
         let expiry = text(ITEM_EXPIRE, "Seconds after which items expire")
             .value(seconds.as_deref().unwrap_or("max"));
         DataForm::form(NODE_CONFIG, "Settings of the node")
+            .with(names)
+            .with(of_owner)
             .with(fields)
             .with((level >= Level::PEP_EXPIRY).then_some(expiry))
             .xml()

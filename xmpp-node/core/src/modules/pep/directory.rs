@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::config::Config;
+use super::items::{Items, Sum};
 use crate::jid::BareJid;
 use crate::module::Stored;
 use crate::modules::store::{Collection, RowId};
-use crate::router::{ChecksumHasher, ChecksumInput, ChecksummedMap, Shared};
+use crate::router::{Added, ChecksumHasher, ChecksumInput, ChecksummedMap, Level, Shared};
 
 /// Nodes of a user. The older OMEMO has one for each device that the user has ever had.
 pub(super) const NODES: usize = 1000;
@@ -40,12 +41,13 @@ struct Content {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Node {
     pub(super) config: Config,
-    /// The oldest comes first.
-    pub(super) items: Vec<Item>,
+    pub(super) items: Items,
     /// The JIDs with an explicit subscription. The oldest comes first.
     pub(super) subscribers: Vec<String>,
     /// Whether a bare JID is a member, or else an outcast.
     pub(super) affiliations: BTreeMap<String, bool>,
+    /// Whether its checksum uses the sum of those of its items. Lower levels hash all items anew.
+    is_summed: Added<{ Level::SUMMED_ITEMS.0 }, bool>,
 }
 
 /// An item.
@@ -55,6 +57,8 @@ pub(super) struct Item {
     /// When it was published, in milliseconds since 1970.
     pub(super) time: u64,
     pub(super) payload: Payload,
+    /// A bare JID. Only the items of the service have one.
+    publisher: Added<{ Level::PUBSUB.0 }, Option<Shared<String>>>,
 }
 
 /// The one element of an item.
@@ -87,11 +91,19 @@ impl Directory {
     }
 
     /// Changes a node, which is created if it does not exist.
-    pub(super) fn change<T>(&mut self, name: &str, change: impl FnOnce(&mut Node) -> T) -> T {
+    pub(super) fn change<T>(
+        &mut self,
+        level: Level,
+        name: &str,
+        change: impl FnOnce(&mut Node) -> T,
+    ) -> T {
         let nodes = &mut self.content().nodes;
         let mut node = nodes.remove(name).unwrap_or_else(|| Node::new(name).into());
         let done = change(&mut node);
-        node.items.shrink_to_fit();
+        if let Some(is_summed) = node.is_summed.get_mut(level) {
+            *is_summed = node.items.is_long();
+        }
+
         nodes.insert(name.to_owned(), node);
         done
     }
@@ -107,8 +119,9 @@ impl Directory {
 
     /// What counts towards [`STORED_BYTES`].
     pub(super) fn stored_bytes(&self) -> u64 {
-        let items = self.nodes().flat_map(|(_, node)| &node.items);
-        items.map(Item::stored_bytes).sum()
+        self.nodes()
+            .map(|(_, it)| it.items.sum(Sum::StoredBytes))
+            .sum()
     }
 
     pub(super) fn subscriber_bytes(&self) -> u64 {
@@ -138,14 +151,15 @@ impl Node {
     pub(super) fn new(name: &str) -> Self {
         Self {
             config: Config::for_node(name),
-            items: Vec::new(),
+            items: Items::default(),
             subscribers: Vec::new(),
             affiliations: BTreeMap::new(),
+            is_summed: Added::default(),
         }
     }
 
     pub(super) fn item(&self, id: &str) -> Option<&Item> {
-        self.items.iter().find(|it| it.id == id)
+        self.items.find(id)
     }
 
     /// The bare JIDs that have a subscription or an affiliation; some come more than once.
@@ -172,35 +186,66 @@ impl Node {
 
     /// Takes out the oldest items, as far as there are more than it keeps.
     pub(super) fn displace(&mut self) -> Vec<Item> {
-        let excess = self.items.len().saturating_sub(self.config.kept());
-        self.items.drain(..excess).collect()
+        self.items.keep_newest(self.config.kept())
     }
 
     /// Its bytes in the router, without its subscriptions.
     pub(super) fn size(&self, name: &str) -> u64 {
         let affiliations = self.affiliations.keys().map(|it| entry_size(it.len()));
-        let entries: u64 = self.items.iter().map(Item::size).chain(affiliations).sum();
+        let entries = self.items.sum(Sum::MemoryBytes) + affiliations.sum::<u64>();
         (NODE_OVERHEAD + name.len() + self.config.size()) as u64 + entries
     }
 }
 
-/// Of a payload only the length is included, because its position in the log determines it.
 impl ChecksumInput for Box<Node> {
     fn feed(&self, hasher: &mut ChecksumHasher) {
         let rest = (&self.config, &self.subscribers, &self.affiliations);
         hasher.bytes(&postcard::to_stdvec(&rest).unwrap_or_default());
-        for item in &self.items {
-            item.id.feed(hasher);
-            hasher.number(item.time);
-            hasher.number(match &item.payload {
-                Payload::Inline(text) => text.len() as u64,
-                Payload::Stored(row, _) => row.tag,
-            });
+
+        match *self.is_summed {
+            true => hasher.number(self.items.sum(Sum::Checksum)),
+            false => self.items.iter().for_each(|it| it.feed(hasher)),
+        }
+    }
+}
+
+/// Of a payload only the length is included, because its position in the log determines it.
+impl ChecksumInput for Item {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        self.id.feed(hasher);
+        hasher.number(self.time);
+        hasher.number(match &self.payload {
+            Payload::Inline(text) => text.len() as u64,
+            Payload::Stored(row, _) => row.tag,
+        });
+        if let Some(publisher) = self.publisher() {
+            publisher.feed(hasher);
         }
     }
 }
 
 impl Item {
+    pub(super) fn new(id: String, time: u64, payload: Payload) -> Self {
+        let publisher = Added::default();
+        Self {
+            id,
+            time,
+            payload,
+            publisher,
+        }
+    }
+
+    pub(super) fn publisher(&self) -> Option<&str> {
+        self.publisher.as_ref().map(|it| it.as_str())
+    }
+
+    /// Only for the service. An empty JID stands for an unknown publisher.
+    pub(super) fn set_publisher(&mut self, jid: &str) {
+        if let Some(publisher) = self.publisher.get_mut(Level::PUBSUB) {
+            *publisher = (!jid.is_empty()).then(|| jid.to_owned().into());
+        }
+    }
+
     pub(super) fn inline(&self) -> Option<&str> {
         match &self.payload {
             Payload::Inline(text) => Some(text),
@@ -210,7 +255,8 @@ impl Item {
 
     /// Its bytes in the router.
     pub(super) fn size(&self) -> u64 {
-        entry_size(self.id.len() + self.inline().map_or(0, str::len))
+        let publisher = self.publisher().map_or(0, |it| entry_size(it.len()));
+        entry_size(self.id.len() + self.inline().map_or(0, str::len)) + publisher
     }
 
     pub(super) const fn stored_bytes(&self) -> u64 {
@@ -228,4 +274,39 @@ pub(super) const fn entry_size(text: usize) -> u64 {
 
 pub(super) fn bare(jid: &str) -> &str {
     jid.split_once('/').map_or(jid, |(bare, _)| bare)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::router::checksum;
+
+    /// A node with inline items, as release 0.5.0 hashes it.
+    struct Released<'a>(&'a Node);
+
+    impl ChecksumInput for Released<'_> {
+        fn feed(&self, hasher: &mut ChecksumHasher) {
+            let rest = (&self.0.config, &self.0.subscribers, &self.0.affiliations);
+            hasher.bytes(&postcard::to_stdvec(&rest).expect("encodable"));
+            for item in &self.0.items {
+                hasher.bytes(item.id.as_bytes());
+                hasher.number(item.time);
+                hasher.number(item.inline().map_or(0, str::len) as u64);
+            }
+        }
+    }
+
+    #[test]
+    fn a_long_node_has_its_released_checksum_up_to_level_7() {
+        for (level, is_released) in [(Level(7), true), (Level::SUMMED_ITEMS, false)] {
+            let mut all = Directory::default();
+            for time in 0..50_u64 {
+                let item = Item::new(time.to_string(), time, Payload::Inline("<p/>".to_owned()));
+                all.change(level, "n", |it| it.items.put(item, 20));
+            }
+
+            let released = checksum(&("n", &Released(all.node("n").expect("the node"))));
+            assert_eq!(all.checksum() == released, is_released);
+        }
+    }
 }

@@ -1,7 +1,9 @@
 //! Removes the items of a node once they are older than its `pubsub#item_expire` (XEP-0060).
 //! Subscribers are not notified.
 
+use super::config::Config;
 use super::directory::{Item, Node};
+use super::items::Items;
 use super::publishing::remove_items;
 use super::{avatar, directory};
 use crate::jid::BareJid;
@@ -34,9 +36,7 @@ pub(super) fn expire(cx: &mut Effects<'_>, owner: BareJid<'_>) {
         if let Some(now) = now.filter(|now| time <= *now) {
             avatar::watch(cx, owner, &name, |cx| {
                 remove_items(cx, owner, &name, |node| {
-                    let lifetime = node.config.lifetime();
-                    let is_due = |it: &mut Item| expiry(it, lifetime).is_some_and(|it| it <= now);
-                    node.items.extract_if(.., is_due).collect()
+                    take_due(&node.config, &mut node.items, now)
                 });
             });
         }
@@ -45,13 +45,21 @@ pub(super) fn expire(cx: &mut Effects<'_>, owner: BareJid<'_>) {
 }
 
 fn next_expiry(node: &Node) -> Option<u64> {
-    let lifetime = node.config.lifetime()?;
-    let times = node.items.iter();
-    times.filter_map(|it| expiry(it, Some(lifetime))).min()
+    next(&node.config, &node.items)
 }
 
-/// A chunk of read markers has no age of its own.
-fn expiry(item: &Item, lifetime: Option<u32>) -> Option<u64> {
-    let seconds = lifetime.filter(|_| item.chunk().is_none())?;
-    Some(item.time + u64::from(seconds) * 1000)
+/// The time at which the first of these items expires.
+pub(super) fn next(config: &Config, items: &Items) -> Option<u64> {
+    Some(lifetime(config)? + items.earliest()?)
+}
+
+/// Takes out the items that have expired.
+pub(super) fn take_due(config: &Config, items: &mut Items, now: u64) -> Vec<Item> {
+    let latest = lifetime(config).and_then(|it| now.checked_sub(it));
+    latest.map(|it| items.remove_until(it)).unwrap_or_default()
+}
+
+/// In milliseconds.
+fn lifetime(config: &Config) -> Option<u64> {
+    Some(u64::from(config.lifetime()?) * 1000)
 }

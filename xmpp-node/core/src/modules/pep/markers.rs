@@ -22,6 +22,7 @@ pub(super) use self::load::Load;
 use super::access::readable;
 use super::config::{Config, SendLast};
 use super::directory::{Directory, ITEMS, Item, Node, Payload};
+use super::items::Sum;
 use super::{OWNER, PUBSUB, PepError, Request, THIS, change_node, directory, publishing, reading};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
@@ -56,13 +57,12 @@ impl Item {
 
 impl Node {
     pub(super) fn has_chunks(&self) -> bool {
-        chunks(self).next().is_some()
+        self.items.sum(Sum::Chunks) > 0
     }
 
     /// Whether its only rows are chunks that fit into one page.
     pub(super) fn has_one_page_of_chunks(&self) -> bool {
-        may_move(self)
-            && self.items.iter().map(Item::stored_bytes).sum::<u64>() <= PAGE_BYTES as u64
+        may_move(self) && self.items.sum(Sum::StoredBytes) <= PAGE_BYTES as u64
     }
 }
 
@@ -110,14 +110,10 @@ pub(super) fn move_out(cx: &mut Effects<'_>, owner: BareJid<'_>) {
 
 /// Adds an imported marker as older than those in the store, which may have its id.
 pub(super) fn put_before_chunks(cx: &mut Effects<'_>, owner: BareJid<'_>, id: &str, text: &str) {
-    let item = Item {
-        id: id.to_owned(),
-        time: cx.now(),
-        payload: Payload::Inline(text.to_owned()),
-    };
+    let item = Item::new(id.to_owned(), cx.now(), Payload::Inline(text.to_owned()));
     change_node(cx, owner, NODE, |node| {
         let first = node.items.iter().position(|it| it.chunk().is_some());
-        node.items.insert(first.unwrap_or(0), item);
+        node.items.edit(|it| it.insert(first.unwrap_or(0), item));
     });
     schedule(cx, owner);
 }
@@ -210,7 +206,7 @@ pub(in crate::modules) fn stored(router: &Router, user: BareJid<'_>) -> Option<(
 pub(super) fn items_of(node: &Node, rows: &[Row]) -> Vec<Item> {
     match node.has_chunks() {
         true => expand(&node.items, rows, |_| false).0,
-        false => node.items.clone(),
+        false => node.items.to_vec(),
     }
 }
 
@@ -258,13 +254,13 @@ fn serve(
     }
     let is_read_only = !is_partial && !load.is_change() && may_move(node);
     if is_read_only && (chunks(node).count() < CHUNKS || !may_write) {
-        change_node(cx, owner, NODE, |it| it.items = items);
+        change_node(cx, owner, NODE, |it| it.items = items.into());
         let outcome = execute(cx);
         change_node(cx, owner, NODE, |it| it.items = before);
         return outcome;
     }
     publishing::remove_items(cx, owner, NODE, |it| {
-        it.items = items;
+        it.items = items.into();
         dropped
     });
     if is_partial {
@@ -310,11 +306,7 @@ fn expand(
     let all = items.iter().flat_map(|item| match item.chunk() {
         Some(id) if !is_pending(id) => {
             let stored = rows.iter().filter(|it| it.id == id).flat_map(decode);
-            let item = |(id, time, text)| Item {
-                id,
-                time,
-                payload: Payload::Inline(text),
-            };
+            let item = |(id, time, text)| Item::new(id, time, Payload::Inline(text));
             stored.map(item).collect()
         }
         Some(_) | None => vec![item.clone()],
@@ -354,14 +346,14 @@ fn write_chunks(cx: &mut Effects<'_>, owner: BareJid<'_>) {
         let tag = store::journal(cx).last() + 1;
         let id = RowId { time: 0, tag };
         let peer = String::new();
-        items.push(Item {
-            id: String::new(),
+        items.push(Item::new(
+            String::new(),
             time,
-            payload: Payload::Stored(id, data.0.len()),
-        });
+            Payload::Stored(id, data.0.len()),
+        ));
         store::append(cx, Change::Put(collection, Row { id, peer, data }));
     }
-    change_node(cx, owner, NODE, |it| it.items = items);
+    change_node(cx, owner, NODE, |it| it.items = items.into());
 }
 
 fn begin(
@@ -393,7 +385,8 @@ fn loads(router: &Router, session: SessionId) -> impl Iterator<Item = Load> {
 }
 
 fn chunks(node: &Node) -> impl Iterator<Item = RowId> {
-    node.items.iter().filter_map(Item::chunk)
+    let count = node.items.sum(Sum::Chunks) as usize;
+    node.items.iter().filter_map(Item::chunk).take(count)
 }
 
 fn may_move(node: &Node) -> bool {
@@ -407,6 +400,5 @@ fn is_standard(config: &Config) -> bool {
 }
 
 fn has_no_single_rows(node: &Node) -> bool {
-    let is_small = |it: &Item| it.inline().is_some() || it.chunk().is_some();
-    node.items.iter().all(is_small)
+    node.items.sum(Sum::Rows) == node.items.sum(Sum::Chunks)
 }

@@ -29,8 +29,8 @@ pub(super) fn create(
     set_config(cx, request.owner, name, config)
 }
 
-pub(super) fn show_default(router: &Router) -> Xml {
-    let form = Config::for_node("").form(router.level(), []);
+pub(super) fn show_default(router: &Router, config: &Config) -> Xml {
+    let form = config.form(router.level(), []);
     element("pubsub")
         .ns(OWNER)
         .child(element("default").child(form))
@@ -113,7 +113,7 @@ fn empty(
     bookmarks::refuse_legacy(name)?;
     existing(cx, owner, name)?;
     avatar::watch(cx, owner, name, |cx| {
-        remove_items(cx, owner, name, |node| std::mem::take(&mut node.items));
+        remove_items(cx, owner, name, |node| node.items.edit(std::mem::take));
         if let Some(event) = event {
             notify(cx, owner, name, element(event).attr("node", name).empty());
         }

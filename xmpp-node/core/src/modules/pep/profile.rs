@@ -101,13 +101,13 @@ fn renamed_card(router: &Router, user: BareJid<'_>, name: &str) -> Option<String
 
 /// Keeps the vCard in memory however many items the user has, so that the next change can read it.
 pub(super) fn put_card(cx: &mut Effects<'_>, user: BareJid<'_>, text: String) {
-    let item = Item {
-        id: String::new(),
-        time: clock::creation_time(cx),
-        payload: Payload::Inline(text),
-    };
+    let item = Item::new(
+        String::new(),
+        clock::creation_time(cx),
+        Payload::Inline(text),
+    );
     remove_items(cx, user, CARD, |node| {
-        std::mem::replace(&mut node.items, vec![item])
+        node.items.edit(|it| std::mem::replace(it, vec![item]))
     });
 }
 

@@ -64,7 +64,7 @@ pub(in crate::modules) fn remove_bookmark(cx: &mut Effects<'_>, user: BareJid<'_
         return;
     }
 
-    change_node(cx, user, NODE, |node| node.items.retain(|it| it.id != room));
+    change_node(cx, user, NODE, |node| node.items.remove(room));
     notify(cx, user, NODE, retracted(NODE, [&room.to_owned()]));
     bookmarks::notify_legacy(cx, user, NODE);
 }

@@ -38,7 +38,9 @@ pub(super) fn publish(
     if item.name != "item" {
         return Err(PepError::bad("item-required"));
     }
-    let config = preconditions(cx, request, bookmarks::real_node(name))?;
+    let real = bookmarks::real_node(name);
+    let old = directory(cx, owner).node(real).map(|it| &it.config);
+    let config = preconditions(cx, request.payload, real, old)?;
     let id = match item.value("id").filter(|it| !it.is_empty()) {
         _ if name == bookmarks::LEGACY => bookmarks::LEGACY_ID.to_owned(),
         Some(id) => id.into_owned(),
@@ -46,13 +48,7 @@ pub(super) fn publish(
             return Err(PepError::bad("item-required")
                 .with_text("the id of a bookmark must be the JID of its room"));
         }
-        None => {
-            let (index, offset) = cx.reserve(1);
-            format!(
-                "{:016x}",
-                checksum_numbers([index, offset.into(), cx.now()])
-            )
-        }
+        None => new_id(cx),
     };
     let around = [
         item.whole,
@@ -77,20 +73,36 @@ pub(super) fn publish(
         }
     }
 
+    Ok(receipt(name, &id))
+}
+
+/// An id for an item or a node that the client has not named.
+pub(super) fn new_id(cx: &mut Effects<'_>) -> String {
+    let (index, offset) = cx.reserve(1);
+    format!(
+        "{:016x}",
+        checksum_numbers([index, offset.into(), cx.now()])
+    )
+}
+
+/// The result of a publication.
+pub(super) fn receipt(name: &str, id: &str) -> Xml {
     let item = element("item").attr("id", id).empty();
-    Ok(element("pubsub")
+    element("pubsub")
         .ns(PUBSUB)
-        .child(element("publish").attr("node", name).child(item)))
+        .child(element("publish").attr("node", name).child(item))
 }
 
 /// The settings of the node, which must be as the publish-options say, and follow from them if the
 /// node is new (XEP-0060, 7.1.5).
-fn preconditions(router: &Router, request: &Request<'_>, name: &str) -> Result<Config, PepError> {
-    let old = directory(router, request.owner)
-        .node(name)
-        .map(|it| &it.config);
+pub(super) fn preconditions(
+    router: &Router,
+    pubsub: &Child<'_>,
+    name: &str,
+    old: Option<&Config>,
+) -> Result<Config, PepError> {
     let base = old.cloned().unwrap_or_else(|| Config::for_node(name));
-    let options = request.payload.child("publish-options");
+    let options = pubsub.child("publish-options");
     let wanted = base
         .changed(router.level(), name, options.as_ref(), true)
         .map_err(PepError::as_precondition)?;
@@ -111,21 +123,14 @@ pub(super) fn retract(
 ) -> Result<Xml, PepError> {
     bookmarks::refuse_legacy(name)?;
     let node = existing(cx, owner, name)?;
-    let ids = action.children().map(|it| it.value("id").map(String::from));
-    let ids = ids
-        .collect::<Option<BTreeSet<String>>>()
-        .filter(|it| !it.is_empty());
-    let ids = ids.ok_or(PepError::bad("item-required"))?;
+    let (ids, asks_to_notify) = retraction(action)?;
     if node.items.iter().filter(|it| ids.contains(&it.id)).count() < ids.len() {
         return Err(StanzaCondition::ItemNotFound.into());
     }
-    let notifies = node.config.notifies_retract
-        || matches!(action.value("notify").as_deref(), Some("1" | "true"));
+    let notifies = node.config.notifies_retract || asks_to_notify;
     avatar::watch(cx, owner, name, |cx| {
         remove_items(cx, owner, name, |node| {
-            node.items
-                .extract_if(.., |it| ids.contains(&it.id))
-                .collect()
+            node.items.remove_if(|it| ids.contains(&it.id))
         });
         if notifies {
             notify(cx, owner, name, retracted(name, &ids));
@@ -133,6 +138,17 @@ pub(super) fn retract(
     });
     bookmarks::notify_legacy(cx, owner, name);
     Ok(Xml::default())
+}
+
+/// The ids that a request retracts, and whether it asks for a notification.
+pub(super) fn retraction(action: &Child<'_>) -> Result<(BTreeSet<String>, bool), PepError> {
+    let ids = action.children().map(|it| it.value("id").map(String::from));
+    let ids = ids
+        .collect::<Option<BTreeSet<String>>>()
+        .filter(|it| !it.is_empty());
+
+    let notifies = matches!(action.value("notify").as_deref(), Some("1" | "true"));
+    Ok((ids.ok_or(PepError::bad("item-required"))?, notifies))
 }
 
 /// Checks that a node may have these settings and this item.
@@ -155,13 +171,9 @@ pub(super) fn check_space(
             PepError::unacceptable("an item of this node may have 16 KiB").with("payload-too-big"),
         );
     }
-    let displaced = all.node(name).and_then(|node| {
-        let oldest = node
-            .items
-            .first()
-            .filter(|_| node.items.len() >= config.kept());
-        node.item(id).or(oldest)
-    });
+    let displaced = all
+        .node(name)
+        .and_then(|it| it.items.displaced_by(id, config.kept()));
     let size = entry_size(id.len() + if is_inline { text.len() } else { 0 });
     let growth = size.saturating_sub(displaced.map_or(0, Item::size));
     check_growth(cx, owner, name, growth + settings_growth(all, name, config))?;
@@ -237,16 +249,10 @@ pub(super) fn put(
         put_row(cx, collection, text)
     };
     let event = published(name, id, config.sends_payloads.then(|| Xml::checked(text)));
-    let item = Item {
-        id: id.to_owned(),
-        time: clock::creation_time(cx),
-        payload,
-    };
+    let item = Item::new(id.to_owned(), clock::creation_time(cx), payload);
     remove_items(cx, owner, name, |node| {
-        let replaced: Vec<Item> = node.items.extract_if(.., |it| it.id == id).collect();
         node.config = config;
-        node.items.push(item);
-        [replaced, node.displace()].concat()
+        node.items.put(item, node.config.kept())
     });
     notify(cx, owner, name, event);
     bookmarks::notify_legacy(cx, owner, name);
@@ -284,10 +290,14 @@ pub(super) fn remove_items(
     name: &str,
     change: impl FnOnce(&mut Node) -> Vec<Item>,
 ) {
-    for item in change_node(cx, owner, name, change) {
-        if let (Payload::Stored(id, _), Some(collection)) =
-            (item.payload, directory(cx, owner).collection())
-        {
+    let removed = change_node(cx, owner, name, change);
+    let collection = directory(cx, owner).collection();
+    erase_rows(cx, collection, removed);
+}
+
+pub(super) fn erase_rows(cx: &mut Effects<'_>, collection: Option<Collection>, items: Vec<Item>) {
+    for item in items {
+        if let (Payload::Stored(id, _), Some(collection)) = (item.payload, collection) {
             store::append(cx, Change::erase(collection, id));
         }
     }
@@ -307,7 +317,7 @@ fn is_inline(
 }
 
 /// The one child of an element.
-fn only<'a>(parent: &Child<'a>, if_none: &'static str) -> Result<Child<'a>, PepError> {
+pub(super) fn only<'a>(parent: &Child<'a>, if_none: &'static str) -> Result<Child<'a>, PepError> {
     let mut children = parent.children();
     match (children.next(), children.next()) {
         (Some(child), None) => Ok(child),

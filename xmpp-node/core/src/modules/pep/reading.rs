@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use super::access::{STRANGER, readable};
 use super::directory::{Item, Node, Payload};
 use super::notifications::{last_item, message, message_with_id};
-use super::{PUBSUB, PepError, bookmarks, directory, markers, rooms, vcard};
+use super::{PUBSUB, PepError, bookmarks, directory, markers, rooms, service, vcard};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
@@ -31,7 +31,7 @@ const DEVICE_LIST: &str = "eu.siacs.conversations.axolotl.devicelist";
 
 /// The payload of the request that the server makes for a client that is to get the last item of a
 /// node.
-const LAST: &str = "last";
+pub(super) const LAST: &str = "last";
 
 /// The rows that an answer has, and those that it needs.
 #[derive(Default)]
@@ -123,11 +123,32 @@ pub(super) fn send_last(
         cx.send(session, event);
         return;
     }
-    let attributes = [("from", to), ("to", owner.as_str()), ("type", "get")];
+    send_last_of(cx, session, to, owner.as_str(), name);
+}
+
+/// The same for any owner, also the service.
+pub(super) fn send_last_of(
+    cx: &mut Effects<'_>,
+    session: SessionId,
+    to: &str,
+    owner: &str,
+    name: &str,
+) {
+    let newest = service::newest(
+        cx,
+        service::NodeId {
+            service: owner,
+            name,
+        },
+    );
+    let attributes = [("from", to), ("to", owner), ("type", "get")];
     let request = RoutedStanza::made(
         Kind::Iq,
         &attributes,
-        &element(LAST).attr("node", name).empty(),
+        &element(LAST)
+            .attr("node", name)
+            .attr_if("item", newest)
+            .empty(),
     );
     let outcome = begin(cx, session, &request);
     send(cx, session, &request, outcome);
@@ -143,6 +164,10 @@ pub(super) fn send(
     request: &RoutedStanza,
     outcome: Outcome,
 ) {
+    if matches!(outcome, Outcome::Error(_)) && is_for_last(request) {
+        service::events::count_last_item(cx);
+    }
+
     let event = |owner: &str, to: &str, event: &Xml| message(cx, owner, Some(to), event);
     if let Some(stanza) = reply(request, outcome, event) {
         cx.send(session, stanza);
@@ -245,10 +270,14 @@ fn attempt(
 fn answer(router: &Router, request: &RoutedStanza, rows: &mut Rows<'_>) -> Result<Xml, PepError> {
     let to = request.to().and_then(|it| Jid::from_normalized(&it).ok());
     let (to, from) = to.zip(request.from()).ok_or(StanzaCondition::BadRequest)?;
-    let (entity, payload) = to
-        .entity()
-        .zip(request.children().next())
+    let payload = request
+        .children()
+        .next()
         .ok_or(StanzaCondition::BadRequest)?;
+    let Some(entity) = to.entity() else {
+        return service::read(router, to.domain(), &from, &payload, rows);
+    };
+
     let (owner, reader) = match to.resource() {
         _ if !router.is_service(to.domain()) => (entity, &*from),
         None => return Ok(rooms::card(router, entity, rows)),
@@ -305,36 +334,100 @@ fn items(
         } else {
             return Ok(Xml::default());
         };
-        let set = pubsub.children().find(|it| it.is("set", ns::RESULT_SET));
-        let (page, set) = page(&chosen(&all, &action)?, set.as_ref())?;
-        let item = |it: &Item| {
-            element("item")
-                .attr("id", &it.id)
-                .child(rows.text(collection, &it.payload))
-        };
-        list.children(page.into_iter().map(item)) + set
+        listed(all.iter(), pubsub, &action, |it| {
+            rows.text(collection, &it.payload)
+        })?
     };
     Ok(element("pubsub").ns(PUBSUB).child(content))
 }
 
-/// The items that a request names, or the newest so many of them.
-fn chosen<'a>(all: &'a [Item], action: &Child<'_>) -> Result<Vec<&'a Item>, PepError> {
-    let ids: BTreeSet<_> = action.children().filter_map(|it| it.value("id")).collect();
-    let items = all
+/// The page of items that a request asks for.
+pub(super) fn listed<'a>(
+    all: impl Iterator<Item = &'a Item>,
+    pubsub: &Child<'_>,
+    action: &Child<'_>,
+    mut payload: impl FnMut(&Item) -> Xml,
+) -> Result<Xml, PepError> {
+    let set = pubsub.children().find(|it| it.is("set", ns::RESULT_SET));
+    let chosen = chosen(all, action)?;
+
+    // A plain request gets the newest items.
+    let (page, set) = page(
+        &chosen,
+        set.as_ref(),
+        |it| it.id.as_str(),
+        true,
+        |items, from_end| match from_end {
+            true => fitting(items.iter().rev().copied()),
+            false => fitting(items.iter().copied()),
+        },
+    )?;
+
+    let items = page
         .iter()
-        .filter(|it| ids.is_empty() || ids.contains(&*it.id));
+        .map(|it| item(&it.id, it.publisher(), payload(it)));
+    Ok(element("items")
+        .attr("node", action.value("node").unwrap_or_default())
+        .children(items)
+        + set)
+}
+
+pub(super) fn item(id: &str, publisher: Option<&str>, payload: Xml) -> Xml {
+    element("item")
+        .attr("id", id)
+        .attr_if("publisher", publisher)
+        .child(payload)
+}
+
+/// The items that a request names, or the newest so many of them.
+fn chosen<'a>(
+    all: impl Iterator<Item = &'a Item>,
+    action: &Child<'_>,
+) -> Result<Vec<&'a Item>, PepError> {
+    let ids: BTreeSet<_> = action.children().filter_map(|it| it.value("id")).collect();
+    let items = all.filter(|it| ids.is_empty() || ids.contains(&*it.id));
     let mut items: Vec<&Item> = items.collect();
     let most = number(action.value("max_items").as_deref())?;
     Ok(items.split_off(items.len().saturating_sub(most)))
 }
 
-/// The items that one lookup can bring, and the element that says which these are (XEP-0059). A
-/// plain request gets the newest ones, and no such element if it gets all.
-fn page<'a>(all: &[&'a Item], set: Option<&Child<'_>>) -> Result<(Vec<&'a Item>, Xml), PepError> {
+/// A page of a list whose entries have so much text, and the element that says which these are
+/// (XEP-0059). A plain request gets no such element if it gets all.
+pub(super) fn page_of<'a, T>(
+    all: &'a [T],
+    set: Option<&Child<'_>>,
+    id: impl Fn(&T) -> &str,
+    text_bytes: impl Fn(&T) -> usize,
+) -> Result<(&'a [T], Xml), PepError> {
+    /// Other servers end a stream for a stanza that is twice as long.
+    const BYTES: usize = 240 << 10;
+    const MARKUP_BYTES: usize = 48;
+
+    page(all, set, id, false, |entries, from_end| {
+        let mut bytes = 0;
+        let fits = |entry: &&T| {
+            bytes += MARKUP_BYTES + text_bytes(entry);
+            bytes <= BYTES
+        };
+        match from_end {
+            true => entries.iter().rev().take_while(fits).count(),
+            false => entries.iter().take_while(fits).count(),
+        }
+    })
+}
+
+/// `fitting` says for how many of some entries a page has space, counted from their start or end.
+fn page<'a, T>(
+    all: &'a [T],
+    set: Option<&Child<'_>>,
+    id_of: impl Fn(&T) -> &str,
+    prefers_last: bool,
+    fitting: impl Fn(&[T], bool) -> usize,
+) -> Result<(&'a [T], Xml), PepError> {
     let text = |name: &str| set?.text_of(name);
     let place = |id: String| {
         all.iter()
-            .position(|it| it.id == id)
+            .position(|it| id_of(it) == id)
             .ok_or(StanzaCondition::ItemNotFound)
     };
     let most = number(text("max").as_deref())?;
@@ -344,24 +437,24 @@ fn page<'a>(all: &[&'a Item], set: Option<&Child<'_>>) -> Result<(Vec<&'a Item>,
         .map(place)
         .transpose()?
         .unwrap_or(all.len());
-    let between = all.get(start..end).unwrap_or_default().iter().copied();
-    let range = if set.is_none() || text("before").is_some() {
-        end - fitting(between.rev().take(most))..end
+    let between = all.get(start..end).unwrap_or_default();
+    let range = if set.is_none() && prefers_last || text("before").is_some() {
+        end - fitting(between, true).min(most)..end
     } else {
-        start..start + fitting(between.take(most))
+        start..start + fitting(between, false).min(most)
     };
     let page = all.get(range.clone()).unwrap_or_default();
     if set.is_none() && page.len() == all.len() {
-        return Ok((page.to_vec(), Xml::default()));
+        return Ok((page, Xml::default()));
     }
     let ends = page.first().zip(page.last()).map(|(first, last)| {
-        element("first").attr("index", range.start).text(&first.id) + element("last").text(&last.id)
+        element("first")
+            .attr("index", range.start)
+            .text(id_of(first))
+            + element("last").text(id_of(last))
     });
     let content = ends.unwrap_or_default() + element("count").text(all.len());
-    Ok((
-        page.to_vec(),
-        element("set").ns(ns::RESULT_SET).child(content),
-    ))
+    Ok((page, element("set").ns(ns::RESULT_SET).child(content)))
 }
 
 /// How many of these items one page of the store has space for; at least one.

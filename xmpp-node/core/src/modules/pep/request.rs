@@ -16,10 +16,8 @@ pub(super) struct Request<'a> {
 }
 
 impl<'a> Request<'a> {
-    /// The element of a request of publish-subscribe that says what to do.
     pub(super) fn action(&self) -> Option<Child<'a>> {
-        let is_further = |it: &Child<'_>| matches!(it.name, "publish-options" | "set");
-        self.payload.children().find(|it| !is_further(it))
+        action_of(self.payload)
     }
 
     pub(super) fn is_of_owner(&self) -> bool {
@@ -36,6 +34,12 @@ impl<'a> Request<'a> {
             Ok(())
         }
     }
+}
+
+/// The element of a request of publish-subscribe that says what to do.
+pub(super) fn action_of<'a>(pubsub: &Child<'a>) -> Option<Child<'a>> {
+    let is_further = |it: &Child<'_>| matches!(it.name, "publish-options" | "set");
+    pubsub.children().find(|it| !is_further(it))
 }
 
 /// Passes an IQ to a bare JID to `serve`, unless PEP is switched off.

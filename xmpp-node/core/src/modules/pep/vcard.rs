@@ -131,7 +131,7 @@ pub(super) fn put_avatar(
         }
         if !has_photo {
             remove_items(cx, owner, avatar::DATA, |node| {
-                std::mem::take(&mut node.items)
+                node.items.edit(std::mem::take)
             });
         }
     });

@@ -421,4 +421,10 @@ impl Level {
     pub const COLLEAGUE_NICKS: Self = V0_6;
     /// The history for a newcomer does not rely on times that only increase.
     pub const UNSORTED_HISTORY: Self = V0_6;
+    /// Domains can have a publish-subscribe service.
+    pub const PUBSUB: Self = V0_6;
+    /// The checksum of a PEP node with many items is kept up to date, and not computed anew.
+    pub const SUMMED_ITEMS: Self = V0_6;
+    /// The embedded store has schema version 3, whose indexes cost less to write.
+    pub const STORE_SUMMARIES: Self = V0_6;
 }

@@ -119,6 +119,17 @@ fn refusal(obstacle: &RenameObstacle, user: &Jid, new: &Jid) -> AdminError {
                 ),
             ),
         ),
+        RenameObstacle::PubsubCreator => (
+            ErrorCode::Conflict,
+            format!("name: the publish-subscribe service lists {user} as a creator of nodes"),
+            managed::either(
+                format!("replace {user} with {new} first, with `xmpp chat set --pubsub-creator`"),
+                format!(
+                    "replace {user} with {new} first, in spec.chat.pubsubCreators of XmppCluster \
+                     <cluster>"
+                ),
+            ),
+        ),
         RenameObstacle::Jitsi => (
             ErrorCode::Conflict,
             format!("name: {user} or {new} is the account of a Jitsi service"),

@@ -120,7 +120,7 @@ pub(in crate::modules) fn merge(cx: &mut Effects<'_>, user: BareJid<'_>, rows: &
     let items = items_of(node, rows);
     let bytes: u64 = items.iter().map(Item::size).sum();
     if store::claim(cx, bytes as usize, Priority::Normal).is_ok() {
-        change_node(cx, user, NODE, |it| it.items = items);
+        change_node(cx, user, NODE, |it| it.items = items.into());
         store::append(cx, Change::Erase(collection, RowId::default(), u64::MAX));
         write_chunks(cx, user);
     }

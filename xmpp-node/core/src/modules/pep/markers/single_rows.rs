@@ -64,7 +64,8 @@ pub(super) fn absorb(cx: &mut Effects<'_>, lookup: &Lookup, owner: BareJid<'_>, 
         Some(stored)
     };
     remove_items(cx, owner, NODE, |node| {
-        node.items.iter_mut().filter_map(inline).collect()
+        node.items
+            .edit(|it| it.iter_mut().filter_map(inline).collect())
     });
     fetch(cx, lookup.session, owner);
     schedule(cx, owner);

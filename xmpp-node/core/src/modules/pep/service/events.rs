@@ -7,15 +7,15 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Node, NodeId, THIS, access, existing, node, serves, settings, state};
-use crate::jid::Jid;
+use crate::jid::{BareJid, Jid};
 use crate::module::Envelope;
 use crate::modules::pep::PepError;
 use crate::modules::pep::config::SendLast;
 use crate::modules::pep::directory::bare;
 use crate::modules::pep::notifications::{EVENT, clients_at, has_space, next_id, share};
 use crate::modules::pep::reading::send_last_of;
-use crate::modules::{presence, shares};
-use crate::router::{Author, Effects, Level, Party, Router, SessionId, checksum_numbers};
+use crate::modules::{offline, presence, shares};
+use crate::router::{Author, Effects, Level, Party, Position, Router, SessionId, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
@@ -32,6 +32,8 @@ pub struct Counters {
     pub policy: u64,
     /// Those that were queued, and then answered by an error.
     pub bounced: u64,
+    /// Last items for which the store or the queue was not ready, including those of PEP.
+    pub last_item: u64,
 }
 
 /// The counters of all services.
@@ -43,12 +45,13 @@ pub fn counters(router: &Router) -> Counters {
 impl Counters {
     /// The dropped events by their causes in metrics.
     #[must_use]
-    pub const fn dropped(&self) -> [(&'static str, u64); 4] {
+    pub const fn dropped(&self) -> [(&'static str, u64); 5] {
         [
             ("queue_full", self.queue_full),
             ("offline", self.offline),
             ("policy", self.policy),
             ("bounced", self.bounced),
+            ("last_item", self.last_item),
         ]
     }
 
@@ -105,17 +108,45 @@ pub(super) fn check(cx: &Effects<'_>, id: NodeId<'_>, bytes: usize) -> Result<()
 pub(super) fn notify(cx: &mut Effects<'_>, id: NodeId<'_>, event: Xml) {
     if let Some(node) = notifying(cx, id).filter(|it| it.subscriber_count() > 0) {
         let readers = node.subscribers();
-        let readers = readers.filter(|it| access::admits(node, it));
+        let readers = readers.filter(|it| access::admits(node, it) && !is_covered(cx, node, it));
         let recipients = Recipients::among(cx, id, node, readers);
-        recipients.send(cx, id.service, event);
+        recipients.send(cx, id, event);
     }
+}
+
+/// Whether a `normal` event for a user's full JID would repeat that for another subscription. A
+/// message for a resource that has gone is delivered like one for the bare JID.
+fn is_covered(router: &Router, node: &Node, jid: &str) -> bool {
+    if !node.config().waits_offline() || bare(jid) == jid {
+        return false;
+    }
+    let Some(user) = BareJid::of(jid).filter(|it| router.is_local(it.domain())) else {
+        return false;
+    };
+
+    let client = |jid: &str| clients_at(router, jid).next();
+    match client(jid) {
+        Some(own) => node.is_subscribed(user.as_str()) && offline::best_resource(router, user) == Some(own),
+        None => node.subscriptions_of(user.as_str()).any(|it| it < jid || client(it).is_some()),
+    }
+}
+
+/// The available clients that a `normal` event for a user's bare JID does not reach by itself.
+fn further_clients(router: &Router, node: &Node, jid: &str) -> Vec<SessionId> {
+    let user = BareJid::of(jid).filter(|it| it.as_str() == jid);
+    let Some(best) = user.and_then(|it| offline::best_resource(router, it)) else {
+        return Vec::new();
+    };
+
+    let has_own = |id: SessionId| router.session(id).is_some_and(|it| node.is_subscribed(it.name.as_str()));
+    clients_at(router, jid).filter(|id| *id != best && !has_own(*id)).collect()
 }
 
 /// Tells a JID that somebody else has changed its subscription (XEP-0060, 8.8.4).
 pub(super) fn notify_one(cx: &mut Effects<'_>, id: NodeId<'_>, jid: &str, event: Xml) {
     if let Some(node) = notifying(cx, id) {
         let recipients = Recipients::among(cx, id, node, [jid]);
-        recipients.send(cx, id.service, event);
+        recipients.send(cx, id, event);
     }
 }
 
@@ -163,6 +194,13 @@ pub(in crate::modules::pep) fn count_overflow(cx: &mut Effects<'_>) {
     }
 }
 
+/// Counts a last item that could not be read or queued.
+pub(in crate::modules::pep) fn count_last_item(cx: &mut Effects<'_>) {
+    if cx.level() >= Level::PUBSUB {
+        cx.change_state(THIS, |it| it.counters.last_item += 1);
+    }
+}
+
 /// The node, if it sends events now.
 pub(super) fn notifying<'a>(router: &'a Router, id: NodeId<'_>) -> Option<&'a Node> {
     let is_served = serves(router, id.service) && access::admit(router, id.service).is_ok();
@@ -173,7 +211,7 @@ pub(super) fn notifying<'a>(router: &'a Router, id: NodeId<'_>) -> Option<&'a No
 #[derive(Default)]
 struct Recipients {
     waits_offline: bool,
-    /// The clients that share a headline.
+    /// The clients that share one text.
     clients: Vec<SessionId>,
     others: Vec<Jid>,
     counters: Counters,
@@ -206,6 +244,7 @@ impl Recipients {
                 all.counters.offline += 1;
             } else {
                 all.others.extend(Jid::from_normalized(jid).ok());
+                all.clients.extend(further_clients(router, node, jid));
             }
         }
 
@@ -215,19 +254,23 @@ impl Recipients {
         all
     }
 
-    fn send(mut self, cx: &mut Effects<'_>, service: &str, event: Xml) {
+    fn send(mut self, cx: &mut Effects<'_>, node: NodeId<'_>, event: Xml) {
         let id = format!("{:016x}", next_id(cx));
         let kind = match self.waits_offline {
             true => "normal",
             false => "headline",
         };
-        let attributes = [("from", service), ("id", id.as_str()), ("type", kind)];
+        let attributes = [("from", node.service), ("id", id.as_str()), ("type", kind)];
         let event = element("event").ns(EVENT).child(event);
         let stanza = RoutedStanza::made(Kind::Message, &attributes, &event);
 
+        let position = cx.reserve(1);
+        for client in &self.clients {
+            self.counters.note(share(cx, *client, &stanza, position));
+        }
         match self.waits_offline {
-            true => self.post(cx, service, &stanza),
-            false => self.broadcast(cx, &stanza),
+            true => self.post(cx, node, &stanza),
+            false => self.broadcast(cx, &stanza, position),
         }
 
         cx.change_state(THIS, |it| {
@@ -238,12 +281,7 @@ impl Recipients {
         });
     }
 
-    fn broadcast(&mut self, cx: &mut Effects<'_>, stanza: &RoutedStanza) {
-        let position = cx.reserve(1);
-        for client in &self.clients {
-            self.counters.note(share(cx, *client, stanza, position));
-        }
-
+    fn broadcast(&mut self, cx: &mut Effects<'_>, stanza: &RoutedStanza, position: Position) {
         for jid in &self.others {
             self.counters.note(match cx.bridge(jid.domain()).is_some() {
                 true => cx.broadcast_to_bridge(jid, stanza),
@@ -254,8 +292,8 @@ impl Recipients {
 
     /// The sender's quota is charged afterwards, so it refuses the next publication and never a
     /// part of this one.
-    fn post(&mut self, cx: &mut Effects<'_>, service: &str, stanza: &RoutedStanza) {
-        let Ok(jid) = Jid::from_normalized(service) else {
+    fn post(&mut self, cx: &mut Effects<'_>, node: NodeId<'_>, stanza: &RoutedStanza) {
+        let Ok(jid) = Jid::from_normalized(node.service) else {
             return;
         };
         let author = Author {
@@ -265,16 +303,21 @@ impl Recipients {
         };
 
         let mut stored = 0;
+        let mut full = Vec::new();
         for to in &self.others {
             let copy = stanza.with(Some(to.as_str()), "");
             let fits = cx.post_uncharged(&author, to.domain(), &copy);
             self.counters.note(fits);
+            full.extend((!fits).then_some(to.as_str()));
 
             if fits && cx.is_local(to.domain()) && clients_at(cx, to.as_str()).next().is_none() {
                 stored += copy.bytes.len() as u64;
             }
         }
 
+        if !full.is_empty() {
+            state::change(cx, node, |it| full.iter().for_each(|jid| it.count_drop(jid)));
+        }
         if stored > 0 {
             shares::charge_quota(cx, stored);
         }
