@@ -44,9 +44,13 @@ mod stopping;
 mod window;
 mod writing;
 
+use std::io;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
+use futures::poll;
 use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncRead, AsyncWrite, ReadHalf, WriteHalf, split};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -182,7 +186,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     let mut unauthenticated = Some(unauthenticated);
     let mut welcome = connection.context.welcome.subscribe();
     let mut flushed = true;
-    let mut timer = std::pin::pin!(sleep_until(connection.deadline()));
+    let mut timer = pin!(sleep_until(connection.deadline()));
 
     loop {
         if *welcome.borrow_and_update() == Welcome::Shut && connection.has_header() {
@@ -214,11 +218,22 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         }
 
         // TLS may still hold bytes when our own buffer is empty.
-        let writing = if connection.out.is_empty() {
+        let mut writing = if connection.out.is_empty() {
             !flushed
         } else {
             connection.may_write()
         };
+        writing &= connection.drain_by.is_none();
+
+        // Mostly the socket takes all at once, and nothing waits for the space in the buffer. The
+        // write then needs no round of its own.
+        if writing && reading && connection.session.is_drained() {
+            let done = poll!(pin!(connection.out.put(&mut writer)));
+            if let Poll::Ready(done) = done {
+                flushed = connection.wrote(done);
+                writing = !flushed && connection.drain_by.is_none();
+            }
+        }
 
         let deadline = connection.deadline();
         // Most steps postpone the deadline a little. It is cheaper to wake up too early now and
@@ -234,9 +249,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             framer,
             out,
             session,
-            start,
             pending,
-            drain_by,
             ..
         } = &mut *connection;
         // The node may have woken all streams on its own thread just before this one had a session.
@@ -250,15 +263,11 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                     true
                 }
             },
-            done = out.put(&mut writer), if writing && drain_by.is_none() => {
-                match done {
-                    Ok(all) => {
-                        flushed = all;
-                        session.taken_by_socket(out.position(), *start);
-                    }
-                    Err(_) if matches!(session, ServedSession::Bound(_)) => *drain_by = Some(Instant::now() + ACCEPTANCE_TIMEOUT),
-                    Err(_) => break,
+            done = out.put(&mut writer), if writing => {
+                if done.is_err() && !matches!(session, ServedSession::Bound(_)) {
+                    break;
                 }
+                flushed = connection.wrote(done);
                 false
             }
             () = session.changed() => false,
@@ -442,7 +451,7 @@ impl Connection {
         // buffer would grow.
         loop {
             let is_exhausted = self.step();
-            if !self.may_read() {
+            if !self.may_read(self.heard_at) {
                 return false;
             }
             if is_exhausted {
@@ -456,7 +465,7 @@ impl Connection {
         self.observe();
 
         let mut is_exhausted = false;
-        while !is_exhausted && self.may_read() {
+        while !is_exhausted && self.may_read(self.heard_at) {
             let before = self.framer.buffer().len();
             let next = self.framer.next_frame();
             self.session.read(before - self.framer.buffer().len());
@@ -483,14 +492,15 @@ impl Connection {
         is_exhausted
     }
 
-    fn may_read(&mut self) -> bool {
+    /// Whether input that has arrived at this time may be handled now.
+    fn may_read(&mut self, arrival: Instant) -> bool {
         // Besides stanzas from its queue, a peer gets answers, and it may ask for more of them than
         // it reads.
         let answers = FILL_BYTES + self.context.limits.framer.max_stanza_bytes + UNREAD_BYTES;
         !self.finished
             && !self.pending.is_under_way()
             && self.out.len() < answers
-            && self.session.may_read(&self.context)
+            && self.session.may_read(&self.context, arrival)
     }
 
     fn paces_large_stanzas(&self) -> bool {
@@ -501,7 +511,7 @@ impl Connection {
     /// permits, which others may need.
     async fn pace_large_stanza(&mut self) {
         let context = Arc::clone(&self.context);
-        let mut ready = std::pin::pin!(context.applied.meter().bulk.turn());
+        let mut ready = pin!(context.applied.meter().bulk.turn());
         while !self.finished {
             tokio::select! {
                 () = &mut ready => break,
@@ -738,6 +748,15 @@ impl Connection {
             .into_iter()
             .flatten()
             .fold(far, Instant::min)
+    }
+
+    /// Takes the result of [`Outgoing::put`], and returns whether everything was sent.
+    fn wrote(&mut self, result: io::Result<bool>) -> bool {
+        match result {
+            Ok(_) => self.session.taken_by_socket(self.out.position(), self.start),
+            Err(_) => self.drain_by = Some(Instant::now() + ACCEPTANCE_TIMEOUT),
+        }
+        result.unwrap_or(false)
     }
 
     fn heard(&mut self) {

@@ -12,10 +12,10 @@ use std::time::Duration;
 use anyhow::Context as _;
 use futures::future::BoxFuture;
 use tokio::net::TcpListener;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
-use xmpp_base::runtime::{managed, workers};
+use xmpp_base::runtime::{managed, ticks, workers};
 use xmpp_base::security::tls;
 use xmpp_base::system::HashMap;
 use xmpp_replication::peer;
@@ -309,6 +309,6 @@ async fn sync_directories(node: Arc<Node>) {
             tasks.insert(key, former.remove(&key).unwrap_or_else(start));
         }
         drop(former);
-        sleep(SYNC_PERIOD).await;
+        ticks::next(SYNC_PERIOD).await;
     }
 }

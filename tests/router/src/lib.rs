@@ -12,6 +12,7 @@ mod applications;
 mod archive;
 mod bridges;
 mod contacts;
+mod cost;
 mod dependencies;
 mod devices;
 mod domains;

@@ -2,6 +2,7 @@
 
 mod binding;
 mod expiry;
+mod map;
 mod polling;
 mod resumption;
 mod silence;

@@ -47,11 +47,17 @@ impl Jid {
     /// [`JidError`] names the part that is missing, too long, or contains a character that is not
     /// allowed.
     pub fn parse(text: &str) -> Result<Self, JidError> {
-        let (local, domain, resource) = split(text);
+        let given @ (local, domain, resource) = split(text);
         let local = local.map(parts::local).transpose()?;
         let domain = parts::domain(domain)?;
         let resource = resource.map(parts::resource).transpose()?;
-        Ok(Self::join(local.as_deref(), &domain, resource.as_deref()))
+
+        let normalized = (local.as_deref(), &*domain, resource.as_deref());
+        Ok(if normalized == given {
+            Self::copy(text, given.0, given.1)
+        } else {
+            Self::join(local.as_deref(), &domain, resource.as_deref())
+        })
     }
 
     /// Reads and normalises an address at another server, which may follow RFC 6122: see `foreign`.
@@ -127,7 +133,7 @@ impl Jid {
                 _ => {}
             }
         }
-        Ok(Self::join(local, domain, resource))
+        Ok(Self::copy(text, local, domain))
     }
 
     /// The whole address.
@@ -152,6 +158,12 @@ impl Jid {
         self.text.get(usize::from(self.domain_end) + 1..)
     }
 
+    /// Whether there is a localpart. Unlike [`Self::local`], this does not read the text, which is
+    /// rarely in the CPU's cache.
+    pub const fn has_local(&self) -> bool {
+        self.domain_start > 0
+    }
+
     /// Whether there is no resourcepart.
     pub fn is_bare(&self) -> bool {
         usize::from(self.domain_end) == self.text.len()
@@ -173,8 +185,7 @@ impl Jid {
         &self.text[..usize::from(self.domain_end)]
     }
 
-    /// Joins normalised parts. Each has at most [`MAX_PART_BYTES`], so the offsets fit into 16
-    /// bits.
+    /// Joins normalised parts.
     fn join(local: Option<&str>, domain: &str, resource: Option<&str>) -> Self {
         let mut text = String::with_capacity(
             local.map_or(0, |local| local.len() + 1)
@@ -185,17 +196,22 @@ impl Jid {
             text.push_str(local);
             text.push('@');
         }
-        let domain_start = offset(&text);
         text.push_str(domain);
-        let domain_end = offset(&text);
         if let Some(resource) = resource {
             text.push('/');
             text.push_str(resource);
         }
+        Self::copy(&text, local, domain)
+    }
+
+    /// Copies a normalised address that begins with these parts. Each has at most
+    /// [`MAX_PART_BYTES`], so the offsets fit into 16 bits.
+    fn copy(text: &str, local: Option<&str>, domain: &str) -> Self {
+        let domain_start = local.map_or(0, |it| it.len() + 1);
         Self {
             text: text.into(),
-            domain_start,
-            domain_end,
+            domain_start: offset(domain_start),
+            domain_end: offset(domain_start + domain.len()),
         }
     }
 }
@@ -283,8 +299,8 @@ fn split(text: &str) -> (Option<&str>, &str, Option<&str>) {
     }
 }
 
-fn offset(text: &str) -> u16 {
-    u16::try_from(text.len()).unwrap_or(u16::MAX)
+fn offset(bytes: usize) -> u16 {
+    u16::try_from(bytes).unwrap_or(u16::MAX)
 }
 
 #[cfg(test)]

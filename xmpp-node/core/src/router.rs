@@ -77,11 +77,11 @@ pub mod testing;
 mod users;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};
 
 use crate::modules::States;
-use crate::shared_map::SharedMap;
 
 use apply::Context;
 pub use apply::{ApplyEvent, Refusal};
@@ -111,6 +111,7 @@ pub use routes::{
 use sessions::copies::Copies;
 pub use sessions::item::Item;
 pub(crate) use sessions::item::ItemHead;
+use sessions::map::SessionMap;
 pub use sessions::polling::{OPEN_REQUESTS, Poll, Polling};
 pub(crate) use sessions::queue::Load;
 pub use sessions::queue::Queue;
@@ -196,7 +197,7 @@ pub struct Router {
     /// secret. The router then refuses what the stream asks for, because the old generation no
     /// longer exists.
     removed_generation: u32,
-    sessions: SharedMap<SessionId, Session>,
+    sessions: SessionMap,
     detached: BTreeSet<SessionId>,
     contested: BTreeSet<SessionId>,
     copies: Copies,
@@ -330,7 +331,11 @@ impl Router {
     pub fn stanza_id(&self, index: u64, offset: u32) -> String {
         let former = self.former.iter().find(|(_, end)| index < *end);
         let cluster = former.map_or(&self.cluster, |(cluster, _)| cluster);
-        format!("{cluster}-{index}-{offset}")
+
+        // `format!` would allocate up to three times.
+        let mut id = String::with_capacity(cluster.len() + 32);
+        let _ = write!(id, "{cluster}-{index}-{offset}");
+        id
     }
 
     /// Copies stanzas that entries up to `index` left in the queue of a session out of their

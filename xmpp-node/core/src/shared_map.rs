@@ -151,12 +151,6 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         first + shards.map(|it| it.entries.len()).sum::<usize>()
     }
 
-    /// This copies all shards that a clone shares.
-    pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
-        let shards = self.shards.iter_mut();
-        shards.flat_map(|it| Arc::make_mut(&mut it.entries).values_mut())
-    }
-
     /// The index of the shard for a key; 0 in an empty map.
     fn position<Q: Ord + ?Sized>(&self, key: &Q) -> usize
     where

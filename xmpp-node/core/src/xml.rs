@@ -133,6 +133,11 @@ impl Xml {
     pub(crate) fn checked(text: &str) -> Self {
         Self(text.to_owned())
     }
+
+    /// The same, from pieces.
+    pub(crate) fn joined(pieces: &[&str]) -> Self {
+        Self(pieces.concat())
+    }
 }
 
 struct Escaping<'a>(&'a mut String);

@@ -62,7 +62,6 @@ pub(super) struct Bound {
     pub(super) packer: StanzaPacker,
     /// Whether the stanzas in the packer may be proposed.
     pub(super) reservation: Reservation,
-    pub(super) scratch: String,
     /// Exists while deferred replies are being delivered.
     pub(super) completer: Option<Box<Completer>>,
     /// Where our last ping or `<r/>` ends, in bytes of the stream, until the socket has

@@ -22,7 +22,7 @@ use xmpp_core::ns;
 use xmpp_core::router::{Item, Level, Router, Session};
 use xmpp_core::stanza::{Kind, RoutedStanza};
 use xmpp_core::stream::client_state::ClientState;
-use xmpp_core::xml::element;
+use xmpp_core::xml::{Xml, element};
 use xmpp_replication::meter::LARGE_STANZA;
 
 use super::invitations::with_token;
@@ -42,7 +42,7 @@ pub(super) const FILL_BYTES: usize = 64 * 1024;
 pub(super) fn fill(
     (router, session, key): (&Router, &Session, &ArcSwapOption<SealingKey>),
     (cursor, client_state): (u64, &ClientState),
-    (out, scratch): (&mut BytesMut, &mut String),
+    out: &mut BytesMut,
     mut complete: impl FnMut(u64, &Deferred) -> Option<RoutedStanza>,
 ) -> (u64, bool) {
     let mut position = cursor;
@@ -59,7 +59,7 @@ pub(super) fn fill(
         position += 1;
         has_large_stanza |= item.stanza.bytes.len() >= LARGE_STANZA;
         let is_late = is_carried(session, position, &item) || client_state.has_held(&item);
-        write(router, session, (&item, is_late), out, scratch);
+        write(router, session, (&item, is_late), out);
     }
     (position, has_large_stanza)
 }
@@ -96,14 +96,13 @@ pub(super) fn copy(
     replies: &BTreeMap<u64, RoutedStanza>,
     out: &mut BytesMut,
 ) {
-    let mut scratch = String::new();
     for (position, item) in
         (positions.start + 1..=positions.end).zip(session.queue.after(positions.start))
     {
         if let Some(item) = completed(item, |_| replies.get(&position).cloned()) {
             let item = with_token(key, session, item);
             let is_late = is_carried(session, position, &item);
-            write(router, session, (&item, is_late), out, &mut scratch);
+            write(router, session, (&item, is_late), out);
         }
     }
 }
@@ -119,17 +118,16 @@ fn write(
     session: &Session,
     (item, is_late): (&Item, bool),
     out: &mut BytesMut,
-    scratch: &mut String,
 ) {
-    scratch.clear();
-    if item.stanza.kind != Kind::Iq {
-        insert(router, session, item, is_late, scratch);
-    }
+    let added = match item.stanza.kind {
+        Kind::Iq => Xml::default(),
+        Kind::Message | Kind::Presence => id_and_delay(router, session, item, is_late),
+    };
     let to = session.address_for(&item.stanza);
-    item.stanza.write_delivery(out, to, scratch.as_bytes());
+    item.stanza.write_delivery(out, to, added.as_bytes());
 }
 
-fn insert(router: &Router, session: &Session, item: &Item, is_late: bool, text: &mut String) {
+fn id_and_delay(router: &Router, session: &Session, item: &Item, is_late: bool) -> Xml {
     let domain = if session.is_client() {
         session.name.domain()
     } else {
@@ -141,24 +139,22 @@ fn insert(router: &Router, session: &Session, item: &Item, is_late: bool, text: 
     } else {
         Some(domain)
     };
-    if let Some(by) = by {
-        let id = router.stanza_id(item.index, item.offset);
-        text.push_str(
-            &element("stanza-id")
-                .ns(ns::STANZA_ID)
-                .attr("id", id)
-                .attr("by", by)
-                .empty(),
-        );
-    }
+    let mut added = by.map_or_else(Xml::default, |by| {
+        element("stanza-id")
+            .ns(ns::STANZA_ID)
+            .attr("id", router.stanza_id(item.index, item.offset))
+            .attr("by", by)
+            .empty()
+    });
 
     if is_late && !item.stanza.has_child("delay", ns::DELAY) {
         let stamp =
             jiff::Timestamp::from_millisecond(i64::try_from(item.stamp).unwrap_or(i64::MAX))
                 .unwrap_or_default();
         let delay = element("delay").ns(ns::DELAY).attr("from", domain);
-        text.push_str(&delay.attr("stamp", format_args!("{stamp:.3}")).empty());
+        added += delay.attr("stamp", format_args!("{stamp:.3}")).empty();
     }
+    added
 }
 
 #[cfg(test)]
@@ -268,11 +264,10 @@ mod tests {
         );
         let session = log.router.session(SessionId(1)).expect("bound");
         let mut out = BytesMut::new();
-        let buffers = (&mut out, &mut String::new());
         let (end, _) = fill(
             (&log.router, session, &ArcSwapOption::empty()),
             (0, &ClientState::default()),
-            buffers,
+            &mut out,
             |_, _| None,
         );
         assert_eq!(end, 4, "three messages and the presence");

@@ -98,6 +98,13 @@ impl RateLimit {
         self.stanzas.take(cost, self.at);
     }
 
+    /// Like [`Self::waits_until`] for input that has arrived at this time. It reads the clock only
+    /// if that was too early.
+    pub(super) fn waits_after(&mut self, arrival: Instant) -> Option<Instant> {
+        self.waits_until(arrival.max(self.at))?;
+        self.waits_until(Instant::now())
+    }
+
     /// When more may be read; `None`: now.
     pub(crate) fn waits_until(&mut self, now: Instant) -> Option<Instant> {
         self.at = now;

@@ -374,7 +374,6 @@ impl ServedSession {
                     waits_until: None,
                     packer: StanzaPacker::default(),
                     reservation: Reservation::default(),
-                    scratch: String::new(),
                     completer: None,
                     probe_end: None,
                     acknowledge: None,
@@ -432,7 +431,7 @@ impl ServedSession {
     }
 
     /// Whether more may be read now.
-    pub(super) fn may_read(&mut self, context: &StreamContext) -> bool {
+    pub(super) fn may_read(&mut self, context: &StreamContext, arrival: Instant) -> bool {
         match self {
             Self::Unbound => true,
             // Input waits in the socket until the bind is decided.
@@ -447,7 +446,7 @@ impl ServedSession {
                 let limits = [&mut bound.rate_limit, &mut bound.overhead]
                     .into_iter()
                     .filter(|it| it.is_bounded());
-                bound.waits_until = limits.filter_map(|it| it.waits_until(Instant::now())).max();
+                bound.waits_until = limits.filter_map(|it| it.waits_after(arrival)).max();
                 if bound.waits_until.is_some() && !waited {
                     context.metrics.paced(match bound.name.local() {
                         Some(_) => Paced::Client,
@@ -459,6 +458,11 @@ impl ServedSession {
                 bound.has_room(context)
             }
         }
+    }
+
+    /// Whether the session is bound, and its queue has nothing more for the stream.
+    pub(super) fn is_drained(&self) -> bool {
+        matches!(self, Self::Bound(bound) if !bound.more)
     }
 
     /// Whether reading pauses, since the peer was faster than it may be.

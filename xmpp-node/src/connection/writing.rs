@@ -37,10 +37,10 @@ impl Bound {
 
     /// How long the peer may be silent before it is asked whether it is alive.
     pub(super) fn idle(&self, context: &StreamContext) -> Duration {
-        match self.name.local() {
-            Some(_) if self.client_kind == ClientKind::Chat => context.chat_timing.idle,
-            Some(_) => context.client_timing.idle,
-            None => context.limits.idle,
+        match self.name.has_local() {
+            true if self.client_kind == ClientKind::Chat => context.chat_timing.idle,
+            true => context.client_timing.idle,
+            false => context.limits.idle,
         }
     }
 
@@ -61,7 +61,7 @@ impl Bound {
                 let (position, has_large_stanza) = delivery::fill(
                     (&router, session, &context.sealing),
                     (cursor, &self.client_state),
-                    (&mut out.bytes, &mut self.scratch),
+                    &mut out.bytes,
                     |position, item| {
                         let completer = self.completer.get_or_insert_default();
                         completer.complete((&context.store, &router, session), position, item)

@@ -16,8 +16,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::{acme, erasure, federation, invitations, jitsi, pep, upload};
 use xmpp_core::router::Router;
 use xmpp_doctor::records::https_host;
@@ -55,7 +55,7 @@ impl Node {
             });
             let key = enabled.filter(|_| leads).map(|it| (it.1, now.term));
             keep(&mut ordering, key, |_| orders::run(Arc::clone(&self)));
-            sleep(PERIOD).await;
+            ticks::next(PERIOD).await;
             // The senders live as long as the node.
             tokio::select! {
                 _ = applied.changed() => {}

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::sleep;
+use xmpp_base::runtime::ticks;
 use xmpp_core::modules::groups;
 use xmpp_node_api::status::NodeRole;
 use xmpp_replication::consensus::ConsensusError;
@@ -26,7 +26,7 @@ pub(crate) async fn run(node: Arc<Node>) {
                 }
             }
         }
-        sleep(PERIOD).await;
+        ticks::next(PERIOD).await;
     }
 }
 

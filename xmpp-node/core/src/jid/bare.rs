@@ -52,7 +52,7 @@ impl<'a> BareJid<'a> {
     /// An owned copy.
     #[must_use]
     pub fn to_jid(self) -> Jid {
-        Jid::join(Some(self.local()), self.domain(), None)
+        Jid::copy(self.text, Some(self.local()), self.domain())
     }
 }
 

@@ -96,13 +96,11 @@ pub(super) fn copy_sent(
     message: &RoutedStanza,
 ) {
     // An invitation comes from the room.
-    let Some(client) = cx
-        .jid_of(sender)
-        .filter(|it| has_other_clients(cx, it) && message.from().as_deref() == Some(it.as_str()))
-    else {
-        return;
-    };
-    copy_written(cx, &client, except, message);
+    if let Some(client) = with_listeners(cx, sender)
+        && message.from().as_deref() == Some(client.as_str())
+    {
+        copy_written(cx, &client, except, message);
+    }
 }
 
 pub(super) fn copy_written(
@@ -127,16 +125,21 @@ pub(super) fn copy_received(
     recipient: SessionId,
     message: &RoutedStanza,
 ) {
-    if let Some(client) = cx.jid_of(recipient).filter(|it| has_other_clients(cx, it)) {
+    if let Some(client) = with_listeners(cx, recipient) {
         copy(cx, "received", &client, &[sender, recipient], message);
     }
 }
 
-fn has_other_clients(router: &Router, client: &Jid) -> bool {
-    client
-        .entity()
-        .and_then(|it| router.account(it))
-        .is_some_and(|it| it.sessions.len() > 1)
+/// The JID of a client, if its user has several and one of them has enabled carbons.
+fn with_listeners(router: &Router, id: SessionId) -> Option<Jid> {
+    if router.is_only_client(id) {
+        return None;
+    }
+
+    let client = &router.session(id)?.name;
+    let clients = &router.account(client.entity()?)?.sessions;
+    (clients.len() > 1 && clients.values().any(|it| is_enabled(router, *it)))
+        .then(|| client.clone())
 }
 
 fn copy(

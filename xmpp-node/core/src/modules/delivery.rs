@@ -39,7 +39,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
-use crate::router::{Effects, Item, Level, Router, SessionId, User};
+use crate::router::{Effects, Item, Level, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
 
@@ -107,20 +107,25 @@ fn route(
     let bound = account
         .zip(to.resource())
         .and_then(|(it, resource)| it.sessions.get(resource).copied());
+    let has_stored = account.is_some_and(|it| it.offline_backlog().has_rows());
     if let Some(session) = bound {
-        let outcome = to_client(cx, sender, session, stanza);
+        let outcome = to_client(cx, sender, (session, has_stored), stanza);
         if stanza.kind == Kind::Iq && stanza.answerable && matches!(outcome, Outcome::Queued) {
             cx.emit(Event::RequestQueued(session, stanza));
         }
         return Some(outcome);
     }
     let known = account.is_some();
+    // Offline messages must be delivered first. With stored ones, `offline::hold` ensures that.
+    let is_open = has_stored || account.is_some_and(|it| it.offline.is_empty());
     Some(match (stanza.kind, Policy::of(cx, stanza)) {
         (Kind::Iq, _) => return None,
-        (Kind::Message, Policy::Store) if known => match direct_recipient(cx, user) {
-            Some(best) => to_client(cx, sender, best, stanza),
-            None => offline::store(cx, user, stanza),
-        },
+        (Kind::Message, Policy::Store) if known => {
+            match is_open.then(|| offline::best_resource(cx, user)).flatten() {
+                Some(best) => to_client(cx, sender, (best, has_stored), stanza),
+                None => offline::store(cx, user, stanza),
+            }
+        }
         (Kind::Message, Policy::Discard) if to.is_bare() && stanza.answerable => {
             to_all(cx, sender, stanza, user, 0)
         }
@@ -130,11 +135,12 @@ fn route(
     })
 }
 
-/// Queues a stanza for a client. A message is copied to the user's other clients.
+/// Queues a stanza for a client. A message is copied to the user's other clients. `has_stored` says
+/// that the user has offline messages in the store.
 fn to_client(
     cx: &mut Effects<'_>,
     sender: SessionId,
-    to: SessionId,
+    (to, has_stored): (SessionId, bool),
     stanza: &RoutedStanza,
 ) -> Outcome {
     if cx.is_route(sender) && is_room_traffic(cx, to, stanza) {
@@ -159,7 +165,9 @@ fn to_client(
         carbons::copy_received(cx, sender, to, stanza);
         return Outcome::Discarded;
     }
-    let outcome = offline::hold(cx, to, stanza)
+    let outcome = has_stored
+        .then(|| offline::hold(cx, to, stanza))
+        .flatten()
         .unwrap_or_else(|| cx.deliver(sender, to, carbons::as_delivered(cx, stanza.clone())));
     if matches!(outcome, Outcome::Queued) {
         carbons::copy_received(cx, sender, to, stanza);
@@ -211,14 +219,6 @@ fn to_all(
         return Outcome::Queued;
     }
     cx.deliver(sender, *first, stanza.clone())
-}
-
-/// The best resource, unless offline messages must be delivered first. With stored ones,
-/// [`offline::hold`] decides that.
-fn direct_recipient(router: &Router, user: BareJid<'_>) -> Option<SessionId> {
-    let is_open = |it: &&User| it.offline.is_empty() || offline::has_stored(router, user);
-    router.account(user).filter(is_open)?;
-    offline::best_resource(router, user)
 }
 
 /// Gives an item of an ended session to the `best` resource, or ends it. Returns the item if it is

@@ -329,16 +329,13 @@ fn backlog<'a>(router: &'a Router, user: BareJid<'_>) -> &'a Backlog {
     router.user_state(THIS, user).unwrap_or(&EMPTY)
 }
 
-/// Whether the store has offline messages of a user.
-pub(super) fn has_stored(router: &Router, user: BareJid<'_>) -> bool {
-    backlog(router, user).summary.is_some()
-}
-
 /// Whether the queue or the store has offline messages of a user.
 pub(super) fn has_messages(router: &Router, user: BareJid<'_>) -> bool {
-    router
-        .account(user)
-        .is_some_and(|it| !it.offline.is_empty() || it.offline_backlog().summary.is_some())
+    // Each acknowledgement asks this, so it avoids the look-up if it can.
+    router.user_totals().with_offline_messages > 0
+        && router
+            .account(user)
+            .is_some_and(|it| it.has_offline_messages())
 }
 
 /// The resource that receives a message to the bare JID. The header of `delivery` has the rule.

@@ -8,7 +8,7 @@ use std::ops::Deref;
 
 use super::bridges::shared::conversation::Request;
 use super::entry::packing::Packed;
-use super::{Context, Item, Level, Position, Router, SessionId};
+use super::{Context, Item, Level, Position, Router, SessionId, User};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Listed, Outcome, Stored};
 use crate::stanza::{Kind, RoutedStanza};
@@ -36,6 +36,15 @@ impl Router {
 
     pub(crate) fn user_state<M: Listed>(&self, _: M, user: BareJid<'_>) -> Option<&M::User> {
         Some(M::user(&self.users.get(user)?.slots))
+    }
+
+    /// The same with the user, in one look-up.
+    pub(crate) fn account_with_state<M: Listed>(
+        &self,
+        _: M,
+        user: BareJid<'_>,
+    ) -> Option<(&User, &M::User)> {
+        self.users.get(user).map(|it| (it, M::user(&it.slots)))
     }
 
     pub(crate) fn session_state<M: Listed>(&self, _: M, id: SessionId) -> Option<&M::Session> {

@@ -127,7 +127,9 @@ pub(super) fn reading<T>(level: Level, read: impl FnOnce() -> T) -> T {
 
 /// Encodes a command for the log.
 pub(super) fn encode_command(command: &impl Serialize) -> postcard::Result<Vec<u8>> {
-    writing(Level::OLDEST, || postcard::to_stdvec(command))
+    // The frequent commands fit without growing it.
+    let buffer = Vec::with_capacity(48);
+    writing(Level::OLDEST, || postcard::to_extend(command, buffer))
 }
 
 fn with_level<T>(variable: &'static Variable, level: Level, call: impl FnOnce() -> T) -> T {

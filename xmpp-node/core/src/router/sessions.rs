@@ -12,6 +12,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `queue`, `item` | the queue of a session, and the stanzas in it |
+//! | `map` | all sessions by their ids |
 //! | `binding` | how sessions begin, are resumed, lose their streams, and end |
 //! | `silence` | what becomes of sessions while their node does not respond |
 //! | `clients` | what differs for sessions of clients |
@@ -23,6 +24,7 @@ mod binding;
 pub(super) mod clients;
 pub(super) mod copies;
 pub(super) mod item;
+pub(super) mod map;
 pub(super) mod polling;
 pub(super) mod queue;
 mod silence;
@@ -209,7 +211,7 @@ impl Session {
     /// Whether this is the session of a client.
     #[must_use]
     pub fn is_client(&self) -> bool {
-        self.name.local().is_some()
+        self.name.has_local()
     }
 
     /// The address that must be written as `to` when a stanza is delivered to this client; `None`

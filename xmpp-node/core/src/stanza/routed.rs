@@ -174,19 +174,16 @@ impl RoutedStanza {
         let name = self.kind.as_str();
         let attributes = self.start_tag().get(1 + name.len()..).unwrap_or_default();
         let content = checked(self.parts().1);
-        Xml::checked(
-            &[
-                "<",
-                name,
-                " xmlns='",
-                ns::CLIENT,
-                "'",
-                attributes,
-                child,
-                content,
-            ]
-            .concat(),
-        )
+        Xml::joined(&[
+            "<",
+            name,
+            " xmlns='",
+            ns::CLIENT,
+            "'",
+            attributes,
+            child,
+            content,
+        ])
     }
 
     /// A stanza that a module has stored as the length of its start tag and all of its bytes.
@@ -205,7 +202,9 @@ impl RoutedStanza {
         out.put_u8(b'<');
         out.put_slice(kind.as_str().as_bytes());
         for (name, value) in attributes {
-            put_attribute(&mut out, format!(" {name}='").as_bytes(), value);
+            out.put_u8(b' ');
+            out.put_slice(name.as_bytes());
+            put_attribute(&mut out, b"='", value);
         }
         out.put_u8(b'>');
         let tag_len = u32::try_from(out.len()).unwrap_or(u32::MAX);

@@ -45,7 +45,7 @@ impl PolledStream {
         if self.reading.is_some() {
             return true;
         }
-        if !self.connection.may_read() {
+        if !self.connection.may_read(Instant::now()) {
             return false;
         }
         let Some(request) = self.requests.begin() else {
@@ -79,7 +79,7 @@ impl PolledStream {
     /// Passes frames to the stream machine while it takes them. Returns whether there are no more,
     /// and no stanza waits for its reservation.
     fn frames(&mut self) -> bool {
-        while self.connection.may_read() {
+        while self.connection.may_read(Instant::now()) {
             let connection = &mut *self.connection;
             let before = connection.framer.buffer().len();
             let next = connection.framer.next_frame();

@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::time::sleep;
 use tracing::warn;
+use xmpp_base::runtime::ticks;
 use xmpp_core::backoff;
 use xmpp_core::modules::upload::{Command, Deletion, Keys, uploads};
 use xmpp_node_api::status::NodeRole;
@@ -49,7 +50,7 @@ impl Files {
             let Some((bucket, keys)) = self.led_bucket() else {
                 // Slots may wait already when this node becomes the leader.
                 tokio::select! {
-                    () = sleep(PERIOD) => {}
+                    () = ticks::next(PERIOD) => {}
                     Ok(()) = leadership.changed() => applied.mark_changed(),
                 }
                 continue;

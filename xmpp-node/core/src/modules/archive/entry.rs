@@ -5,7 +5,7 @@
 //! timestamp.
 
 use super::{
-    DAILY_BYTES, HOUR, RoomArchive, THIS, has_archive, of_room, of_user, preferences,
+    DAILY_BYTES, HOUR, RoomArchive, THIS, numbered, of_room, of_user, preferences,
     room_has_archive, rules, settings,
 };
 use crate::error::StanzaCondition;
@@ -44,10 +44,10 @@ impl MessageId {
         peer: &str,
         message: &RoutedStanza,
     ) -> Result<Option<Self>, StanzaCondition> {
-        if !is_wanted(cx, user, peer, message) {
+        let Some(number) = destination(cx, user, peer, message) else {
             return Ok(None);
-        }
-        let collection = open_for_user(cx, user);
+        };
+        let collection = numbered(number).unwrap_or_else(|| open_for_user(cx, user));
         Self::new(cx, collection, message).map(Some)
     }
 
@@ -178,8 +178,8 @@ pub(super) fn id_of_sent(
     user: BareJid<'_>,
     message: &RoutedStanza,
 ) -> Option<Xml> {
-    let to = message.to().filter(|to| is_wanted(cx, user, to, message))?;
-    let collection = of_user(cx, user)?;
+    let to = message.to()?;
+    let collection = numbered(destination(cx, user, &to, message)?)?;
     let id = match to.split('/').next() == Some(user.as_str()) {
         true => store::row_id(cx, collection),
         // Copies and notifications have advanced the position since.
@@ -279,10 +279,21 @@ pub(super) fn check_sent(
     Some(rejection(cx, condition))
 }
 
-fn is_wanted(router: &Router, user: BareJid<'_>, peer: &str, message: &RoutedStanza) -> bool {
-    has_archive(router, user)
-        && rules::is_personal(message)
-        && preferences::allow(router, user, peer)
+/// The number of the user's collection, if the message belongs into it. It is 0 before the first
+/// message.
+fn destination(
+    router: &Router,
+    user: BareJid<'_>,
+    peer: &str,
+    message: &RoutedStanza,
+) -> Option<u64> {
+    if !settings(router).is_on || !rules::is_personal(message) {
+        return None;
+    }
+
+    let (account, archive) = router.account_with_state(THIS, user)?;
+    let is_allowed = archive.preferences.is_none() || preferences::allow(router, user, peer);
+    (is_allowed && !account.is_temporary()).then_some(archive.collection)
 }
 
 /// The outcome of a message that has got no entry, with this condition.

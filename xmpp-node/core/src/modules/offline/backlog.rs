@@ -107,6 +107,10 @@ impl Backlog {
         self.collection().map(Query::of)
     }
 
+    pub(crate) const fn has_rows(&self) -> bool {
+        self.summary.is_some()
+    }
+
     /// The number of messages.
     #[must_use]
     pub fn messages(&self) -> u64 {

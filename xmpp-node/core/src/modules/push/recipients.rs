@@ -35,10 +35,8 @@ type Recipient = (u64, u64);
 
 /// Notifies for a message that was just delivered.
 pub(super) fn notify(cx: &mut Effects<'_>, Message { to, author, stanza }: Message<'_>) {
-    let has_devices = match author {
-        Some(_) => !cx.state(THIS).users.is_empty(),
-        None => !of(cx, to).is_empty(),
-    };
+    let has_devices =
+        !cx.state(THIS).users.is_empty() && (author.is_some() || !of(cx, to).is_empty());
     let Some(message) = (has_devices && is_on(cx))
         .then(|| Content::read(stanza))
         .flatten()

@@ -44,8 +44,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde::{Deserialize, Serialize};
 
 use self::conversation::{Conversation, Request};
-use crate::router::{Bridge, ChecksummedMap, Position, Session, SessionId};
-use crate::shared_map::SharedMap;
+use crate::router::{Bridge, ChecksummedMap, Position, Session, SessionId, SessionMap};
 
 /// Sessions that a shared bridge may have at the same time, including those that wait to be
 /// resumed. A further connection is refused with `conflict`.
@@ -191,9 +190,9 @@ impl Index {
 /// Builds the indices of all shared bridges, which a snapshot does not contain.
 pub(crate) fn build_indices(
     bridges: &mut BTreeMap<String, Bridge>,
-    sessions: &SharedMap<SessionId, Session>,
+    sessions: &SessionMap,
 ) {
-    for (id, session) in sessions {
+    for (id, session) in sessions.iter() {
         let index = index_of(bridges, session.name.as_str());
         let (Some(shared), Some(index)) = (&session.shared, index) else {
             continue;

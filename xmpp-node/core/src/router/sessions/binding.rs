@@ -94,7 +94,7 @@ impl Router {
         let is_bridge = bridge.is_some();
 
         let session = Session {
-            name,
+            name: name.clone(),
             managed: newcomer.managed,
             counter_base: CounterBase::default(),
             epoch: 1,
@@ -115,6 +115,10 @@ impl Router {
         };
 
         self.sessions.insert(newcomer.session, session);
+        if let Some(user) = name.entity() {
+            self.mark_only_client(user);
+        }
+
         context.events.push(ApplyEvent::Served(newcomer.session));
         if is_bridge {
             self.emit(Event::BridgeBound(newcomer.session), context);

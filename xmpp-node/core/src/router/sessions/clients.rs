@@ -15,7 +15,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
 
 use crate::error::StanzaCondition;
-use crate::jid::Jid;
+use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Listed, Module, Stored};
 use crate::modules::{each_module, sleep};
 use crate::router::dispatch::is_at_service;
@@ -120,6 +120,21 @@ impl Router {
         Ok(name)
     }
 
+    /// Whether the user of this client has no other. It needs no look-up of the user.
+    pub(crate) fn is_only_client(&self, id: SessionId) -> bool {
+        self.sessions.is_only_client(id)
+    }
+
+    /// Updates [`Self::is_only_client`] after a user's sessions have changed.
+    pub(in crate::router) fn mark_only_client(&mut self, user: BareJid<'_>) {
+        let Some(user) = self.users.get(user) else {
+            return;
+        };
+        for id in user.sessions.values() {
+            self.sessions.set_only_client(*id, user.sessions.len() == 1);
+        }
+    }
+
     /// Ends the session of a client.
     pub(crate) fn end_client(&mut self, id: SessionId, context: &mut Context) {
         self.emit(Event::Unavailable(id, None), context);
@@ -139,6 +154,7 @@ impl Router {
                 user.sessions.remove(resource);
             }
         });
+        self.mark_only_client(user);
         self.end_temporary(user, context);
 
         self.release(&session.queue.all());

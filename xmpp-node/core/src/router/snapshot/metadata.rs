@@ -211,10 +211,9 @@ impl<S, U> Metadata<S, U> {
                 router.jid_named(&name)
             };
             let jid = jid.as_ref().and_then(Jid::entity);
-            router.users.insert(
-                jid.ok_or_else(|| malformed("invalid user in snapshot"))?,
-                user,
-            );
+            let jid = jid.ok_or_else(|| malformed("invalid user in snapshot"))?;
+            router.users.insert(jid, user);
+            router.mark_only_client(jid);
         }
         build_indices(&mut router.bridges, &router.sessions);
         Ok(router)

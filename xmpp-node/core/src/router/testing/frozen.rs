@@ -48,7 +48,7 @@ pub fn state_of_version_5(mut router: Router, other: Router) -> Router {
 #[inline]
 pub fn state_of_version_7(mut router: Router, other: Router) -> Router {
     router.level = Level(2);
-    for (id, session) in &other.sessions {
+    for (id, session) in other.sessions.iter() {
         let mut session = session.clone();
         *Carbons::session_mut(&mut session.slots) = true;
         *Blocking::session_mut(&mut session.slots) = true;
@@ -117,7 +117,9 @@ pub fn with_copied_sessions(mut router: Router, sessions: u128) -> Router {
         .next()
         .expect("it has some")
         .clone();
-    let further = (0..sessions).map(|number| (SessionId(number + 1000), session.clone()));
-    router.sessions.extend(further);
+    for number in 0..sessions {
+        let id = SessionId(number + 1000);
+        router.sessions.insert(id, session.clone());
+    }
     router
 }

@@ -153,6 +153,7 @@ pub fn check_consistency(router: &Router) {
             assert!(roster.is_empty() && Blocking::user(&user.slots).size() == 0);
         }
         for (resource, id) in &user.sessions {
+            assert_eq!(router.is_only_client(*id), user.sessions.len() == 1);
             let session = router.session(*id).expect("a resource has a session");
             assert_eq!(session.name.as_str(), format!("{jid}/{resource}"));
         }

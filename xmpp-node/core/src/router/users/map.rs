@@ -34,11 +34,14 @@ pub struct UserTotals {
     pub offline_stanzas: usize,
     /// Those among them that the ledger counts.
     pub(in crate::router) offline_originals: u64,
+    /// The users who have any.
+    pub(crate) with_offline_messages: usize,
 }
 
 impl UserTotals {
     fn add(&mut self, user: &User) {
         self.users += 1;
+        self.with_offline_messages += usize::from(user.has_offline_messages());
         self.sessions += user.sessions.len();
         self.offline_stanzas += user.offline_messages() as usize;
         self.offline_originals += user.offline.originals() + user.offline_backlog().messages();
@@ -46,6 +49,7 @@ impl UserTotals {
 
     fn subtract(&mut self, user: &User) {
         self.users -= 1;
+        self.with_offline_messages -= usize::from(user.has_offline_messages());
         self.sessions -= user.sessions.len();
         self.offline_stanzas -= user.offline_messages() as usize;
         self.offline_originals -= user.offline.originals() + user.offline_backlog().messages();

@@ -48,6 +48,11 @@ impl User {
         self.offline_load().stanzas
     }
 
+    /// Whether offline messages wait, in memory or in the store.
+    pub(crate) fn has_offline_messages(&self) -> bool {
+        !self.offline.is_empty() || self.offline_backlog().has_rows()
+    }
+
     /// The offline messages in the store.
     #[must_use]
     pub fn offline_backlog(&self) -> &Backlog {
