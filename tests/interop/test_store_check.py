@@ -13,6 +13,8 @@ pytestmark = pytest.mark.harms
 def lose_rows(cluster: StoreCluster, node: Node) -> None:
     """Deletes both copies of a message from the store of a stopped node, and starts it. Only another member can show that loss."""
     with closing(sqlite3.connect(node.directory / "data/store/store.sqlite")) as database, database:
+        for index in "places", "recent":
+            database.execute(f"DELETE FROM {index} WHERE number IN (SELECT number FROM rows WHERE instr(data, ?))", [b"vanishes"])
         assert database.execute("DELETE FROM rows WHERE instr(data, ?)", [b"vanishes"]).rowcount == 2
 
     node.start()

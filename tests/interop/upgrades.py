@@ -254,7 +254,7 @@ def assert_upgrades_and_goes_back(release: type[ChatCluster], backend: str) -> N
             if server:
                 return server.sql("SELECT version FROM xmpp_store", "chat") == "2"
             with closing(sqlite3.connect(f"file:{first.directory}/data/store/store.sqlite?mode=ro", uri=True)) as store:
-                return store.execute("PRAGMA user_version").fetchone() == (2,)
+                return store.execute("PRAGMA user_version").fetchone() == (3,)
 
         wait_until(is_store_upgraded, "the store has the schema of the new level", 30)
 

@@ -198,6 +198,10 @@ impl Database for Simulated {
         self.call(Sqlite::index)
     }
 
+    fn upgrade(&self) -> Result<(), Error> {
+        self.call(Sqlite::upgrade)
+    }
+
     fn bytes(&self) -> Result<u64, Error> {
         Ok(0)
     }

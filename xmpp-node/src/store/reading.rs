@@ -22,6 +22,8 @@ pub(super) const ATTEMPT: Duration = CATCH_UP
     .saturating_add(Duration::from_secs(1));
 /// The pause after no store has answered.
 const RETRY: Duration = Duration::from_millis(100);
+/// The most unwritten records that a query looks through. More are worth a write anyway.
+const UNWRITTEN: u64 = 4096;
 
 impl Store {
     /// Answers a query with all records up to `cursor`, by this node's store or else by that of
@@ -121,7 +123,7 @@ impl Store {
                     Some(unwritten)
                 }
                 None => {
-                    self.catch_up(cursor).await?;
+                    self.catch_up(self.needed(query.collection, cursor)).await?;
                     None
                 }
             };
@@ -140,6 +142,22 @@ impl Store {
         let has_stalled =
             answer == Err(Failure::Unavailable) && Arc::ptr_eq(lane, &self.lanes.pages);
         (!has_stalled).then_some(answer)
+    }
+
+    /// The cursor that gives the same rows of a collection as `cursor`. A query then causes a write
+    /// only if its own collection has changed.
+    fn needed(&self, collection: Collection, cursor: u64) -> u64 {
+        let written = *self.written.borrow();
+        if cursor <= written || self.shared.lock().obstacle.is_some() {
+            return cursor;
+        }
+
+        let router = self.applied.router();
+        let journal = journal(&router);
+        let is_unchanged = journal.trimmed() <= written
+            && (cursor..=written.saturating_add(UNWRITTEN)).contains(&journal.last())
+            && (journal.affecting(collection, written).next()).is_none_or(|it| it.number > cursor);
+        if is_unchanged { written } else { cursor }
     }
 
     /// Whether the store is full, but lacks no record of this collection up to `cursor`.

@@ -192,12 +192,14 @@ impl<'a> Rebuild<'a> {
         let embedded = store.embedded.clone();
         let snapshot = store.consensus.snapshot_bytes();
         let cluster = store.applied.router().cluster().to_owned();
-        let has_index = store.applied.router().level() >= Level::ARCHIVE_INDEX;
+        let level = store.applied.router().level();
         let expected = store.others().first().map_or(0, |it| it.store.bytes);
         let opened = blocking(move || {
             let successor = embedded.open_successor(&cluster, snapshot, expected)?;
             // This upgrades the schema. The writer builds the search index later.
-            if has_index {
+            if level >= Level::STORE_SUMMARIES {
+                successor.upgrade()?;
+            } else if level >= Level::ARCHIVE_INDEX {
                 successor.index()?;
             }
             Ok((successor.cursor()?, successor))

@@ -2,14 +2,15 @@
 //!
 //! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`],
 //! when the node is awake anyway. It writes if a query waits, if [`WORTH`] records have gathered,
-//! and before each sync. It syncs every [`SYNC`], or at each look while the journal
-//! fills. It deletes erased rows and maintains the index between its writes.
+//! and before each sync: see [`syncing`]. It deletes erased rows and maintains the index between its writes.
 //!
 //! After an error it opens the database again and goes on at its cursor, so no record is written
 //! twice or left out. A damaged database stays open, since it is a source for its successor.
 
 pub(super) mod indexing;
+mod syncing;
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,20 +18,19 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{info, warn};
 use xmpp_base::runtime::ticks;
 use xmpp_core::modules::store::{Change, journal};
+use xmpp_core::router::Level;
 use xmpp_node_api::status::StoreState;
 use xmpp_store::{Batch, Database, Error};
 
 use self::indexing::Indexing;
+use self::syncing::Syncing;
 use super::copying::Copying;
 use super::{Store, blocking};
 
 /// How long records gather at least.
 pub(super) const PERIOD: Duration = Duration::from_millis(250);
-/// Each transaction writes a page of the index for each collection that it touches, so few records
-/// are not worth one.
+/// Each transaction rewrites several pages, so few records are not worth one.
 const WORTH: u64 = 512;
-/// A little less than four periods, so that a late tick does not make them five.
-const SYNC: Duration = Duration::from_millis(900);
 /// The bytes of one transaction, unless one record has more.
 const BATCH_BYTES: u64 = 4 << 20;
 /// The least time between the end of one purge and the next. Each ends with a checkpoint, and every
@@ -44,7 +44,7 @@ pub(super) struct Writer<'a> {
     pub(super) store: &'a Store,
     pub(super) database: Arc<dyn Database>,
     pub(super) written: u64,
-    synced: (u64, Instant),
+    synced: Syncing,
     /// When to delete rows next; `None` if there are none to delete.
     pub(super) purge_at: Option<Instant>,
     purged_at: Instant,
@@ -112,7 +112,7 @@ impl<'a> Writer<'a> {
             store,
             database,
             written,
-            synced: (written, now),
+            synced: Syncing::new(written, now),
             purge_at: Some(now),
             purged_at: now,
             indexing: Indexing::new(),
@@ -158,7 +158,7 @@ impl<'a> Writer<'a> {
 
         has_more |= self.erase_ahead().await?;
         self.mend().await?;
-        if self.synced.0 < self.written && self.is_sync_due(began) {
+        if self.synced.cursor < self.written && self.is_sync_due(began) {
             self.sync().await?;
         }
         if self.purge_at.is_some_and(|at| at <= Instant::now()) {
@@ -167,18 +167,18 @@ impl<'a> Writer<'a> {
         self.index().await?;
 
         if !has_more {
-            self.wait().await;
+            self.wait().await?;
         }
         Ok(())
     }
 
-    fn is_sync_due(&self, now: Instant) -> bool {
-        now >= self.synced.1
-            + if self.store.is_journal_filling() {
-                PERIOD / 2
-            } else {
-                SYNC
-            }
+    fn is_sync_due(&mut self, now: Instant) -> bool {
+        let end = self.journal_end();
+        self.synced.is_due(end, self.store.is_journal_filling(), now)
+    }
+
+    fn journal_end(&self) -> u64 {
+        self.store.applied.journal_end().borrow().unwrap_or(0)
     }
 
     /// Returns false if the disk has too little space. The store stays open then, to be read and
@@ -248,7 +248,8 @@ impl<'a> Writer<'a> {
             .work(move || Ok((database.sync()?, database.bytes()?)))
             .await?;
         let synced = synced.min(self.written);
-        self.synced = (synced, began);
+        self.synced.cursor = synced;
+        self.synced.at = began;
         let mut shared = self.store.shared.lock();
         shared.synced = synced;
         shared.bytes = bytes;
@@ -280,8 +281,12 @@ impl<'a> Writer<'a> {
             let database = Arc::clone(database);
             let embedded = store.embedded.clone();
             let snapshot = store.consensus.snapshot_bytes();
+            let may_upgrade = store.applied.router().level() >= Level::STORE_SUMMARIES;
             let indexed = store.work(move || {
                 embedded.require_spare_space(snapshot)?;
+                if may_upgrade {
+                    database.upgrade()?;
+                }
                 Ok((database.index()?, database.bytes()?))
             });
             let (has_more, bytes) = indexed.await?;
@@ -294,36 +299,41 @@ impl<'a> Writer<'a> {
         }
     }
 
-    async fn wait(&self) {
+    /// Waits until there is something to write, sync or purge. Meanwhile it maintains the index,
+    /// whose steps would otherwise cause a small transaction each.
+    async fn wait(&mut self) -> Result<(), Error> {
+        let store = self.store;
         let (is_hindered, is_damaged) = {
-            let shared = self.store.shared.lock();
+            let shared = store.shared.lock();
             (shared.obstacle.is_some(), !shared.bad_rows.is_empty())
         };
+        let written = self.written;
+        let is_at_rest = self.synced.cursor == written && !is_hindered && !is_damaged;
 
-        let records = async {
-            if self.synced.0 == self.written && !is_hindered && !is_damaged {
+        let next_look = || async move {
+            if is_at_rest {
+                let mut end = store.applied.journal_end();
                 // The sender lives as long as the store.
-                drop(
-                    self.store
-                        .applied
-                        .journal_end()
-                        .wait_for(|end| *end > Some(self.written))
-                        .await,
-                );
+                drop(end.wait_for(|end| *end > Some(written)).await);
             }
-            let end = self.store.applied.journal_end();
-            let is_worth = || *end.borrow() >= Some(self.written + WORTH);
             ticks::next(if is_hindered { RETRY } else { PERIOD }).await;
-            while !is_hindered && !is_worth() && !self.is_sync_due(Instant::now()) {
-                ticks::next(PERIOD).await;
-            }
         };
+        let mut look = pin!(next_look());
 
-        tokio::select! {
-            () = records => {}
-            () = self.store.hurry.notified() => {}
-            () = self.indexing.due() => {}
-            () = sleep_until(self.purge_at.unwrap_or(self.purged_at)), if self.purge_at.is_some() => {}
+        loop {
+            tokio::select! {
+                biased;
+                () = store.hurry.notified() => return Ok(()),
+                () = sleep_until(self.purge_at.unwrap_or(self.purged_at)), if self.purge_at.is_some() => return Ok(()),
+                () = &mut look => {
+                    let is_worth = self.journal_end() >= written + WORTH;
+                    if is_hindered || is_damaged || is_worth || self.is_sync_due(Instant::now()) {
+                        return Ok(());
+                    }
+                    look.set(next_look());
+                }
+                () = self.indexing.due() => self.index().await?,
+            }
         }
     }
 }

@@ -1,8 +1,8 @@
 //! The index of archives by peer, tag and text, as far as it is the same in both databases. Pure.
 //!
-//! The rows of a collection are divided into *blocks* of consecutive rows. Each block is one
-//! document of the database's full-text index, which says for each [`Term`] which of its rows have
-//! it. The index only proposes candidates, and [`Query::matches`] decides. Rows in the
+//! The rows of a collection are divided into *blocks* of consecutive rows. For each block, a
+//! [`Summary`] or a document of the database's full-text index says which rows have a [`Term`].
+//! The index only proposes candidates, and [`Query::matches`] decides. Rows in the
 //! *gaps* between blocks are scanned, so the result never depends on how much is indexed:
 //!
 //! - New rows are a gap until there are enough for a block. So a write does not touch the full-text
@@ -11,14 +11,16 @@
 //!   are indexed again later.
 //! - A collection from before schema version 2 is one large gap.
 //!
-//! Terms are prefixed with the collection, so other archives cost a query nothing, and with a
+//! In a full-text index, terms are prefixed with the collection, so other archives cost a query nothing, and with a
 //! *shard* of blocks, so adding or removing a block changes only a small part of a large archive's
 //! index.
 //!
 //! [`Query::matches`]: xmpp_core::modules::store::Query::matches
 
+mod summary;
 mod terms;
 
+pub(crate) use self::summary::Summary;
 pub(crate) use self::terms::{Document, Prefix, Term};
 
 /// The maximum rows of a block, and the number of new rows at which they are indexed.
@@ -65,6 +67,7 @@ impl Range {
         self.after < position && position <= self.through
     }
 
+    #[cfg(feature = "postgresql")]
     fn intersection(self, other: Self) -> Option<Self> {
         let after = self.after.max(other.after);
         let through = self.through.min(other.through);
@@ -77,12 +80,13 @@ impl Range {
 pub(crate) struct Block {
     pub(crate) range: Range,
     pub(crate) shard: i64,
-    /// Its id in the full-text index; `None` if it has a damaged row, and is scanned until that is
+    /// The id of its document or summary; `None` if it has a damaged row, and is scanned until that is
     /// repaired.
     pub(crate) document: Option<i64>,
 }
 
 /// A part of the range of a query.
+#[cfg(feature = "postgresql")]
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Span {
     Scanned(Range),
@@ -120,6 +124,7 @@ impl Layout {
     }
 
     /// Divides the range of a query, in its direction.
+    #[cfg(feature = "postgresql")]
     pub(crate) fn spans(&self, range: Range, backwards: bool) -> Vec<Span> {
         let scanned = |after, through| {
             range

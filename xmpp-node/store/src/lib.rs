@@ -139,6 +139,12 @@ pub trait Database: Send + Sync {
         Ok(false)
     }
 
+    /// Upgrades the schema to the latest version, without reading any row. Release 0.5.0 cannot open
+    /// that, so a node calls it only from level 8 on.
+    fn upgrade(&self) -> Result<(), Error> {
+        Ok(())
+    }
+
     /// The bytes that the database takes on its disk.
     fn bytes(&self) -> Result<u64, Error>;
 }

@@ -1,9 +1,8 @@
 //! The embedded store: one file of SQLite in WAL mode, with one connection that writes and a few
 //! that read.
 //!
-//! - Rows have one B-tree index, since each further one would double what is written. A page, an id
-//!   and a time are all found through it.
-//! - Peers, words and the ids of imported messages are found through FTS5: see [`indexing`].
+//! - A page, an id and a time are all found through one index: see [`places`].
+//! - Peers, words and the ids of imported messages are found through blocks: see [`indexing`].
 //! - An erasure of many rows is noted as *pending*. Queries leave those rows out, and
 //!   [`Database::purge`] deletes them.
 //! - SQLite does not notice changed bytes within a value, so each row has a checksum. Nor does it
@@ -11,10 +10,14 @@
 //! - Opening reads the schema and one row, whatever the size of the file.
 
 mod checking;
+mod documents;
 mod excerpts;
 mod indexing;
+mod places;
 mod purging;
 mod reading;
+mod schema;
+mod summaries;
 #[cfg(test)]
 mod tests;
 mod writing;
@@ -31,33 +34,9 @@ use rusqlite::{Connection, ErrorCode, OpenFlags};
 use xmpp_core::modules::store::{Answer, Collection, Content, Query, Record, RowId};
 
 pub use self::checking::{IndexCheck, IndexPosition, Lost};
+use self::schema::{VERSION, is_latest, is_upgraded, version};
 use crate::{Batch, Database, Error, Excerpt, Holes, QUERY_TIME};
 
-/// The latest version of the schema. A new file has version 1, which the previous release can open,
-/// until [`Database::index`] upgrades it.
-const VERSION: u32 = 2;
-const SCHEMA: &str = "
-    CREATE TABLE store (cluster TEXT NOT NULL, cursor INTEGER NOT NULL) STRICT;
-    CREATE TABLE rows (number INTEGER PRIMARY KEY, collection INTEGER NOT NULL, time INTEGER NOT NULL, tag INTEGER NOT NULL,
-        checksum INTEGER NOT NULL, peer TEXT NOT NULL, data BLOB NOT NULL) STRICT;
-    CREATE INDEX places ON rows (collection, time, number, tag);
-    CREATE TABLE erasures (number INTEGER PRIMARY KEY, kind INTEGER NOT NULL, collection INTEGER NOT NULL, time INTEGER NOT NULL,
-        first INTEGER NOT NULL, last INTEGER NOT NULL) STRICT;
-    CREATE TABLE pending_collections (collection INTEGER PRIMARY KEY, number INTEGER NOT NULL) STRICT;
-    CREATE TABLE pending_times (number INTEGER PRIMARY KEY, content INTEGER NOT NULL, time INTEGER NOT NULL,
-        position INTEGER NOT NULL) STRICT;";
-/// What version 2 adds. All of it begins empty, so the upgrade takes constant time.
-const UPGRADE: &str = "
-    CREATE TABLE latest_erasures (collection INTEGER NOT NULL, time INTEGER NOT NULL, first INTEGER NOT NULL, last INTEGER NOT NULL,
-        number INTEGER NOT NULL, PRIMARY KEY (collection, time, first, last)) STRICT, WITHOUT ROWID;
-    CREATE TABLE blocks (collection INTEGER NOT NULL, time INTEGER NOT NULL, number INTEGER NOT NULL, after_time INTEGER NOT NULL,
-        after_number INTEGER NOT NULL, shard INTEGER NOT NULL, document INTEGER,
-        PRIMARY KEY (collection, time, number)) STRICT, WITHOUT ROWID;
-    CREATE TABLE stale_documents (document INTEGER PRIMARY KEY, collection INTEGER NOT NULL, shard INTEGER NOT NULL) STRICT;
-    CREATE TABLE unindexed (collection INTEGER PRIMARY KEY) STRICT;
-    CREATE TABLE indexing (last_document INTEGER NOT NULL, next_collection INTEGER) STRICT;
-    INSERT INTO indexing VALUES (0, 0);
-    PRAGMA user_version = 2;";
 /// The bits of a key that hold the number of a collection. Its content is above them, so that an
 /// expiry visits only that content.
 const NUMBER_BITS: u32 = 60;
@@ -128,9 +107,8 @@ impl Sqlite {
         )?;
         if version == 0 {
             let transaction = connection.transaction()?;
-            transaction.execute_batch(SCHEMA)?;
+            schema::upgrade(&transaction, 1)?;
             transaction.execute("INSERT INTO store VALUES (?, 0)", [cluster])?;
-            transaction.pragma_update(None, "user_version", 1)?;
             transaction.commit()?;
         }
         let owner: String =
@@ -273,6 +251,13 @@ impl Database for Sqlite {
         self.writer.lock().index()
     }
 
+    fn upgrade(&self) -> Result<(), Error> {
+        let mut writer = self.writer.lock();
+        let transaction = writer.connection.transaction()?;
+        schema::upgrade(&transaction, VERSION)?;
+        Ok(transaction.commit()?)
+    }
+
     fn bytes(&self) -> Result<u64, Error> {
         let wal = fs::metadata(self.wal()).map_or(0, |it| it.len());
         Ok(fs::metadata(&self.path)?.len() + wal)
@@ -286,15 +271,6 @@ fn connect(path: &Path, access: OpenFlags) -> Result<Connection, Error> {
     // A temporary file would have texts outside of the directory.
     connection.pragma_update(None, "temp_store", "MEMORY")?;
     Ok(connection)
-}
-
-fn version(connection: &Connection) -> rusqlite::Result<u32> {
-    let mut statement = connection.prepare_cached("PRAGMA user_version")?;
-    statement.query_row([], |it| it.get(0))
-}
-
-fn is_upgraded(connection: &Connection) -> rusqlite::Result<bool> {
-    Ok(version(connection)? == VERSION)
 }
 
 fn cursor(connection: &Connection) -> Result<u64, Error> {
@@ -331,6 +307,10 @@ const fn content_key(content: Content) -> i64 {
 
 const fn key(collection: Collection) -> i64 {
     content_key(collection.content) | (collection.number.cast_signed() & ((1 << NUMBER_BITS) - 1))
+}
+
+const fn is_archive(key: i64) -> bool {
+    key >> NUMBER_BITS << NUMBER_BITS == content_key(Content::Messages)
 }
 
 fn collection_of(key: i64) -> Result<Collection, Error> {

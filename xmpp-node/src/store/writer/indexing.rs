@@ -26,6 +26,8 @@ pub(in crate::store) struct Indexing {
     /// The earliest time of the next step.
     next: Instant,
     has_work: bool,
+    /// Whether a higher level will allow an upgrade of the schema.
+    awaits_level: bool,
     /// When the current run began.
     since: Option<Instant>,
     /// What the log last said, until a run ends.
@@ -43,6 +45,7 @@ impl Indexing {
         Self {
             next: Instant::now(),
             has_work: true,
+            awaits_level: false,
             since: None,
             logged: None,
         }
@@ -55,11 +58,17 @@ impl Indexing {
 
     /// Waits until a step is due.
     pub(in crate::store) async fn due(&self) {
-        if self.has_work {
-            sleep_until(self.next).await
-        } else {
-            std::future::pending().await
+        match self.due_at() {
+            Some(time) => sleep_until(time).await,
+            None => std::future::pending().await,
         }
+    }
+
+    fn due_at(&self) -> Option<Instant> {
+        if self.has_work {
+            return Some(self.next);
+        }
+        self.awaits_level.then(|| self.next + RETRY)
     }
 
     /// Runs `step` if it is due. Returns its error, which is already logged.
@@ -69,10 +78,11 @@ impl Indexing {
         step: impl Future<Output = Result<bool, Error>>,
     ) -> Option<Error> {
         let began = Instant::now();
-        if !self.has_work || began < self.next {
+        if self.due_at().is_none_or(|it| began < it) {
             return None;
         }
-        if store.applied.router().level() < Level::ARCHIVE_INDEX {
+        let level = store.applied.router().level();
+        if level < Level::ARCHIVE_INDEX {
             self.next = began + RETRY;
             return None;
         }
@@ -81,6 +91,7 @@ impl Indexing {
         match &result {
             Ok(true) => {
                 self.next = now + (now - began);
+                self.has_work = true;
                 let is_long = now - *self.since.get_or_insert(began) >= LONG;
                 if is_long && self.logged.replace(Logged::Running) != Some(Logged::Running) {
                     info!("indexing the archives; some queries are slower until this is complete");
@@ -89,6 +100,7 @@ impl Indexing {
             Ok(false) => {
                 self.next = now + PERIOD;
                 self.has_work = false;
+                self.awaits_level = level < Level::STORE_SUMMARIES;
                 self.since = None;
                 if self.logged.take().is_some() {
                     info!("the archives are indexed");

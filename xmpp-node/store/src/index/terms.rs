@@ -11,7 +11,7 @@ use xmpp_core::modules::store::{Query, Row};
 
 use super::{BLOCK_BYTES, BLOCK_ROWS};
 
-const BITS: u32 = 14;
+pub(super) const BITS: u32 = 14;
 /// An n-gram is the shortest text at a position whose characters have this [`weight`].
 const GRAM_WEIGHT: u8 = 6;
 /// The maximum n-grams that a query looks up. More would hardly narrow the candidates.
@@ -19,7 +19,7 @@ const QUERY_GRAMS: usize = 12;
 
 /// The hash of an n-gram, a peer or a tag.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Term(u16);
+pub(crate) struct Term(pub(super) u16);
 
 #[derive(Clone, Copy)]
 enum Kind {
@@ -31,6 +31,10 @@ enum Kind {
 impl Term {
     const fn new(kind: Kind, hash: u64) -> Self {
         Self((kind as u16) << BITS | (hash >> (64 - BITS)) as u16)
+    }
+
+    pub(crate) const fn is_gram(self) -> bool {
+        self.0 >> BITS == Kind::Gram as u16
     }
 
     fn letters(self) -> [u8; 4] {
@@ -60,7 +64,7 @@ impl Term {
 
     /// Two terms for the bare JID, so that a rare peer is not mistaken for a frequent one, and one
     /// for a full JID. In order.
-    fn of_peer(peer: &str) -> Vec<Self> {
+    pub(super) fn of_peer(peer: &str) -> Vec<Self> {
         let hash =
             |seed, text: &str| Self::new(Kind::Peer, text.bytes().map(u64::from).fold(seed, mix));
         let bare = peer.split_once('/').map_or(peer, |it| it.0);
@@ -159,7 +163,7 @@ impl Document {
 
 /// Each n-gram depends only on its own characters, so the n-grams of a substring are among those of
 /// the text.
-fn grams(text: &str, mut found: impl FnMut(Term)) {
+pub(super) fn grams(text: &str, mut found: impl FnMut(Term)) {
     // The hash and the weight of an n-gram that takes no further character.
     const CLOSED: (u64, u8) = (0, GRAM_WEIGHT);
 

@@ -17,7 +17,7 @@ use xmpp_core::modules::store::{Change, Data, Record, Row, RowId};
 use self::search::Shard;
 use super::excerpts::damaged;
 use super::reading::Hidden;
-use super::{collection_of, is_upgraded, tag_of};
+use super::{collection_of, is_upgraded, places, tag_of};
 use crate::{Error, Holes};
 
 /// How far a check of the indexes has come. It stays valid while the database changes.
@@ -114,23 +114,16 @@ fn walk(
     mut last: IndexPosition,
     mut visit: impl FnMut(IndexPosition, i64) -> Result<bool, Error>,
 ) -> Result<Option<IndexPosition>, Error> {
-    let mut statement = connection.prepare_cached(
-        "SELECT collection, time, number, tag FROM rows INDEXED BY places
-         WHERE (collection, time, number) > (?, ?, ?) ORDER BY collection, time, number",
-    )?;
-    let mut found = statement.query([last.0, last.1, last.2])?;
-    while let Some(it) = found.next()? {
-        let position = IndexPosition(it.get(0)?, it.get(1)?, it.get(2)?);
+    let is_complete = places::walk_all(connection, [last.0, last.1, last.2], |it| {
+        let position = IndexPosition(it.key, it.time, it.number);
         if position <= last {
             return Err(damaged("the index is out of order"));
         }
 
         last = position;
-        if !visit(position, it.get(3)?)? {
-            return Ok(Some(position));
-        }
-    }
-    Ok(None)
+        visit(position, it.tag)
+    })?;
+    Ok((!is_complete).then_some(last))
 }
 
 fn require_row(

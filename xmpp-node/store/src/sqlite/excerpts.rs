@@ -7,9 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rusqlite::{Connection, OptionalExtension as _};
+use rusqlite::Connection;
 use xmpp_core::modules::store::{Change, Collection, Content, Record, RowId};
 
+use super::places::{self, Place};
 use super::reading::{COLUMNS, Hidden, position, row};
 use super::writing::{COLLECTION, REPLACEMENT, ROWS, TIME};
 use super::{NUMBER_BITS, collection_of, content_key, cursor, key, signed, tag_key, tag_of};
@@ -245,11 +246,8 @@ impl<'a> Scan<'a> {
         }
 
         let row = row(columns)?;
-        let sql = "SELECT 1 FROM rows INDEXED BY places WHERE collection = ? AND time = ? AND number = ? AND tag = ?";
-        let entry = [key, time, number, tag_key(row.id.tag)];
-        let is_indexed = connection
-            .prepare_cached(sql)
-            .and_then(|mut it| it.exists(entry));
+        let tag = tag_key(row.id.tag);
+        let is_indexed = places::contains(connection, Place { key, time, number, tag });
         if self.verified(is_indexed)? == Some(false) {
             if let Ok(Some(other)) = position(connection, key, row.id, &Hidden::default())
                 && other.1 != number
@@ -301,15 +299,8 @@ impl<'a> Scan<'a> {
         let connection = self.connection;
         let mut covered = match *erasure {
             Change::Erase(of, id, last) => {
-                let sql = "SELECT 1 FROM rows INDEXED BY places WHERE collection = ? AND time = ? AND number < ? AND tag BETWEEN ? AND ?";
-                let values = [
-                    key(of),
-                    signed(id.time),
-                    number,
-                    tag_key(id.tag),
-                    tag_key(last),
-                ];
-                return connection.prepare_cached(sql)?.exists(values);
+                let found = places::named(connection, key(of), id, last)?;
+                return Ok(found.iter().any(|it| it.number < number));
             }
             Change::EraseAll(of) => first_rows(connection, key(of), key(of))?,
             Change::Expire(content, time) => {
@@ -360,17 +351,13 @@ fn first_rows(
     mut first: i64,
     last: i64,
 ) -> rusqlite::Result<Vec<(i64, RowPosition)>> {
-    let mut statement = connection.prepare_cached(
-        "SELECT collection, time, number FROM rows INDEXED BY places WHERE collection BETWEEN ? AND ? ORDER BY collection, time LIMIT 1",
-    )?;
     let mut rows = Vec::new();
-    while rows.len() < SAMPLE {
-        let found = statement.query_row([first, last], |it| <(i64, i64, i64)>::try_from(it));
-        let Some((key, time, number)) = found.optional()? else {
-            break;
-        };
-        rows.push((key, (time, number)));
-        first = key.saturating_add(1);
+    while rows.len() < SAMPLE
+        && first <= last
+        && let Some(place) = places::first(connection, first)?.filter(|it| it.key <= last)
+    {
+        rows.push((place.key, place.position()));
+        first = place.key.saturating_add(1);
     }
     Ok(rows)
 }

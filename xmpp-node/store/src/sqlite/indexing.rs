@@ -1,200 +1,120 @@
 //! The blocks of [`crate::index`] in SQLite.
 //!
-//! A block is a document of the FTS5 table `terms`, in which column *n* has the terms of row *n*.
-//! That makes one entry for each term of a block and not of each row, so a block is added and
-//! removed several times faster. The table stores no text, and `postings` reads it.
+//! The terms of a block are in [`summaries`], or in [`documents`] if it is older than schema version 3.
 //!
-//! The document of a removed block is *stale* until a purge has overwritten its entries (FTS5's
-//! `secure-delete`). `unindexed` lists the collections that may need a block. The migration adds
-//! all collections to it, from `indexing.next_collection` on.
+//! `unindexed` lists the collections that may need a block. The migration to version 2 adds all
+//! collections to it, from `indexing.next_collection` on.
 
+use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, HashMap};
-use std::sync::LazyLock;
 
-use rusqlite::{Connection, OptionalExtension as _, params, params_from_iter};
-use xmpp_core::modules::store::{Change, Content, Record};
+use rusqlite::{Connection, OptionalExtension as _, params};
+use xmpp_core::modules::store::{Change, Record, Row};
 
+use super::checking::missing_row;
+use super::places::{self, Place};
 use super::reading::{COLUMNS, row};
-use super::{NUMBER_BITS, UPGRADE, content_key, is_upgraded, key, signed};
+use super::{documents, is_archive, is_latest, is_upgraded, key, schema, signed, summaries};
 use crate::Error;
 use crate::index::{
     BLOCK_ROWS, Block, Document, Gap, Layout, Prefix, Range, RowPosition, STEP_BLOCKS,
-    STEP_COLLECTIONS, Span, Term,
+    STEP_COLLECTIONS, Summary, Term,
 };
 
-/// The rows of a collection in a range, for the values of [`bounds`].
-pub(super) const IN_RANGE: &str =
-    "rows INDEXED BY places WHERE collection = ?1 AND time BETWEEN ?2 AND ?4
-    AND (time > ?2 OR number > ?3) AND (time < ?4 OR number <= ?5)";
-
 /// What [`block_of`] reads.
-const BLOCK_COLUMNS: &str = "after_time, after_number, time, number, shard, document";
-/// The blocks that a query loads at first.
-const FIRST_BLOCKS: usize = 4;
+pub(super) const BLOCK_COLUMNS: &str = "after_time, after_number, time, number, shard, document";
+/// The blocks with summaries that one step adds.
+const STEP_SUMMARIES: usize = 32;
+/// The rows after an archive's last block are counted about once for so many new ones.
+const COUNT_EVERY: usize = 16;
 
-static TERM_COLUMNS: LazyLock<String> = LazyLock::new(|| {
-    (0..BLOCK_ROWS)
-        .map(|it| format!("r{it}"))
-        .collect::<Vec<_>>()
-        .join(", ")
-});
-
-pub(super) const fn bounds(key: i64, Range { after, through }: Range) -> [i64; 5] {
+const fn bounds(key: i64, Range { after, through }: Range) -> [i64; 5] {
     [key, after.0, after.1, through.0, through.1]
 }
 
-const fn is_archive(key: i64) -> bool {
-    key >> NUMBER_BITS << NUMBER_BITS == content_key(Content::Messages)
-}
-
-/// Calls `visit` with the position and the tag of each row in a range that may have all terms, in
-/// order, until it returns false.
+/// Visits each row in a range that may have all terms, in order. Stops and returns false as soon as
+/// `visit` does.
 pub(super) fn walk<E: From<rusqlite::Error>>(
     connection: &Connection,
     (key, range, backwards): (i64, Range, bool),
     terms: &[Term],
-    mut visit: impl FnMut(RowPosition, i64) -> Result<bool, E>,
-) -> Result<(), E> {
-    let order = if backwards { "DESC" } else { "ASC" };
-    let mut statement = connection.prepare_cached(&format!(
-        "SELECT time, number, tag FROM {IN_RANGE} ORDER BY time {order}, number {order}"
-    ))?;
-    let entry = |it: &rusqlite::Row<'_>| Ok(((it.get(0)?, it.get(1)?), it.get(2)?));
-    let is_indexed = !terms.is_empty() && is_upgraded(connection)?;
-
-    let mut shards = BTreeMap::new();
-    let mut rest = Some(range);
-    let mut count = FIRST_BLOCKS;
-    while let Some(range) = rest.take() {
-        let mut spans = vec![Span::Scanned(range)];
-        if is_indexed {
-            (spans, rest) = next_spans(connection, (key, range, backwards), count)?;
-            count = count.saturating_mul(4);
-        } else if range.after >= range.through {
-            break;
-        }
-
-        for span in spans {
-            let (block, document) = match span {
-                Span::Indexed(block, document) => (block, document),
-                Span::Scanned(range) => {
-                    for found in statement.query_map(bounds(key, range), entry)? {
-                        let (position, tag) = found?;
-                        if !visit(position, tag)? {
-                            return Ok(());
-                        }
-                    }
-                    continue;
-                }
-            };
-
-            let masks = match shards.entry(block.shard) {
-                Entry::Occupied(it) => it.into_mut(),
-                Entry::Vacant(it) => it.insert(candidates(connection, key, block.shard, terms)?),
-            };
-            let Some(&mask) = masks.get(&document) else {
-                continue;
-            };
-
-            let found = statement.query_map(bounds(key, block.range), entry)?;
-            let found: Vec<(RowPosition, i64)> =
-                found.take(BLOCK_ROWS).collect::<Result<_, _>>()?;
-            for (at, (position, tag)) in found.iter().copied().enumerate() {
-                let offset = if backwards { found.len() - 1 - at } else { at };
-                if mask >> offset & 1 == 1 && range.contains(position) && !visit(position, tag)? {
-                    return Ok(());
-                }
-            }
-        }
+    mut visit: impl FnMut(Place) -> Result<bool, E>,
+) -> Result<bool, E> {
+    if terms.is_empty() || !is_upgraded(connection)? {
+        return places::walk(connection, (key, range, backwards), visit);
     }
-    Ok(())
-}
 
-/// The spans up to the end of the next `count` blocks in a range, and the rest of that range. Most
-/// queries end within a few blocks, and a large archive has thousands.
-fn next_spans(
-    connection: &Connection,
-    (key, range, backwards): (i64, Range, bool),
-    count: usize,
-) -> rusqlite::Result<(Vec<Span>, Option<Range>)> {
     let order = if backwards { "DESC" } else { "ASC" };
+    let keys = if is_latest(connection)? { "keys" } else { "NULL" };
     let mut statement = connection.prepare_cached(&format!(
-        "SELECT {BLOCK_COLUMNS} FROM blocks
+        "SELECT {BLOCK_COLUMNS}, {keys} FROM blocks
          WHERE collection = ?1 AND (time, number) > (?2, ?3) AND (after_time, after_number) < (?4, ?5)
          ORDER BY time {order}, number {order}"
     ))?;
-    let found = statement.query_map(bounds(key, range), block_of)?;
-    let mut blocks: Vec<Block> = found.take(count).collect::<Result<_, _>>()?;
+    let mut blocks = statement.query(bounds(key, range))?;
 
-    let split = |at| {
-        (
-            Range {
-                through: at,
-                ..range
-            },
-            Range { after: at, ..range },
-        )
-    };
-    let (part, rest) = match blocks.get(count - 1).map(|it| it.range) {
-        Some(last) if backwards && last.after > range.after => {
-            let (older, newer) = split(last.after);
-            (newer, Some(older))
-        }
-        Some(last) if !backwards && last.through < range.through => {
-            let (older, newer) = split(last.through);
-            (older, Some(newer))
-        }
-        _ => (range, None),
-    };
+    let mut shards = BTreeMap::new();
+    let mut rest = range;
+    while rest.after < rest.through
+        && let Some(columns) = blocks.next()?
+    {
+        let block = block_of(columns)?;
+        let Some(id) = block.document else { continue };
 
-    if backwards {
-        blocks.reverse();
+        let mut gap = rest;
+        if backwards {
+            gap.after = block.range.through;
+            rest.through = block.range.after;
+        } else {
+            gap.through = block.range.after;
+            rest.after = block.range.through;
+        }
+        if !places::walk(connection, (key, gap, backwards), &mut visit)? {
+            return Ok(false);
+        }
+
+        let mut found = if block.shard == summaries::SHARD {
+            if !Summary::admits(summaries::blob(columns, 6)?, terms) {
+                continue;
+            }
+            summaries::candidates(connection, key, id, terms)?
+        } else {
+            let masks = match shards.entry(block.shard) {
+                Entry::Occupied(it) => it.into_mut(),
+                Entry::Vacant(it) => {
+                    it.insert(documents::candidates(connection, key, block.shard, terms)?)
+                }
+            };
+            let Some(&mask) = masks.get(&id) else { continue };
+            masked(connection, key, block.range, mask)?
+        };
+
+        if backwards {
+            found.reverse();
+        }
+        for place in found {
+            if range.contains(place.position()) && !visit(place)? {
+                return Ok(false);
+            }
+        }
     }
-    Ok((Layout(blocks).spans(part, backwards), rest))
+    places::walk(connection, (key, rest, backwards), visit)
 }
 
-/// For each document of a shard, a bit for each row that has all terms, if there is such a row.
-fn candidates(
+/// The rows of a block whose bits are set.
+fn masked(
     connection: &Connection,
     key: i64,
-    shard: i64,
-    terms: &[Term],
-) -> rusqlite::Result<HashMap<i64, u128>> {
-    let mut common: Option<HashMap<i64, u128>> = None;
-    for term in terms {
-        let mut masks = postings(connection, &Prefix::new(key, shard).token(*term))?;
-        if let Some(common) = &common {
-            masks.retain(|document, mask| {
-                *mask &= common.get(document).unwrap_or(&0);
-                *mask != 0
-            });
-        }
-
-        if common.insert(masks).is_empty() {
-            break;
-        }
-    }
-    Ok(common.unwrap_or_default())
-}
-
-/// For each document with a token, a bit for each row that has it.
-fn postings(connection: &Connection, token: &str) -> rusqlite::Result<HashMap<i64, u128>> {
-    let mut statement =
-        connection.prepare_cached("SELECT doc, col FROM postings WHERE term = ?")?;
-    let mut found = statement.query([token])?;
-    let mut masks = HashMap::new();
-    while let Some(it) = found.next()? {
-        *masks.entry(it.get(0)?).or_insert(0) |= 1 << offset(it)?;
-    }
-    Ok(masks)
-}
-
-/// The offset of the row in a result of `postings`, whose second value is the column.
-pub(super) fn offset(posting: &rusqlite::Row<'_>) -> rusqlite::Result<usize> {
-    let column = posting.get_ref(1)?.as_str().ok();
-    let offset = column.and_then(|it| it.strip_prefix('r')?.parse().ok());
-    (offset.filter(|it| *it < BLOCK_ROWS)).ok_or(rusqlite::Error::IntegralValueOutOfRange(1, -1))
+    range: Range,
+    mut mask: u128,
+) -> rusqlite::Result<Vec<Place>> {
+    let mut found = Vec::new();
+    places::walk(connection, (key, range, false), |it| {
+        found.extend((mask & 1 == 1).then_some(it));
+        mask >>= 1;
+        Ok::<_, rusqlite::Error>(mask != 0)
+    })?;
+    Ok(found)
 }
 
 pub(super) fn layout(connection: &Connection, key: i64) -> rusqlite::Result<Layout> {
@@ -205,7 +125,7 @@ pub(super) fn layout(connection: &Connection, key: i64) -> rusqlite::Result<Layo
     blocks.collect::<Result<_, _>>().map(Layout)
 }
 
-fn block_of(columns: &rusqlite::Row<'_>) -> rusqlite::Result<Block> {
+pub(super) fn block_of(columns: &rusqlite::Row<'_>) -> rusqlite::Result<Block> {
     let after = (columns.get(0)?, columns.get(1)?);
     let through = (columns.get(2)?, columns.get(3)?);
     Ok(Block {
@@ -241,29 +161,44 @@ pub(super) fn note_added<'a>(
             after: after.unwrap_or(Range::ALL.after),
             ..Range::ALL
         };
+        // Plain multiples could always miss one of two archives that take turns.
+        let is_sampled = |it: &RowPosition| {
+            (crc32fast::hash(&it.1.to_le_bytes()) as usize).is_multiple_of(COUNT_EVERY)
+        };
+        let is_counted = positions.len() >= COUNT_EVERY || positions.iter().any(is_sampled);
+
         positions.retain(|it| !tail.contains(*it));
         for position in &positions {
             remove_block(connection, key, *position)?;
         }
-        if !positions.is_empty() || count(connection, key, tail)? == BLOCK_ROWS {
+        if !positions.is_empty() || (is_counted && count(connection, key, tail)? == BLOCK_ROWS) {
             enqueue(connection, key)?;
         }
     }
     Ok(())
 }
 
-/// Runs a `DELETE` of rows, and removes their blocks. Returns the number of rows.
-pub(super) fn delete(connection: &Connection, sql: &str, values: &[i64]) -> Result<usize, Error> {
-    let mut statement =
-        connection.prepare_cached(&format!("{sql} RETURNING collection, time, number"))?;
-    let deleted = statement.query_map(params_from_iter(values), |it| it.try_into())?;
-    let deleted: Vec<(i64, i64, i64)> = deleted.collect::<Result<_, _>>()?;
-    if is_upgraded(connection)? {
-        for (key, time, number) in deleted.iter().filter(|it| is_archive(it.0)) {
-            remove_block(connection, *key, (*time, *number))?;
+/// Deletes rows with their entries and blocks, and returns how many.
+pub(super) fn delete(connection: &Connection, rows: &[Place]) -> Result<usize, Error> {
+    let has_blocks = is_upgraded(connection)?;
+    let is_latest = is_latest(connection)?;
+    // A damaged entry must not delete another row.
+    let mut statement = connection.prepare_cached(
+        "DELETE FROM rows WHERE +collection = ? AND +time = ? AND number = ? AND +tag = ?",
+    )?;
+
+    let mut deleted = 0;
+    for place in rows {
+        let has_row = statement.execute(place.values())? > 0;
+        if is_latest && !places::remove(connection, *place)? {
+            return Err(Error::Damaged("a row is missing from the index".to_owned()));
         }
+        if has_blocks && is_archive(place.key) {
+            remove_block(connection, place.key, place.position())?;
+        }
+        deleted += usize::from(has_row || is_latest);
     }
-    Ok(deleted.len())
+    Ok(deleted)
 }
 
 /// Removes the block that contains a position, if there is one.
@@ -281,7 +216,11 @@ fn remove_block(
     let Some((document, shard)) = removed.optional()? else {
         return Ok(());
     };
-    if let Some(document) = document {
+    if shard == summaries::SHARD {
+        connection
+            .prepare_cached("DELETE FROM summaries WHERE id = ?")?
+            .execute([document])?;
+    } else if let Some(document) = document {
         connection
             .prepare_cached("INSERT INTO stale_documents VALUES (?, ?, ?)")?
             .execute([document, key, shard])?;
@@ -296,69 +235,24 @@ fn enqueue(connection: &Connection, key: i64) -> Result<(), Error> {
 
 /// Counts the rows in a range, up to those of a block.
 fn count(connection: &Connection, key: i64, range: Range) -> Result<usize, Error> {
-    let sql = format!("SELECT count(*) FROM (SELECT 1 FROM {IN_RANGE} LIMIT {BLOCK_ROWS})");
-    let mut statement = connection.prepare_cached(&sql)?;
-    Ok(statement.query_row(bounds(key, range), |it| it.get::<_, u32>(0))? as usize)
-}
-
-/// Overwrites the entries of one stale document. Returns whether there was one.
-pub(super) fn purge(connection: &Connection) -> Result<bool, Error> {
-    if !is_upgraded(connection)? {
-        return Ok(false);
-    }
-    let mut take = connection.prepare_cached(
-        "DELETE FROM stale_documents WHERE document = (SELECT min(document) FROM stale_documents) RETURNING *",
-    )?;
-    let stale = take.query_row([], |it| <(i64, i64, i64)>::try_from(it));
-    let Some((document, key, shard)) = stale.optional()? else {
-        return Ok(false);
-    };
-    // FTS5 needs the terms to delete them, and the rows are gone.
-    let [first, last] = Prefix::new(key, shard).bounds();
-    let mut statement = connection.prepare_cached(
-        "SELECT term, col FROM postings WHERE term >= ? AND term <= ? AND doc = ?",
-    )?;
-    let mut found = statement.query(params![first, last, document])?;
-    let mut columns = vec![String::new(); BLOCK_ROWS];
-    while let Some(it) = found.next()? {
-        columns[offset(it)?].extend([&it.get::<_, String>(0)?, " "]);
-    }
-    drop(found);
-    change_terms(connection, "'delete'", document, &columns)?;
-    Ok(true)
-}
-
-/// Runs a command of FTS5 for a document; `NULL` inserts it.
-fn change_terms(
-    connection: &Connection,
-    command: &str,
-    document: i64,
-    columns: &[String],
-) -> Result<(), Error> {
-    let names = &*TERM_COLUMNS;
-    let values = ", ?".repeat(BLOCK_ROWS);
-    let sql = format!("INSERT INTO terms (terms, rowid, {names}) VALUES ({command}, ?{values})");
-    let values =
-        std::iter::once(&document as &dyn rusqlite::ToSql).chain(columns.iter().map(|it| it as _));
-    connection
-        .prepare_cached(&sql)?
-        .execute(params_from_iter(values))?;
-    Ok(())
+    let mut count = 0;
+    places::walk(connection, (key, range, false), |_| {
+        count += 1;
+        Ok::<_, Error>(count < BLOCK_ROWS)
+    })?;
+    Ok(count)
 }
 
 /// Upgrades the schema if necessary, and adds a few blocks. Returns whether it should be called
 /// again.
 pub(super) fn step(connection: &Connection) -> Result<bool, Error> {
-    if !is_upgraded(connection)? {
-        connection.execute_batch(&format!(
-            "{UPGRADE}
-             CREATE VIRTUAL TABLE terms USING fts5 ({}, content = '', columnsize = 0, detail = column, tokenize = ascii);
-             INSERT INTO terms (terms, rank) VALUES ('secure-delete', 1);
-             CREATE VIRTUAL TABLE postings USING fts5vocab (terms, instance);",
-            *TERM_COLUMNS
-        ))?;
-    }
-    let mut left = STEP_BLOCKS;
+    schema::upgrade(connection, 2)?;
+
+    let mut left = if is_latest(connection)? {
+        STEP_SUMMARIES
+    } else {
+        STEP_BLOCKS
+    };
     for _ in 0..STEP_COLLECTIONS {
         let Some(key) = next_collection(connection)? else {
             return Ok(false);
@@ -387,13 +281,15 @@ fn next_collection(connection: &Connection) -> Result<Option<i64>, Error> {
     if let Some(key) = value("SELECT min(collection) FROM unindexed")? {
         return Ok(Some(key));
     }
-    let next = value(
-        "SELECT (SELECT min(collection) FROM rows WHERE collection >= next_collection) FROM indexing",
-    )?;
+    let Some(from) = value("SELECT next_collection FROM indexing")? else {
+        return Ok(None);
+    };
+
+    let next = places::first(connection, from)?.map(|it| it.key);
     let next = next.filter(|it| is_archive(*it));
     connection
         .prepare_cached(
-            "UPDATE indexing SET next_collection = ? + 1 WHERE next_collection IS NOT NULL",
+            "UPDATE indexing SET next_collection = ? + 1",
         )?
         .execute([next])?;
     next.map(|key| enqueue(connection, key).map(|()| key))
@@ -425,58 +321,68 @@ fn fill(
                 break;
             }
         }
-        rest.after = add_block(connection, key, layout, rest)?;
+        rest.after = if is_latest(connection)? {
+            add_summary(connection, key, rest)?
+        } else {
+            add_document(connection, key, layout, rest)?
+        };
         *left -= 1;
     }
     Ok(())
 }
 
 /// Makes a block of the first rows in a range that has some, and returns its end.
-fn add_block(
+fn add_summary(connection: &Connection, key: i64, range: Range) -> Result<RowPosition, Error> {
+    let mut summary = Summary::default();
+    let (end, is_intact) = read_rows(connection, key, range, |at, row| summary.push(at, row))?;
+    let id = is_intact.then(|| summaries::add(connection, &summary));
+    let id = id.transpose()?;
+
+    let after = range.after;
+    let shard = summaries::SHARD;
+    let keys = summary.keys();
+    connection
+        .prepare_cached("INSERT INTO blocks VALUES (?, ?, ?, ?, ?, ?, ?, ?)")?
+        .execute(params![key, end.0, end.1, after.0, after.1, shard, id, keys])?;
+    Ok(end)
+}
+
+/// As [`add_summary`], in schema version 2.
+fn add_document(
     connection: &Connection,
     key: i64,
     layout: &mut Layout,
-    mut range: Range,
+    range: Range,
 ) -> Result<RowPosition, Error> {
-    let mut statement = connection.prepare_cached(&format!(
-        "SELECT {COLUMNS} FROM {IN_RANGE} ORDER BY time, number"
-    ))?;
-    let mut found = statement.query(bounds(key, range))?;
     let mut document = Document::new();
-    let mut is_damaged = false;
-    while let Some(it) = found.next()? {
-        range.through = (it.get(0)?, it.get(1)?);
-        let row = row(it);
-        is_damaged = row.is_err();
-        if !row.is_ok_and(|it| document.push(&it)) {
-            break;
-        }
-    }
-    drop(found);
-    let shard = layout.add(range);
-    let mut id = None;
-    if !is_damaged {
-        let prefix = Prefix::new(key, shard);
-        let mut columns = vec![String::new(); BLOCK_ROWS];
-        for (term, offsets) in document.terms() {
-            let token = prefix.token(term) + " ";
-            offsets.for_each(|it| columns[it].push_str(&token));
-        }
-        // `RETURNING` would open a savepoint, at which FTS5 writes a segment.
-        connection
-            .prepare_cached("UPDATE indexing SET last_document = last_document + 1")?
-            .execute([])?;
-        let new = connection
-            .prepare_cached("SELECT last_document FROM indexing")?
-            .query_row([], |it| it.get(0))?;
-        change_terms(connection, "NULL", new, &columns)?;
-        id = Some(new);
-    }
-    let Range { after, through } = range;
+    let (end, is_intact) = read_rows(connection, key, range, |_, row| document.push(row))?;
+    let after = range.after;
+    let shard = layout.add(Range { after, through: end });
+    let id = is_intact.then(|| documents::add(connection, &Prefix::new(key, shard), &document));
+    let id = id.transpose()?;
+
     connection
         .prepare_cached("INSERT INTO blocks VALUES (?, ?, ?, ?, ?, ?, ?)")?
-        .execute(params![
-            key, through.0, through.1, after.0, after.1, shard, id
-        ])?;
-    Ok(through)
+        .execute(params![key, end.0, end.1, after.0, after.1, shard, id])?;
+    Ok(end)
+}
+
+/// Passes the rows in a range to `push`, until it returns false or a row is damaged. Returns the
+/// position of the last row, and whether it is intact.
+pub(super) fn read_rows(
+    connection: &Connection,
+    key: i64,
+    range: Range,
+    mut push: impl FnMut(RowPosition, &Row) -> bool,
+) -> Result<(RowPosition, bool), Error> {
+    let mut statement =
+        connection.prepare_cached(&format!("SELECT {COLUMNS} FROM rows WHERE number = ?"))?;
+    let mut last = (range.after, true);
+    places::walk(connection, (key, range, false), |place| {
+        let found = statement.query_row([place.number], |it| Ok(row(it)));
+        let found = found.optional()?.ok_or_else(|| missing_row(place.number))?;
+        last = (place.position(), found.is_ok());
+        Ok::<_, Error>(found.is_ok_and(|it| push(place.position(), &it)))
+    })?;
+    Ok(last)
 }

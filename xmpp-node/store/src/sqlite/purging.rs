@@ -5,7 +5,7 @@ use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension as _};
 
 use super::writing::INSERT;
-use super::{NUMBER_BITS, indexing, signed};
+use super::{NUMBER_BITS, indexing, places};
 use crate::Error;
 
 /// The rows that one step deletes, and the collections that it visits. The part of a file has 32
@@ -26,9 +26,8 @@ fn delete(
     number: i64,
     most: usize,
 ) -> Result<usize, Error> {
-    let sql = "DELETE FROM rows WHERE number IN
-        (SELECT number FROM rows INDEXED BY places WHERE collection = ? AND time < ? AND number < ? LIMIT ?)";
-    indexing::delete(connection, sql, &[key, time, number, signed(most as u64)])
+    let rows = places::below(connection, key, (time, number), most)?;
+    indexing::delete(connection, &rows)
 }
 
 pub(super) fn purge_collections(connection: &Connection) -> Result<bool, Error> {
@@ -63,12 +62,11 @@ pub(super) fn purge_times(connection: &Connection) -> Result<bool, Error> {
     let Some((number, content, time, mut position)) = pending else {
         return Ok(false);
     };
-    let mut next = connection
-        .prepare_cached("SELECT collection FROM rows INDEXED BY places WHERE collection >= ? AND collection < ? ORDER BY collection LIMIT 1")?;
     let mut left = STEP;
     while left > 0 {
         let end = content.saturating_add(1 << NUMBER_BITS);
-        let Some(key) = next.query_row([position, end], |it| it.get(0)).optional()? else {
+        let next = places::first(connection, position)?.map(|it| it.key);
+        let Some(key) = next.filter(|it| *it < end) else {
             connection
                 .prepare_cached("DELETE FROM pending_times WHERE number = ?")?
                 .execute([number])?;

@@ -7,7 +7,7 @@ use xmpp_core::modules::store::{Answer, Collection, Data, Failure, Query, Row, R
 
 use super::checking::missing_row;
 use super::indexing::walk;
-use super::{NUMBER_BITS, checksum, collection_of, key, signed, tag_key, tag_of};
+use super::{NUMBER_BITS, checksum, collection_of, key, places, signed, tag_key, tag_of};
 use crate::index::{Range, RowPosition, Term};
 use crate::{Error, Selection};
 
@@ -57,14 +57,17 @@ pub(super) fn query(
 
 /// Skips through the index from one collection to the next.
 pub(super) fn collections(connection: &Connection) -> Result<Vec<Collection>, Error> {
-    let mut statement = connection.prepare(
-        "WITH RECURSIVE found (key) AS (
-            SELECT min(collection) FROM rows
-            UNION ALL SELECT (SELECT min(collection) FROM rows WHERE collection > key) FROM found WHERE key IS NOT NULL)
-         SELECT key FROM found WHERE key IS NOT NULL AND key NOT IN (SELECT collection FROM pending_collections)",
-    )?;
-    let keys = statement.query_map([], |it| it.get(0))?;
-    keys.map(|key| collection_of(key?)).collect()
+    let mut erased = connection.prepare("SELECT 1 FROM pending_collections WHERE collection = ?")?;
+    let mut found = Vec::new();
+    let mut from = 0;
+    while let Some(place) = places::first(connection, from)? {
+        let collection = collection_of(place.key)?;
+        if !erased.exists([place.key])? {
+            found.push(collection);
+        }
+        from = place.key + 1;
+    }
+    Ok(found)
 }
 
 /// Why a query has no whole page.
@@ -138,8 +141,9 @@ fn select_span(
             connection,
             (key, range, query.backwards),
             &terms,
-            |it, _| visit(it),
-        );
+            |it| visit(it.position()),
+        )
+        .map(drop);
     }
     let mut named = positions(&query.ids)?;
     named.sort_unstable();
@@ -163,19 +167,18 @@ pub(super) fn position(
     hidden: &Hidden,
 ) -> rusqlite::Result<Option<RowPosition>> {
     if id.time != RowId::ANY_TIME {
-        let sql = "SELECT time, number FROM rows INDEXED BY places WHERE collection = ? AND time = ? AND tag = ? ORDER BY number DESC LIMIT 1";
-        let found = connection
-            .prepare_cached(sql)?
-            .query_row([key, signed(id.time), tag_key(id.tag)], |it| it.try_into());
-        return Ok(found.optional()?.filter(|it| !hidden.hides(*it)));
+        let found = places::named(connection, key, id, id.tag)?;
+        let last = found.iter().map(|it| it.position()).max();
+        return Ok(last.filter(|it| !hidden.hides(*it)));
     }
     let mut found = None;
     walk(
         connection,
         (key, Range::ALL, true),
         &[Term::of_tag(id.tag)],
-        |position, tag| {
-            found = (tag == tag_key(id.tag) && !hidden.hides(position)).then_some(position);
+        |place| {
+            let position = place.position();
+            found = (place.tag == tag_key(id.tag) && !hidden.hides(position)).then_some(position);
             Ok::<_, rusqlite::Error>(found.is_none())
         },
     )?;

@@ -1,7 +1,10 @@
 //! The suite, and what only a file of SQLite has.
 
+#[cfg(target_os = "linux")]
+mod budgets;
 mod damage;
 mod indexing;
+mod runs;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,6 +16,13 @@ use super::*;
 use crate::suite::{self, append, collection, count, purge, put};
 
 fn new() -> (TempDir, Sqlite) {
+    let (directory, database) = released();
+    database.upgrade().expect("upgraded");
+    (directory, database)
+}
+
+/// A store below level 8.
+fn released() -> (TempDir, Sqlite) {
     let directory = tempdir().expect("a directory");
     let database = Sqlite::open(directory.path(), "one").expect("opened");
     (directory, database)
@@ -29,11 +39,13 @@ fn all_bytes(directory: &TempDir) -> String {
 #[test]
 fn passes_the_suite() {
     let mut directories = Vec::new();
-    suite::run(&mut || {
-        let (directory, database) = new();
-        directories.push(directory);
-        Box::new(database)
-    });
+    for new in [released, new] {
+        suite::run(&mut || {
+            let (directory, database) = new();
+            directories.push(directory);
+            Box::new(database)
+        });
+    }
 }
 
 #[test]
@@ -59,10 +71,10 @@ fn a_file_keeps_its_cluster_its_rows_and_its_pending_erasures() {
         .writer
         .lock()
         .connection
-        .pragma_update(None, "user_version", 3)
+        .pragma_update(None, "user_version", 4)
         .expect("set");
     drop(database);
-    assert_eq!(open("one").err(), Some(Error::TooNew(3)));
+    assert_eq!(open("one").err(), Some(Error::TooNew(4)));
 }
 
 #[test]

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use rusqlite::{Connection, Statement, TransactionBehavior, params};
+use rusqlite::{CachedStatement, Connection, TransactionBehavior, params};
 use xmpp_core::modules::store::{Change, Collection, Content, Record, Row};
 
+use super::places::{self, Place, Placer};
 use super::purging::{pack, purge_collections, purge_times, shrink};
 use super::{
-    BUSY, Writer, checksum, content_key, cursor, indexing, is_upgraded, key, signed, tag_key,
+    BUSY, Writer, checksum, content_key, cursor, documents, indexing, is_upgraded, key, signed, tag_key,
 };
 use crate::{Batch, Error};
 
@@ -31,7 +32,7 @@ impl Writer {
         if batch.through <= old {
             return Ok(old);
         }
-        let mut statement = transaction.prepare_cached(INSERT)?;
+        let mut inserter = Inserter::new(&transaction, &batch.records)?;
         let is_upgraded = is_upgraded(&transaction)?;
         let mut records = batch
             .records
@@ -41,7 +42,7 @@ impl Writer {
         let added = records.clone();
         while let Some(record) = records.next() {
             if let Change::Put(collection, row) = &record.change {
-                insert(&mut statement, record.number, *collection, row)?;
+                inserter.insert(record.number, *collection, row)?;
             } else {
                 self.has_remains |= !records.peek().is_some_and(|next| is_update(record, next));
                 let note = erase(&transaction, record)?;
@@ -53,7 +54,9 @@ impl Writer {
                     .execute(note)?;
             }
         }
-        drop(statement);
+        drop(inserter);
+
+        places::merge(&transaction, batch.records.len())?;
         indexing::note_added(&transaction, added)?;
         transaction
             .prepare_cached("UPDATE store SET cursor = ?")?
@@ -66,7 +69,7 @@ impl Writer {
         let transaction = self
             .connection
             .transaction_with_behavior(TransactionBehavior::Immediate)?;
-        let has_purged = indexing::purge(&transaction)?;
+        let has_purged = documents::purge(&transaction)?;
         self.has_remains |= has_purged;
         let has_more = has_purged || indexing::step(&transaction)?;
         transaction.commit()?;
@@ -100,12 +103,7 @@ impl Writer {
             }
             for record in batch.records.iter().filter(|it| it.number > old) {
                 if let Change::Put(collection, row) = &record.change {
-                    insert(
-                        &mut *connection.prepare_cached(INSERT)?,
-                        record.number,
-                        *collection,
-                        row,
-                    )?;
+                    Inserter::new(connection, &[])?.insert(record.number, *collection, row)?;
                 } else {
                     erase(connection, record)?;
                 }
@@ -154,20 +152,15 @@ impl Writer {
             }
         }
 
-        let deleted = indexing::delete(
-            &transaction,
-            "DELETE FROM rows WHERE number > ? AND number <= ?",
-            &[batch.after, batch.through].map(signed),
-        )?;
+        let rows: Vec<Place> = transaction
+            .prepare("SELECT collection, time, number, tag FROM rows WHERE number > ? AND number <= ?")?
+            .query_map([batch.after, batch.through].map(signed), Place::of)?
+            .collect::<Result<_, _>>()?;
+        let deleted = indexing::delete(&transaction, &rows)?;
         // The row may have been erased here, but not yet where the batch comes from.
         for record in batch.records.iter().filter(|_| deleted > 0) {
             if let Change::Put(collection, row) = &record.change {
-                insert(
-                    &mut transaction.prepare(INSERT)?,
-                    record.number,
-                    *collection,
-                    row,
-                )?;
+                Inserter::new(&transaction, &[])?.insert(record.number, *collection, row)?;
             }
         }
         indexing::note_added(&transaction, batch.records.iter())?;
@@ -183,7 +176,7 @@ impl Writer {
         let has_shrunk = shrink(&transaction)?;
         let has_deleted = purge_collections(&transaction)?;
         self.is_sparse |= has_deleted;
-        if has_deleted || purge_times(&transaction)? || indexing::purge(&transaction)? || has_shrunk
+        if has_deleted || purge_times(&transaction)? || documents::purge(&transaction)? || has_shrunk
         {
             self.has_remains = true;
             transaction.commit()?;
@@ -208,40 +201,43 @@ impl Writer {
     }
 }
 
-fn insert(
-    statement: &mut Statement<'_>,
-    number: u64,
-    collection: Collection,
-    row: &Row,
-) -> Result<(), Error> {
-    let key = key(collection);
-    let id = row.id;
-    let data = &row.data.0[..];
-    let checksum = checksum(key, id, &row.peer, data);
-    statement.execute(params![
-        signed(number),
-        key,
-        signed(id.time),
-        tag_key(id.tag),
-        checksum,
-        row.peer,
-        data
-    ])?;
-    Ok(())
+/// Adds rows with their entries.
+struct Inserter<'a> {
+    statement: CachedStatement<'a>,
+    placer: Placer<'a>,
+}
+
+impl<'a> Inserter<'a> {
+    /// See [`Placer::new`].
+    fn new(connection: &'a Connection, records: &[Record]) -> rusqlite::Result<Self> {
+        Ok(Self {
+            statement: connection.prepare_cached(INSERT)?,
+            placer: Placer::new(connection, records)?,
+        })
+    }
+
+    fn insert(&mut self, number: u64, collection: Collection, row: &Row) -> rusqlite::Result<()> {
+        let key = key(collection);
+        let time = signed(row.id.time);
+        let number = signed(number);
+        let tag = tag_key(row.id.tag);
+        let data = &row.data.0[..];
+        let checksum = checksum(key, row.id, &row.peer, data);
+
+        self.statement
+            .execute(params![number, key, time, tag, checksum, row.peer, data])?;
+        self.placer.add(Place { key, time, number, tag })
+    }
 }
 
 /// Gives the rows with the id of `new` its content, under the numbers that they have.
 fn overwrite(connection: &Connection, collection: Collection, new: &Row) -> Result<(), Error> {
-    let id = [key(collection), signed(new.id.time), tag_key(new.id.tag)];
-    let numbers: Vec<i64> = connection
-        .prepare_cached("SELECT number FROM rows WHERE collection = ? AND time = ? AND tag = ?")?
-        .query_map(id, |it| it.get(0))?
-        .collect::<Result<_, _>>()?;
+    let rows = places::named(connection, key(collection), new.id, new.id.tag)?;
+    indexing::delete(connection, &rows)?;
 
-    let mut statement = connection.prepare_cached(INSERT)?;
-    for number in numbers {
-        indexing::delete(connection, "DELETE FROM rows WHERE number = ?", &[number])?;
-        insert(&mut statement, number.cast_unsigned(), collection, new)?;
+    let mut inserter = Inserter::new(connection, &[])?;
+    for place in rows {
+        inserter.insert(place.number.cast_unsigned(), collection, new)?;
     }
     Ok(())
 }
@@ -303,15 +299,8 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
         }
         Change::Erase(collection, id, last) => {
             let key = key(collection);
-            let time = signed(id.time);
-            let first = tag_key(id.tag);
-            let last = tag_key(last);
-            indexing::delete(
-                connection,
-                "DELETE FROM rows WHERE collection = ? AND time = ? AND tag BETWEEN ? AND ?",
-                &[key, time, first, last],
-            )?;
-            [number, ROWS, key, time, first, last]
+            indexing::delete(connection, &places::named(connection, key, id, last)?)?;
+            [number, ROWS, key, signed(id.time), tag_key(id.tag), tag_key(last)]
         }
         Change::Replace(collection, ref row) => {
             overwrite(connection, collection, row)?;

@@ -71,6 +71,9 @@ pub(super) fn indexed_queries_equal_the_model(seed: u64, database: &dyn Database
         let batch = batch(model.cursor, changes);
         batch.records.iter().for_each(|it| model.write(it));
         database.write(&batch).expect("written");
+        if round == 3 && seed % 2 == 1 {
+            database.upgrade().expect("upgraded");
+        }
         match round % 4 {
             0 => drop(database.index().expect("indexed")),
             1 => drop(database.purge().expect("purged")),

@@ -24,10 +24,10 @@ const SLICES_AT_ONCE: usize = 1024;
 const GROUPS_AHEAD: u64 = 256;
 /// No zeros are written for a group of this length.
 const LARGE_GROUP_BYTES: u64 = 48 << 10;
-/// The smallest piece in which zeros are written.
+/// Zeros are written page by page. Linux caches a file in pieces as large as the writes that made
+/// them, and even the smallest group makes a whole piece dirty.
 const PAGE_BYTES: u64 = 4096;
-/// The largest one.
-static ZEROS: [u8; 64 * 1024] = [0; 64 * 1024];
+static ZEROS: [u8; PAGE_BYTES as usize] = [0; PAGE_BYTES as usize];
 
 /// Path of segment `number`: twenty digits, so that names sort as numbers.
 pub(super) fn path_of(dir: &Path, number: u64) -> PathBuf {
@@ -245,14 +245,9 @@ impl Segment {
     /// Writes zeros for further groups of about this length.
     fn fill(&mut self, group: u64) -> io::Result<()> {
         let end = self.len + self.ahead.min(group * GROUPS_AHEAD);
-        // Linux caches a file in pieces as large as the writes that made them, and a sync works
-        // through a whole piece.
-        let size = group
-            .next_power_of_two()
-            .clamp(PAGE_BYTES, ZEROS.len() as u64);
         self.allocated = self.len;
         while self.allocated < end {
-            let piece = (end - self.allocated).min(size - self.allocated % size);
+            let piece = (end - self.allocated).min(PAGE_BYTES - self.allocated % PAGE_BYTES);
             self.file
                 .write_all_at(&ZEROS[..piece as usize], self.allocated)?;
             self.allocated += piece;

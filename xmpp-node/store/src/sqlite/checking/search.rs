@@ -1,4 +1,4 @@
-//! Checks one shard of the search index: each document must have exactly the terms of its rows.
+//! Checks one shard of the search index: each summary or document must have exactly the terms of its rows.
 //!
 //! The rows are ordered by document and the postings by term, so they are compared by a sum of
 //! hashes for each document. A document never changes, and its id is never used again. So the
@@ -10,11 +10,11 @@ use rusqlite::{Connection, OptionalExtension as _};
 use serde::{Deserialize, Serialize};
 
 use crate::Error;
-use crate::index::{Block, Document, Prefix};
+use crate::index::{Block, Document, Prefix, Range, RowPosition};
+use crate::sqlite::documents::offset;
 use crate::sqlite::excerpts::damaged;
-use crate::sqlite::indexing::{IN_RANGE, bounds, layout, offset};
-use crate::sqlite::is_upgraded;
-use crate::sqlite::reading::{COLUMNS, row};
+use crate::sqlite::indexing::{layout, read_rows};
+use crate::sqlite::{is_upgraded, summaries};
 
 /// How far the check of a shard has come.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -26,6 +26,8 @@ pub(super) struct Shard {
     sums: BTreeMap<i64, Option<u64>>,
     /// The token at which the postings continue, once all rows are read.
     token: Option<String>,
+    /// The end of the last block whose summary was checked.
+    checked: Option<RowPosition>,
 }
 
 /// The collection and the number of the shard after this one.
@@ -56,11 +58,16 @@ impl Shard {
             number,
             sums: BTreeMap::new(),
             token: None,
+            checked: None,
         }
     }
 
     /// Returns `None` after the last step.
     pub(super) fn step(mut self, connection: &Connection) -> Result<Option<Self>, Error> {
+        if self.number == summaries::SHARD {
+            return self.check_summaries(connection);
+        }
+
         if self.token.is_none() {
             let mut documents = self.documents(connection)?;
             self.sums.retain(|id, _| documents.remove(id).is_some());
@@ -85,6 +92,19 @@ impl Shard {
         Ok(None)
     }
 
+    fn check_summaries(mut self, connection: &Connection) -> Result<Option<Self>, Error> {
+        for _ in 0..STEP_SUMMARIES {
+            let after = self.checked.unwrap_or(Range::ALL.after);
+            match summaries::check(connection, self.key, after)? {
+                Some((end, true)) if end > after => self.checked = Some(end),
+                Some(_) => return Err(mismatch()),
+                None => return self.documents(connection).map(|_| None),
+            }
+        }
+        Ok(Some(self))
+    }
+
+    /// Fails if the blocks of the collection overlap.
     fn documents(&self, connection: &Connection) -> Result<BTreeMap<i64, Block>, Error> {
         let blocks = layout(connection, self.key)?.0;
         if !blocks
@@ -107,17 +127,11 @@ impl Shard {
     }
 
     fn sum_of_rows(&self, connection: &Connection, block: Block) -> Result<Option<u64>, Error> {
-        let sql = format!("SELECT {COLUMNS} FROM {IN_RANGE} ORDER BY time, number");
-        let mut statement = connection.prepare_cached(&sql)?;
-        let mut found = statement.query(bounds(self.key, block.range))?;
         let mut document = Document::new();
-        let mut has_room = true;
-        while let Some(it) = found.next()? {
-            match row(it) {
-                Ok(row) if has_room => has_room = document.push(&row),
-                Ok(_) => return Err(mismatch()),
-                Err(_) => return Ok(None),
-            }
+        match read_rows(connection, self.key, block.range, |_, it| document.push(it))? {
+            (_, false) => return Ok(None),
+            (end, true) if end == block.range.through => {}
+            _ => return Err(mismatch()),
         }
 
         let checksum = Prefix::new(self.key, self.number).checksums();
@@ -192,6 +206,7 @@ fn mismatch() -> Error {
 
 /// The blocks whose rows one step reads.
 const STEP_BLOCKS: usize = 2;
+const STEP_SUMMARIES: usize = 8;
 /// A step begins no further token after so many postings.
 const STEP_POSTINGS: i64 = 8192;
 /// One token is also looked up for so many postings, which is several times for each page.

@@ -59,7 +59,7 @@ fn compare(database: &Sqlite, other: &Sqlite) -> Result<(), Error> {
     Ok(())
 }
 
-fn check_indexes(database: &Sqlite) -> Result<(), Error> {
+pub(super) fn check_indexes(database: &Sqlite) -> Result<(), Error> {
     let mut check = IndexCheck::default();
     while let Some(next) = database.check(check)? {
         check = next;
@@ -67,11 +67,18 @@ fn check_indexes(database: &Sqlite) -> Result<(), Error> {
     Ok(())
 }
 
-/// The bytes of a file with a search index and pending erasures.
+/// The bytes of a file with documents, summaries, a run and pending erasures.
 fn file() -> Vec<u8> {
-    let (directory, database) = new();
+    let (directory, database) = released();
     suite::index(&database);
     append(&database, history(&mut Rng::with_seed(1), 400));
+    suite::index(&database);
+
+    database.upgrade().expect("upgraded");
+    for start in (410..560).step_by(10) {
+        let word = |it| put(0, it, it, &format!("word{}", it % 20));
+        append(&database, (start..start + 10).map(word));
+    }
     suite::index(&database);
     drop(database);
     fs::read(directory.path().join(Sqlite::FILE)).expect("read")
@@ -145,7 +152,7 @@ fn databases_that_write_purge_and_lag_show_no_damage() {
     for seed in seeds(2) {
         let mut random = Rng::with_seed(seed);
         let all = history(&mut random, 600);
-        let databases = [new(), new()];
+        let databases = [released(), new()];
         let mut checks = [IndexCheck::default(), IndexCheck::default()];
         for _ in 0..60 {
             let at = random.usize(..2);
@@ -228,7 +235,14 @@ fn one_file_notices_changed_erasures_and_blocks() -> Result<(), Error> {
         "DELETE FROM pending_times",
         "UPDATE pending_collections SET number = number / 2",
         "UPDATE pending_times SET time = time - 1",
-        "UPDATE blocks SET document = 3 - document",
+        "UPDATE blocks SET document = 3 - document WHERE shard = 0",
+        "UPDATE blocks SET keys = substr(keys, 3)",
+        "UPDATE summaries SET grams = substr(grams, 3)",
+        "UPDATE summaries SET entries = substr(entries, 33)",
+        "DELETE FROM summaries",
+        "DELETE FROM runs",
+        "DELETE FROM recent WHERE time = 559",
+        "DELETE FROM rows WHERE time = 559",
         "INSERT INTO terms_idx VALUES (1, CAST('00z0h' AS BLOB), 4)",
         "UPDATE store SET cursor = cursor - 8",
     ] {

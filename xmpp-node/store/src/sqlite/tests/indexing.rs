@@ -21,7 +21,7 @@ fn steps_to_the_oldest_row(database: &Sqlite, query: &Query) -> u64 {
 
 #[test]
 fn an_interrupted_migration_continues_and_makes_old_rows_cheap_to_find() {
-    let (directory, mut database) = new();
+    let (directory, mut database) = released();
     archives::fill(&database);
     let queries = archives::queries_for_the_oldest_row();
     assert_eq!(version(&database.writer.lock().connection), Ok(1));
@@ -37,13 +37,40 @@ fn an_interrupted_migration_continues_and_makes_old_rows_cheap_to_find() {
         let steps = steps_to_the_oldest_row(&database, query);
         assert!(steps < archives::ROWS, "{steps}: {query:?}");
     }
-    // New rows are indexed too.
+    assert_eq!(version(&database.writer.lock().connection), Ok(2));
+
+    // New rows are indexed too, and the next upgrade keeps the documents.
+    database.upgrade().expect("upgraded");
     append(
         &database,
         (archives::ROWS..archives::ROWS + 2000).map(|it| put(0, it, it, "text")),
     );
     suite::index(&database);
     assert!(steps_to_the_oldest_row(&database, &queries[0]) < archives::ROWS);
+}
+
+#[test]
+fn summaries_make_old_rows_cheap_to_find_and_are_erased_with_them() -> Result<(), Error> {
+    let (directory, database) = new();
+    archives::fill(&database);
+    suite::index(&database);
+    for query in archives::queries_for_the_oldest_row() {
+        let steps = steps_to_the_oldest_row(&database, &query);
+        assert!(steps < archives::ROWS / 2, "{steps}: {query:?}");
+    }
+
+    let sql = "SELECT substr(grams, 1, 64) FROM summaries WHERE id = 1";
+    let sample: Vec<u8> = (database.writer.lock().connection).query_row(sql, [], |it| it.get(0))?;
+    let remains = || {
+        purge(&database);
+        let file = fs::read(directory.path().join(Sqlite::FILE));
+        file.map(|it| it.windows(sample.len()).any(|it| it == sample))
+    };
+    assert!(remains()?);
+    append(&database, [suite::replace(0, RowId::default(), "gone")]);
+    suite::index(&database);
+    assert!(!remains()?);
+    Ok(())
 }
 
 /// The index has hashes and no text, so the test looks for the bytes that the index had.
@@ -57,7 +84,7 @@ fn purged_rows_leave_nothing_in_the_index() {
             .collect(),
     ];
     for erasure in erasures {
-        let (directory, database) = new();
+        let (directory, database) = released();
         let mut random = fastrand::Rng::with_seed(1);
         let mut row = |of, time| {
             let text: String = std::iter::repeat_with(|| random.lowercase())
@@ -93,6 +120,9 @@ fn purged_rows_leave_nothing_in_the_index() {
             suite::index(&database);
         }
         assert!(samples.len() > 50 && remains() >= samples.len());
+        if erasure.len() == 1 {
+            database.upgrade().expect("upgraded");
+        }
         append(&database, erasure);
         purge(&database);
         assert_eq!(
