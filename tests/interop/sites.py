@@ -66,7 +66,7 @@ class Ours(Site):
         super().__init__(internet, domain, [internet.host(f"{domain.partition('.')[0]}{number + 1}") for number in range(size)])
         self.program, self.down = binaries / "xmpp", set()
         internet.stack.callback(self._end)
-        certificate, key = internet.certificate(domain, self.rooms, f"chat.{domain}", client_usage=client_usage)
+        certificate, key = internet.certificate(domain, self.rooms, f"chat.{domain}", f"pubsub.{domain}", client_usage=client_usage)
         printed = self.text("init", domain, "--certificate-file", certificate, "--key-file", key)
         (invitation,) = (line.split()[2] for line in printed.splitlines() if line.startswith("xmpp join "))
         for host in self.hosts[1:]:

@@ -20,7 +20,7 @@ LEFT_OUT = ("does not provide a peer", "no peer could provide", "this test break
 #: How many tests with these names must pass. They would leave themselves out if service discovery lacked their feature.
 OFFERED = {
     "TestMuc.": 17, "TestPEP.": 4, "Test_register_pep_node_Descriptor.": 1, "TestAvatar.": 2, "TestE2E.test_upload": 1,
-    "TestAdHocClient.": 1,
+    "TestAdHocClient.": 1, "TestOwnerUseCases.": 2,
 }
 
 CONFIGURATION = """
@@ -46,7 +46,7 @@ def suite():
 async def test_aioxmpps_own_tests_find_what_is_expected(harness, suite, tmp_path, record_property):
     async with harness.node() as node:
         node.xmpp("room", "serve")
-        node.xmpp("chat", "enable", "--upload-url", "https://files.example.test")
+        node.xmpp("chat", "enable", "--with", "pubsub", "--upload-url", "https://files.example.test")
         users = [f"user{number}" for number in range(4)]
         for user in users:
             node.user(user, PASSWORD)

@@ -23,10 +23,10 @@ CEILING = 300
 #: The optimising compiler of Java and its parallel collector take more time than they save in so short a run.
 QUICK_START = "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"
 
-#: Classes that must not go missing: those that run alone, and those of archive, upload and PEP.
+#: Classes that must not go missing: those that run alone, and those of archive, upload, PEP and pubsub.
 OFFERED = (
     "EntityCaps", "SoftwareInfo", "MessageEncryption", "OmemoMamDecryption", "ReadOnlyDevice", "SessionRenegotiation",
-    "MamIntegration", "HttpFileUpload", "Mood", "UserTune", "Geolocation", "OXInstantMessaging", "OXSecretKeyBackup",
+    "MamIntegration", "HttpFileUpload", "Mood", "UserTune", "Geolocation", "OXInstantMessaging", "OXSecretKeyBackup", "PubSub",
 )
 
 
@@ -44,7 +44,7 @@ def test_smack_finds_what_is_expected(cluster, rooms, tmp_path, record_property)
     path = foreign.maven(HERE)
     cluster.user("admin", PASSWORD)
     node = cluster.nodes[0]
-    node.xmpp("chat", "enable", "--upload-url", "https://%s:%d" % node.websocket)
+    node.xmpp("chat", "enable", "--with", "pubsub", "--upload-url", "https://%s:%d" % node.websocket)
     maker = "\n".join(map(str, [cluster.binaries / "xmpp", "--socket", node.socket, "user"]))
     options = {
         "judge.user": maker,

@@ -15,6 +15,7 @@ mod federation;
 mod history;
 mod isolation;
 mod morning;
+mod pubsub;
 mod sizing;
 mod store_check;
 mod tally;
@@ -146,6 +147,8 @@ pub enum Part {
     Federation,
     /// Archived messages that a back end sends over HTTPS, and the delay of their webhook.
     Api,
+    /// Events for 1000 subscribers, or those of `--crowd`, and publications in a full node.
+    Pubsub,
     /// The throughput of one cluster and of two federated ones, each on its own core.
     Clusters,
     /// Archived messages, with and without uploads beside them.
@@ -231,7 +234,12 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Records> {
         .iter()
         .filter(|part| plan.parts.contains(part))
     {
-        if part.has_builds() || matches!(part, Part::Federation | Part::Api | Part::Clusters) {
+        if part.has_builds()
+            || matches!(
+                part,
+                Part::Federation | Part::Api | Part::Pubsub | Part::Clusters
+            )
+        {
             servers.clear();
             records.add(run_alone(part, (&binary, &builds), plan, say).await?)?;
             continue;
@@ -338,6 +346,7 @@ async fn run_alone(
         Part::Sizing => sizing::run(programs, plan, say).await,
         Part::Federation => federation::cost(programs.0, plan, say).await,
         Part::Api => api::run(programs.0, plan, say).await,
+        Part::Pubsub => pubsub::run(programs.0, plan, say).await,
         Part::Clusters => federation::growth(programs.0, plan, say).await,
         _ => crowds::run(part, programs, plan, say).await,
     }

@@ -16,6 +16,8 @@ pub(crate) struct Population {
     pub(crate) users: usize,
     /// An even number below that of the users.
     pub(crate) contacts: usize,
+    /// Whether they have a publish-subscribe service.
+    pub(crate) has_pubsub: bool,
 }
 
 impl Population {
@@ -29,6 +31,7 @@ impl Population {
         Self {
             users,
             contacts: contacts / 2 * 2,
+            has_pubsub: false,
         }
     }
 

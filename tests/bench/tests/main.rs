@@ -114,6 +114,7 @@ fn archives_federation_uploads_and_a_filled_store_are_measured() -> Result<()> {
         ("api --mode rate:100", &["cpu_us", "webhook_p50_ms"]),
         ("history", &["page_ms", "cold_page_ms", "start_ms"]),
         ("conversations", &["page_ms"]),
+        ("pubsub --crowd 20 --mode rate:10", &["cpu_us", "add_ms"]),
         ("user-search --crowd 60", &["p50_ms"]),
         ("store-check --store-mib 16", &["projected_hours", "p99_ms"]),
     ];

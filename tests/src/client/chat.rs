@@ -86,7 +86,10 @@ impl Client {
     }
 
     /// Sends an IQ, and returns the stanzas that come before its result, and the result.
-    pub(super) async fn ask(
+    ///
+    /// # Errors
+    /// If the answer is an error, or the stream ends.
+    pub async fn ask(
         &mut self,
         attributes: &str,
         payload: &str,

@@ -16,7 +16,9 @@ use crate::server::Server;
 
 /// The latency is that from connecting until the roster has come.
 pub(super) async fn measure(server: &Server, population: Population) -> Result<Figures> {
-    let Population { users, contacts } = population;
+    let Population {
+        users, contacts, ..
+    } = population;
     if server.pids().is_empty() {
         server.revive(0).await?;
         server.calm().await;

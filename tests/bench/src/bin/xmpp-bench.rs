@@ -36,7 +36,8 @@ struct Arguments {
     /// `window:N` keeps N messages on their way in each direction of each pair. `rate:N` sends N
     /// messages per second in total [default: window:64, rate:1000 and rate:5000; beside other
     /// servers also rate:100 and rate:20000; in the part `archive` rate:100, rate:500 and
-    /// window:4; in the part `federation` rate:100 and window:16; the parts `chatter`, `busy`,
+    /// window:4; in the part `federation` rate:100 and window:16; in the part `pubsub` rate:1,
+    /// rate:5 and rate:25; the parts `chatter`, `busy`,
     /// `feed`, `large`, `clusters` and `store-check` have one each].
     #[arg(long, value_name = "MODE", value_delimiter = ',')]
     mode: Vec<Mode>,

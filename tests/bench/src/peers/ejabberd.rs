@@ -42,7 +42,7 @@ pub(super) fn command(site: &Site<'_>, distribution: Option<u16>) -> Result<Comm
     if let Some((company, database)) = site.company.zip(site.database) {
         company::load(database, company)?;
     }
-    if site.company.is_some() || site.link.is_some() || site.has_api {
+    if site.company.is_some() || site.link.is_some() || site.has_api || site.population.has_pubsub {
         // Busy waiting would count as CPU time, and take the cores from PostgreSQL.
         command.args(["+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none"]);
     }
@@ -134,6 +134,9 @@ fn configuration(site: &Site<'_>) -> Result<Value> {
     });
     if site.population.contacts > 0 {
         all["modules"]["mod_roster"] = json!({});
+    }
+    if site.population.has_pubsub {
+        all["modules"]["mod_pubsub"] = json!({ "plugins": ["flat"] });
     }
     if let Some(database) = site.database {
         all["sql_type"] = "pgsql".into();

@@ -83,6 +83,13 @@ muc_room_cache_size = 10000
 {room_modules}
 "#
     );
+    if site.population.has_pubsub {
+        let creator = user(0);
+        writeln!(
+            text,
+            "Component \"pubsub.{DOMAIN}\" \"pubsub\"\nadmins = {{ \"{creator}@{DOMAIN}\" }}"
+        )?;
+    }
     for bridge in *bridges {
         writeln!(
             text,

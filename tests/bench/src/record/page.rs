@@ -232,6 +232,13 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
              Delays count from the time at which a request was due. `window:4` means four connections for each user.",
             &[],
         ),
+        Part::Pubsub => (
+            "Publish-subscribe",
+            "One user publishes to a pubsub node that keeps ten items; `rate:5` means five items a second. Each subscriber is a user with\n\
+             one client, which uses TLS and XEP-0198. Events have the type `headline`. The rows with a number of items show the cost of\n\
+             200 further publications, one at a time, in a pubsub node without subscribers.",
+            &[],
+        ),
         Part::Clusters => (
             "Two clusters",
             "Twenty users chat in pairs as fast as they can, with archives. All three nodes of a cluster are confined to one core, and\n\

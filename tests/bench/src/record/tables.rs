@@ -38,7 +38,9 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
         | Part::UserSearch
         | Part::StoreCheck
         | Part::Isolation => &[],
-        Part::Bridges | Part::Clients | Part::Rooms | Part::Scale => &[Figure::CpuUs],
+        Part::Bridges | Part::Clients | Part::Rooms | Part::Pubsub | Part::Scale => {
+            &[Figure::CpuUs]
+        }
     };
     let mut others = record.servers();
     others.retain(|server| *server != OURS);

@@ -32,7 +32,16 @@ impl Server {
     /// The same for three nodes of this program.
     pub(crate) async fn ours_with(binary: &Path, population: Population) -> Result<Self> {
         let server = Self::ours(binary, 3, 1).await?;
-        backup::restore(server.lab().context("the cluster is ours")?, population).await?;
+        let lab = server.lab().context("the cluster is ours")?;
+        backup::restore(lab, population).await?;
+
+        if population.has_pubsub {
+            server.enable_chat().await?;
+            let enable = serde_json::json!({ "set_pubsub": { "enabled": true } });
+            lab.cluster
+                .call(0, &serde_json::from_value(enable)?)
+                .await?;
+        }
         server.having(population)
     }
 
