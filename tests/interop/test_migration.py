@@ -123,6 +123,11 @@ async def test_a_later_import_gives_a_removed_users_nodes_to_nobody(harness: Har
         report = data(node, "export", "--domain", FEEDS, tmp_path / "feeds.xml")[1]
         assert report["found"] == {"pubsub nodes": 2, "pubsub items": 9} and ANN not in (tmp_path / "feeds.xml").read_text()
 
+        ghost = "ghost@" + ANN.partition("@")[2]
+        feed = {"name": "late", "roles": {"owners": [CAT], "publishers": []}, "members": [ghost], "subscribers": [CAT, ghost]}
+        skipped = node.ask("import", {"records": [{"owner": FEEDS, "data": {"node": feed}}]})["left_out"]
+        assert sum("its user does not exist" in it["reason"] for it in skipped) == 1, skipped
+
 
 async def test_prosodys_xep_0227_brings_all_that_it_has(harness: Harness, prosody: tuple[Path, Seen], tmp_path: Path) -> None:
     folder, before = prosody

@@ -76,6 +76,9 @@ impl<'a> Rows<'a> {
                 _ if number != link.0 => self.out.note(Remark::OrphanedRow, ""),
                 _ if owner.is_empty() => {}
                 Piece::Rule(_, jid) => self.out.add(owner, Piece::Rule(name.clone(), jid))?,
+                Piece::PendingSubscription if pubsub::is_service(owner) => {
+                    self.out.leave_out(pubsub::PENDING, owner);
+                }
                 Piece::Member(jid, affiliation) => {
                     let mut node = PepNode {
                         name: name.clone(),
@@ -173,14 +176,17 @@ impl<'a> Rows<'a> {
         )
     }
 
+    /// `is_approved` is `None` if the JID has no subscription.
     fn node_state(
         &mut self,
         number: &str,
         jid: &str,
         affiliation: &str,
-        is_subscribed: bool,
+        is_approved: Option<bool>,
     ) -> Result<(), Error> {
-        if is_subscribed {
+        if is_approved == Some(false) {
+            self.of_node(number, 0, Piece::PendingSubscription)?;
+        } else if is_approved == Some(true) {
             self.of_node(
                 number,
                 0,

@@ -30,6 +30,8 @@ pub(crate) enum Piece {
     Rule(String, Option<String>),
     /// The name of the privacy list that applies by default.
     DefaultList(String),
+    /// A subscription to a node that was never approved or configured.
+    PendingSubscription,
     /// A message that waits, and its time in microseconds. The order is that of the source.
     Waiting(String, u64),
     /// The id and the text of an archived message.
@@ -44,6 +46,7 @@ impl Piece {
             | Self::RosterGroup(..)
             | Self::Member(..)
             | Self::Rule(..)
+            | Self::PendingSubscription
             | Self::DefaultList(_) => 1,
             Self::Waiting(..) => 2,
             Self::Archived(..) => 3,

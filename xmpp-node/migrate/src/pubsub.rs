@@ -93,6 +93,7 @@ pub(crate) fn records(service: &str, mut node: PepNode, left_out: &mut Notes) ->
 
 const ITEMS: usize = 2000;
 const TOO_MANY: &str = "pubsub items: a node keeps only its newest 2000";
+pub(crate) const PENDING: &str = "pubsub subscriptions that were not approved";
 const NO_NODE: &str = "pubsub items: their node is deleted or damaged";
 const PUBLISH_ONLY: &str = "publish-only affiliations with pubsub nodes, which are skipped \
      because a publisher can also read and retract items: grant that with `xmpp pubsub set`";

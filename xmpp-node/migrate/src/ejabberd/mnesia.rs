@@ -195,16 +195,17 @@ impl Rows<'_> {
                     .try_for_each(|it| self.node_option(number, it.at(0).text()?, it.at(1)))
             }
             "pubsub_state" => {
-                let is_subscribed = row
+                let is_approved = row
                     .get("subscriptions")?
                     .items()
                     .iter()
-                    .any(|it| it.at(0).is("subscribed"));
+                    .map(|it| it.at(0).is("subscribed"))
+                    .max();
                 self.node_state(
                     second,
                     &jid(first)?,
                     row.text("affiliation")?,
-                    is_subscribed,
+                    is_approved,
                 )
             }
             _ => {

@@ -178,13 +178,13 @@ impl Rows<'_> {
             "c" => "outcast",
             _ => "none",
         };
-        let mut subscriptions = row.text("subscriptions")?.split(',');
-        let is_subscribed = subscriptions.any(|it| it.starts_with("s:"));
+        let subscriptions = row.text("subscriptions")?.split_terminator(',');
+        let is_approved = subscriptions.map(|it| it.starts_with("s:")).max();
         self.node_state(
             row.text("nodeid")?,
             row.text("jid")?,
             affiliation,
-            is_subscribed,
+            is_approved,
         )
     }
 

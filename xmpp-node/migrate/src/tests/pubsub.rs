@@ -5,6 +5,20 @@ use xmpp_node_api::admin::transfer::RecordData;
 use super::*;
 
 #[test]
+fn a_pending_subscription_is_reported() {
+    let dump = "--\n-- PostgreSQL database dump\n--\n\
+        COPY public.users (username, server_host, password) FROM stdin;\nann\tx.test\tp\n\\.\n\
+        COPY public.pubsub_node (host, node, nodeid) FROM stdin;\npubsub.x.test\tn\t1\n\\.\n\
+        COPY public.pubsub_state (nodeid, jid, affiliation, subscriptions) FROM stdin;\n\
+        1\ta@x.test\to\t\n1\tb@x.test\tn\tp:1\n1\tc@x.test\tn\tp:2,s:3\n\\.\n\
+        --\n-- PostgreSQL database dump complete\n--\n";
+
+    let found = read_text(dump).expect("readable");
+    found.leaves_out(&[("not approved", 1)]);
+    assert_eq!(found.of("pubsub.x.test")[0]["node"]["subscribers"], json!(["c@x.test"]));
+}
+
+#[test]
 fn a_node_follows_all_users_keeps_its_newest_items_and_passes_an_export() {
     let item = |id: usize| {
         format!(

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use xmpp_core::modules::pep::service::cost::is_publication;
 use xmpp_core::router::{Router, Traffic};
 use xmpp_core::stanza::{Kind, Stanza};
 
@@ -47,7 +48,7 @@ impl Estimate {
     pub(super) fn of(router: &Router, stanza: &Stanza, fan_out: usize) -> Self {
         let is_request = match stanza.kind {
             Kind::Presence => true,
-            Kind::Iq => is_for_server(router, stanza),
+            Kind::Iq => is_for_server(router, stanza) && !is_publication(router, stanza),
             Kind::Message => stanza.to.as_ref().is_some_and(|to| {
                 to.is_bare()
                     && router.is_service(to.domain())

@@ -272,7 +272,8 @@ impl Node {
                 if matches!(command, Command::PutBridge { domain, .. }
                     if xmpp_core::modules::pep::service::serves(&self.streams.applied.router(), domain)) =>
             {
-                let text = format!("name: the publish-subscribe service already uses the name {bridge}");
+                let text =
+                    format!("name: the publish-subscribe service already uses the name {bridge}");
                 Err(AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
                     "choose another name for the bridge, or run `xmpp chat set --without pubsub`",
                     "choose another name for the bridge, or set spec.chat.pubsub to false",

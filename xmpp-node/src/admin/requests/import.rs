@@ -98,7 +98,9 @@ impl Node {
         let mut done = self.nothing_imported(left_out);
         steps.retain(|step| estimate(&self.streams.applied.router(), step, &mut done));
         if !dry_run {
+            let subscribers = pubsub::Subscribers::of(&steps);
             self.propose(steps, &mut done).await?;
+            subscribers.report_missing(&self.streams.applied.router(), &mut done);
         }
         done.left_out.sort_by_key(|it| (it.record, it.item));
         Ok(done)

@@ -76,7 +76,7 @@ impl Node {
         let mut rest = service::nodes_after(&router, after);
         let page = rest.by_ref().take(PAGE);
         let nodes: Vec<_> = page.map(|(id, node)| summary(id, node)).collect();
-        let next = rest.next().and(nodes.last()).map(|it| it.node.clone());
+        let next = rest.next().and_then(|_| nodes.last()).map(|it| it.node.clone());
         Ok(PubsubNodePage { nodes, next })
     }
 
@@ -98,7 +98,10 @@ impl Node {
         Ok(Box::new(PubsubNodeDetails {
             summary: summary(id, node),
             affiliations: affiliations.collect(),
-            dropped: node.dropped().map(|(jid, it)| (jid.to_owned(), it)).collect(),
+            dropped: node
+                .dropped()
+                .map(|(jid, it)| (jid.to_owned(), it))
+                .collect(),
             subscriptions: node.subscribers().map(str::to_owned).collect(),
         }))
     }

@@ -1,9 +1,9 @@
 //! Subscriptions, affiliations, events and discovery.
 
-use xmpp_core::modules::{archive, erasure};
 use xmpp_core::modules::federation::{self, Change};
 use xmpp_core::modules::pep::service::cost;
 use xmpp_core::modules::pep::service::events::{Counters, counters};
+use xmpp_core::modules::{archive, erasure};
 
 use super::*;
 use crate::any_domain::Clients;
@@ -152,7 +152,10 @@ fn each_event_is_delivered_or_counted_and_chat_still_finds_space() {
         );
 
         let node = service::node(&world.harness.router, NODE).expect("the node");
-        assert_eq!(node.dropped().next(), (settings == NORMAL).then_some((BOB, 30 - received)));
+        assert_eq!(
+            node.dropped().next(),
+            (settings == NORMAL).then_some((BOB, 30 - received))
+        );
     }
 }
 
@@ -179,10 +182,20 @@ fn several_subscriptions_bring_a_client_one_normal_event() {
 
 #[test]
 fn a_normal_event_that_cannot_wait_is_refused_with_its_item() {
-    let quota = archive::Settings { is_on: true, days: None, daily_bytes: Some(200_000) };
-    let queues = LimitChange { state_bytes: Some(200_000), ..LimitChange::default() };
+    let quota = archive::Settings {
+        is_on: true,
+        days: None,
+        daily_bytes: Some(200_000),
+    };
+    let queues = LimitChange {
+        state_bytes: Some(200_000),
+        ..LimitChange::default()
+    };
 
-    for limit in [archive::Command::Set(quota).into(), Command::SetLimits(Box::new(queues))] {
+    for limit in [
+        archive::Command::Set(quota).into(),
+        Command::SetLimits(Box::new(queues)),
+    ] {
         let mut world = World::with_node(NORMAL);
         world.follow("bob", BOB);
         world.harness.propose(1, &limit);
@@ -201,13 +214,23 @@ fn each_available_device_gets_a_normal_event_once() {
     let bind = Command::BindResource {
         session: id(50),
         username: "bob",
-        generation: world.harness.router.user("bob").expect("a user").generation(),
+        generation: world
+            .harness
+            .router
+            .user("bob")
+            .expect("a user")
+            .generation(),
         resource: "tablet",
         on_conflict: OnConflict::Refuse,
         most: 9,
     };
     let stream = world.harness.propose(2, &bind);
-    world.harness.send(2, 50, stream, &[&format!("<presence from='{BOB}/tablet'/>")]);
+    world.harness.send(
+        2,
+        50,
+        stream,
+        &[&format!("<presence from='{BOB}/tablet'/>")],
+    );
 
     world.put("ann", "a");
     world.ask("bob", "set", BOB, "<enable xmlns='urn:xmpp:carbons:2'/>");
@@ -217,14 +240,22 @@ fn each_available_device_gets_a_normal_event_once() {
 
     // The second subscription brings the last item.
     assert_eq!(ids(&world.harness.queue(50).concat()), "a b c");
-    assert_eq!(ids(&world.harness.queue(session("bob")).concat()), "a b b c");
+    assert_eq!(
+        ids(&world.harness.queue(session("bob")).concat()),
+        "a b b c"
+    );
 }
 
 #[test]
 fn a_last_item_that_the_store_cannot_give_is_counted() {
     let mut world = World::with_node(&[]);
     world.act("ann", &publication("a", &payload("x", 5000)));
-    world.ask("bob", "set", SERVICE, &wrapped(&format!("<subscribe node='n' jid='{BOB}'/>")));
+    world.ask(
+        "bob",
+        "set",
+        SERVICE,
+        &wrapped(&format!("<subscribe node='n' jid='{BOB}'/>")),
+    );
     world.harness.fail_lookup();
     assert!(world.counted().dropped().contains(&("last_item", 1)));
 }
@@ -233,14 +264,22 @@ fn a_last_item_that_the_store_cannot_give_is_counted() {
 fn the_dropped_events_of_pep_are_counted() {
     let mut world = World::new();
     world.publish("n", "a", "<p/>", OPEN);
-    world.pubsub("bob", "set", ANN, &format!("<subscribe node='n' jid='{}'/>", full("bob")));
+    world.pubsub(
+        "bob",
+        "set",
+        ANN,
+        &format!("<subscribe node='n' jid='{}'/>", full("bob")),
+    );
     world.shorten_queues(4);
 
     for _ in 0..10 {
         world.publish("n", "a", "<p/>", OPEN);
         world.heard("ann");
     }
-    assert_eq!((world.events("bob").len(), world.counted().queue_full), (4, 6));
+    assert_eq!(
+        (world.events("bob").len(), world.counted().queue_full),
+        (4, 6)
+    );
 }
 
 #[test]
@@ -258,17 +297,25 @@ fn nodes_rest_with_a_suspended_domain_and_end_with_a_removed_one() {
     world.harness.propose(1, &switch(true, &[BOT]));
     for action in ["<create node='n'/>".to_owned(), publication("a", "<p/>")] {
         let stream = world.bridge;
-        world.harness.send(1, 99, stream, &[&set_by(BOT, &action).replace(SERVICE, AT)]);
+        world
+            .harness
+            .send(1, 99, stream, &[&set_by(BOT, &action).replace(SERVICE, AT)]);
     }
 
     for (command, expected) in [
-        (erasure::Command::Schedule(target(), 1 << 40).into(), "service-unavailable"),
+        (
+            erasure::Command::Schedule(target(), 1 << 40).into(),
+            "service-unavailable",
+        ),
         (erasure::Command::Cancel(target()).into(), "a"),
         (domain(false), "remote-server-not-found"),
         (domain(true), "item-not-found"),
     ] {
         world.harness.propose(1, &command);
-        assert_eq!(ids(&world.pubsub("ann", "get", AT, "<items node='n'/>")), expected);
+        assert_eq!(
+            ids(&world.pubsub("ann", "get", AT, "<items node='n'/>")),
+            expected
+        );
     }
     assert!(world.model.rows.is_empty());
 }
@@ -282,6 +329,11 @@ fn a_slow_subscriber_slows_publishers_until_its_queue_is_full() {
         |action: &str| cost::audience(&world.harness.router, &stanza(&set_by(ANN, action)));
     assert_eq!(audience(&publication("a", "<p/>")), Some((NODE.key(), 2)));
     assert_eq!(audience("<subscribe node='n'/>"), None);
+
+    let is_publication =
+        |action: &str| cost::is_publication(&world.harness.router, &stanza(&set_by(ANN, action)));
+    assert!(is_publication("<publish node='n'/>"));
+    assert!(!is_publication("<subscriptions/><publish node='n'/>"));
 
     for expected in [0.25, 0.5, 0.75, 0.0] {
         world.put("ann", "a");
@@ -314,15 +366,7 @@ fn an_owner_subscribes_only_those_whom_it_can_write_to() {
     let mut world = World::with_node(&[]);
     world.blocklist("block", ANN);
     world.grant(&bare("dan"), "outcast");
-    for jid in [
-        BOB,
-        NOBODY,
-        EVE,
-        DOMAIN,
-        SERVICE,
-        rooms::ROOM,
-        &bare("dan"),
-    ] {
+    for jid in [BOB, NOBODY, EVE, DOMAIN, SERVICE, rooms::ROOM, &bare("dan")] {
         assert_eq!(world.enrol(&[BOT, jid]), "not-acceptable", "{jid}");
     }
     assert!(world.followers().is_empty());
@@ -414,11 +458,7 @@ fn a_room_service_that_takes_the_address_starts_closed() {
     let mut world = World::with_node(&[]);
     world.harness.federate();
     world.open_service(true);
-    for command in [
-        switch(false, &[]),
-        rooms::serve(""),
-        rooms::serve(SERVICE),
-    ] {
+    for command in [switch(false, &[]), rooms::serve(""), rooms::serve(SERVICE)] {
         world.harness.propose(1, &command);
     }
 

@@ -87,6 +87,7 @@ impl Node {
             .filter(|it| matches!(&it.1, Command::Add(_, part) if part.is_room()));
         let rooms: BTreeSet<usize> = rooms.map(|it| it.0).collect();
         done.imported.kept.retain(|it| !rooms.contains(it));
+        let subscribers = super::pubsub::Subscribers::of(&steps);
         let left_out = &mut done.imported.left_out;
         let mut commands = merge::commands(
             &self.streams.applied.router(),
@@ -113,6 +114,7 @@ impl Node {
             self.propose_merges(&commands, &removed, &mut done.imported)
                 .await?;
             refused.extend(done.imported.left_out[known..].iter().map(|it| it.record));
+            subscribers.report_missing(&self.streams.applied.router(), &mut done.imported);
         }
         for ((record, command), plan) in commands.iter().zip(plans) {
             let remaining = match refused.contains(record) {

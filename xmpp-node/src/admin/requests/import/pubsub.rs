@@ -1,9 +1,13 @@
 //! The costs and refusals of the commands for a publish-subscribe service.
 
+use xmpp_core::jid::Jid;
 use xmpp_core::modules::pep::service::transfer::{cost_of_items, imported};
 use xmpp_core::modules::transfer::{Command, Part, node_id};
 use xmpp_core::router::{ConfigureError, Router};
 use xmpp_node_api::admin::transfer::{Imported, LeftOut};
+use xmpp_node_api::wire_text::import::ONLY;
+
+use super::Step;
 
 /// See [`super::estimate`].
 pub(super) fn estimate(
@@ -36,6 +40,35 @@ pub(super) fn estimate(
     *done.budgets.entry("pubsub".to_owned()).or_default() += memory;
     done.store_bytes += stored;
     true
+}
+
+/// The subscribers in a batch, each with the index of its record.
+pub(super) struct Subscribers(Vec<(usize, Jid)>);
+
+impl Subscribers {
+    pub(super) fn of(steps: &[Step]) -> Self {
+        let mut all = Vec::new();
+        for (record, command) in steps {
+            if let Command::Add(_, Part::ServiceNode(node)) = command {
+                let jids = node.subscribers.iter().filter_map(|it| Jid::parse(it).ok());
+                all.extend(jids.map(|jid| (*record, jid)));
+            }
+        }
+        Self(all)
+    }
+
+    /// Reports those who are no users. That is known only after the batch has added its own.
+    pub(super) fn report_missing(self, router: &Router, done: &mut Imported) {
+        for (record, jid) in self.0 {
+            if router.is_local(jid.domain()) && router.user(jid.bare_str()).is_none() {
+                done.left_out.push(LeftOut {
+                    record,
+                    item: None,
+                    reason: format!("{ONLY}a subscription was skipped: its user does not exist"),
+                });
+            }
+        }
+    }
 }
 
 /// The texts are keys of the import report.

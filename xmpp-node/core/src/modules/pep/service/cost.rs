@@ -6,6 +6,7 @@ use super::events::notifying;
 use super::{NodeId, serves};
 use crate::modules::pep::notifications::clients_at;
 use crate::modules::pep::request::action_of;
+use crate::modules::pep::PUBSUB;
 use crate::router::{Router, Session, SessionId};
 use crate::stanza::{Kind, Stanza};
 
@@ -38,6 +39,24 @@ pub fn audience(router: &Router, stanza: &Stanza) -> Option<(String, usize)> {
         false => 1,
     };
     Some((id.key(), recipients * weight))
+}
+
+/// Whether an IQ publishes to a service. Its cost then depends only on its size and its fan-out, as
+/// that of a message to a room does.
+#[must_use]
+pub fn is_publication(router: &Router, iq: &Stanza) -> bool {
+    if !iq.to.as_ref().is_some_and(|to| serves(router, to.as_str())) {
+        return false;
+    }
+
+    let request = iq.to_routed();
+    let pubsub = request
+        .children()
+        .next()
+        .filter(|it| it.is("pubsub", PUBSUB));
+    pubsub
+        .and_then(|it| action_of(&it))
+        .is_some_and(|it| it.name == "publish")
 }
 
 /// How far the slowest subscriber of the node with this key is behind, as [`Router::backlog`] tells

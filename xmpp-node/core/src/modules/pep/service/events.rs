@@ -126,8 +126,12 @@ fn is_covered(router: &Router, node: &Node, jid: &str) -> bool {
 
     let client = |jid: &str| clients_at(router, jid).next();
     match client(jid) {
-        Some(own) => node.is_subscribed(user.as_str()) && offline::best_resource(router, user) == Some(own),
-        None => node.subscriptions_of(user.as_str()).any(|it| it < jid || client(it).is_some()),
+        Some(own) => {
+            node.is_subscribed(user.as_str()) && offline::best_resource(router, user) == Some(own)
+        }
+        None => node
+            .subscriptions_of(user.as_str())
+            .any(|it| it < jid || client(it).is_some()),
     }
 }
 
@@ -138,8 +142,14 @@ fn further_clients(router: &Router, node: &Node, jid: &str) -> Vec<SessionId> {
         return Vec::new();
     };
 
-    let has_own = |id: SessionId| router.session(id).is_some_and(|it| node.is_subscribed(it.name.as_str()));
-    clients_at(router, jid).filter(|id| *id != best && !has_own(*id)).collect()
+    let has_own = |id: SessionId| {
+        router
+            .session(id)
+            .is_some_and(|it| node.is_subscribed(it.name.as_str()))
+    };
+    clients_at(router, jid)
+        .filter(|id| *id != best && !has_own(*id))
+        .collect()
 }
 
 /// Tells a JID that somebody else has changed its subscription (XEP-0060, 8.8.4).
@@ -316,7 +326,9 @@ impl Recipients {
         }
 
         if !full.is_empty() {
-            state::change(cx, node, |it| full.iter().for_each(|jid| it.count_drop(jid)));
+            state::change(cx, node, |it| {
+                full.iter().for_each(|jid| it.count_drop(jid))
+            });
         }
         if stored > 0 {
             shares::charge_quota(cx, stored);
