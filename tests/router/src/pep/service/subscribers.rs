@@ -198,6 +198,7 @@ fn a_normal_event_that_cannot_wait_is_refused_with_its_item() {
     ] {
         let mut world = World::with_node(NORMAL);
         world.follow("bob", BOB);
+        world.harness.set_module_budget("store", Some(64 << 20));
         world.harness.propose(1, &limit);
 
         let large = publication("a", &payload("x", 160_000));
