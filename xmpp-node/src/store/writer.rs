@@ -2,7 +2,8 @@
 //!
 //! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`],
 //! when the node is awake anyway. It writes if a query waits, if [`WORTH`] records have gathered,
-//! and before each sync: see [`syncing`]. It deletes erased rows and maintains the index between its writes.
+//! and before each sync: see [`syncing`]. It deletes erased rows and maintains the index between
+//! its writes.
 //!
 //! After an error it opens the database again and goes on at its cursor, so no record is written
 //! twice or left out. A damaged database stays open, since it is a source for its successor.
@@ -174,7 +175,8 @@ impl<'a> Writer<'a> {
 
     fn is_sync_due(&mut self, now: Instant) -> bool {
         let end = self.journal_end();
-        self.synced.is_due(end, self.store.is_journal_filling(), now)
+        self.synced
+            .is_due(end, self.store.is_journal_filling(), now)
     }
 
     fn journal_end(&self) -> u64 {

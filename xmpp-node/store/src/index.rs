@@ -11,9 +11,9 @@
 //!   are indexed again later.
 //! - A collection from before schema version 2 is one large gap.
 //!
-//! In a full-text index, terms are prefixed with the collection, so other archives cost a query nothing, and with a
-//! *shard* of blocks, so adding or removing a block changes only a small part of a large archive's
-//! index.
+//! In a full-text index, terms are prefixed with the collection, so other archives cost a query
+//! nothing, and with a *shard* of blocks, so adding or removing a block changes only a small part
+//! of a large archive's index.
 //!
 //! [`Query::matches`]: xmpp_core::modules::store::Query::matches
 
@@ -80,8 +80,8 @@ impl Range {
 pub(crate) struct Block {
     pub(crate) range: Range,
     pub(crate) shard: i64,
-    /// The id of its document or summary; `None` if it has a damaged row, and is scanned until that is
-    /// repaired.
+    /// The id of its document or summary; `None` if it has a damaged row, and is scanned until
+    /// that is repaired.
     pub(crate) document: Option<i64>,
 }
 

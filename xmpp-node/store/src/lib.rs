@@ -139,8 +139,8 @@ pub trait Database: Send + Sync {
         Ok(false)
     }
 
-    /// Upgrades the schema to the latest version, without reading any row. Release 0.5.0 cannot open
-    /// that, so a node calls it only from level 8 on.
+    /// Upgrades the schema to the latest version, without reading any row. Release 0.5.0 cannot
+    /// open that, so a node calls it only from level 8 on.
     fn upgrade(&self) -> Result<(), Error> {
         Ok(())
     }

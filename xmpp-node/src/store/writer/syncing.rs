@@ -56,9 +56,12 @@ mod tests {
 
     #[test]
     fn records_gather_until_they_pause_or_fill_the_journal_and_at_most_five_seconds() {
-        for (busy_ticks, is_filling, expected) in
-            [(1, false, 4), (8, false, 11), (99, false, 20), (99, true, 1)]
-        {
+        for (busy_ticks, is_filling, expected) in [
+            (1, false, 4),
+            (8, false, 11),
+            (99, false, 20),
+            (99, true, 1),
+        ] {
             let start = Instant::now();
             let mut syncing = Syncing::new(0, start);
             let due = (1..99_u32).find(|&tick| {

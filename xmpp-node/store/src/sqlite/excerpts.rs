@@ -247,7 +247,15 @@ impl<'a> Scan<'a> {
 
         let row = row(columns)?;
         let tag = tag_key(row.id.tag);
-        let is_indexed = places::contains(connection, Place { key, time, number, tag });
+        let is_indexed = places::contains(
+            connection,
+            Place {
+                key,
+                time,
+                number,
+                tag,
+            },
+        );
         if self.verified(is_indexed)? == Some(false) {
             if let Ok(Some(other)) = position(connection, key, row.id, &Hidden::default())
                 && other.1 != number

@@ -1,6 +1,7 @@
 //! The blocks of [`crate::index`] in SQLite.
 //!
-//! The terms of a block are in [`summaries`], or in [`documents`] if it is older than schema version 3.
+//! The terms of a block are in [`summaries`], or in [`documents`] if it is older than schema
+//! version 3.
 //!
 //! `unindexed` lists the collections that may need a block. The migration to version 2 adds all
 //! collections to it, from `indexing.next_collection` on.
@@ -45,7 +46,11 @@ pub(super) fn walk<E: From<rusqlite::Error>>(
     }
 
     let order = if backwards { "DESC" } else { "ASC" };
-    let keys = if is_latest(connection)? { "keys" } else { "NULL" };
+    let keys = if is_latest(connection)? {
+        "keys"
+    } else {
+        "NULL"
+    };
     let mut statement = connection.prepare_cached(&format!(
         "SELECT {BLOCK_COLUMNS}, {keys} FROM blocks
          WHERE collection = ?1 AND (time, number) > (?2, ?3) AND (after_time, after_number) < (?4, ?5)
@@ -85,7 +90,9 @@ pub(super) fn walk<E: From<rusqlite::Error>>(
                     it.insert(documents::candidates(connection, key, block.shard, terms)?)
                 }
             };
-            let Some(&mask) = masks.get(&id) else { continue };
+            let Some(&mask) = masks.get(&id) else {
+                continue;
+            };
             masked(connection, key, block.range, mask)?
         };
 
@@ -190,7 +197,10 @@ pub(super) fn delete(connection: &Connection, rows: &[Place]) -> Result<usize, E
     let mut deleted = 0;
     for place in rows {
         let has_row = statement.execute(place.values())? > 0;
-        if is_latest && !places::remove(connection, *place)? {
+        // The text would stay if a row differs from its entry.
+        let sql = "SELECT 1 FROM rows WHERE number = ?";
+        let differs = !has_row && connection.prepare_cached(sql)?.exists([place.number])?;
+        if differs || (is_latest && !places::remove(connection, *place)?) {
             return Err(Error::Damaged("a row is missing from the index".to_owned()));
         }
         if has_blocks && is_archive(place.key) {
@@ -288,9 +298,7 @@ fn next_collection(connection: &Connection) -> Result<Option<i64>, Error> {
     let next = places::first(connection, from)?.map(|it| it.key);
     let next = next.filter(|it| is_archive(*it));
     connection
-        .prepare_cached(
-            "UPDATE indexing SET next_collection = ? + 1",
-        )?
+        .prepare_cached("UPDATE indexing SET next_collection = ? + 1")?
         .execute([next])?;
     next.map(|key| enqueue(connection, key).map(|()| key))
         .transpose()
@@ -343,7 +351,9 @@ fn add_summary(connection: &Connection, key: i64, range: Range) -> Result<RowPos
     let keys = summary.keys();
     connection
         .prepare_cached("INSERT INTO blocks VALUES (?, ?, ?, ?, ?, ?, ?, ?)")?
-        .execute(params![key, end.0, end.1, after.0, after.1, shard, id, keys])?;
+        .execute(params![
+            key, end.0, end.1, after.0, after.1, shard, id, keys
+        ])?;
     Ok(end)
 }
 
@@ -357,7 +367,10 @@ fn add_document(
     let mut document = Document::new();
     let (end, is_intact) = read_rows(connection, key, range, |_, row| document.push(row))?;
     let after = range.after;
-    let shard = layout.add(Range { after, through: end });
+    let shard = layout.add(Range {
+        after,
+        through: end,
+    });
     let id = is_intact.then(|| documents::add(connection, &Prefix::new(key, shard), &document));
     let id = id.transpose()?;
 

@@ -1,9 +1,10 @@
 //! The index that orders the rows of each collection. All access to it is here.
 //!
 //! Each archive ends in another page of the B-tree `places`, so an entry of 30 bytes would rewrite
-//! 4 KiB. From schema version 3 on, the entry of a new message therefore goes to the table `recent`,
-//! into the *run* of its record's number. A transaction changes only the few pages of the last run.
-//! [`RUNS`] runs are later merged into `places` together, and until then readers look into each.
+//! 4 KiB. From schema version 3 on, the entry of a new message therefore goes to the table
+//! `recent`, into the *run* of its record's number. A transaction changes only the few pages of the
+//! last run. [`RUNS`] runs are later merged into `places` together, and until then readers look
+//! into each.
 //!
 //! Up to version 2, SQLite maintains `places` as an index of `rows`.
 
@@ -170,15 +171,53 @@ pub(super) fn named(
     select(connection, condition, &values, usize::MAX)
 }
 
-/// At most `most` entries whose time and number are both lower than these, in any order.
+/// At most `most` entries whose numbers are lower than this one, in any order.
 pub(super) fn below(
     connection: &Connection,
     key: i64,
-    (time, number): RowPosition,
+    number: i64,
     most: usize,
 ) -> rusqlite::Result<Vec<Place>> {
-    let condition = "time < ?2 AND number < ?3";
-    select(connection, condition, &[key, time, number], most)
+    select(connection, "number < ?2", &[key, number], most)
+}
+
+/// At most `most` entries of all runs whose time and number are both lower than these.
+pub(super) fn expired_in_runs(
+    connection: &Connection,
+    below: RowPosition,
+    most: usize,
+) -> rusqlite::Result<Vec<Place>> {
+    if !is_latest(connection)? {
+        return Ok(Vec::new());
+    }
+
+    let sql = format!("SELECT {COLUMNS} FROM recent WHERE time < ? AND number < ?");
+    let mut statement = connection.prepare_cached(&sql)?;
+    statement.query_map(below, Place::of)?.take(most).collect()
+}
+
+/// The first collection among these keys that has entries outside the runs, with at most `most` of
+/// those whose time and number are both lower than these.
+pub(super) fn next_expired(
+    connection: &Connection,
+    keys: std::ops::Range<i64>,
+    (time, number): RowPosition,
+    most: usize,
+) -> rusqlite::Result<Option<(i64, Vec<Place>)>> {
+    let table = table(connection)?;
+    let mut next = connection.prepare_cached(&format!(
+        "SELECT collection FROM {table} WHERE collection >= ? AND collection < ? ORDER BY collection"
+    ))?;
+    let key = next.query_row([keys.start, keys.end], |it| it.get(0));
+    let Some(key) = key.optional()? else {
+        return Ok(None);
+    };
+
+    let mut expired = connection.prepare_cached(&format!(
+        "SELECT {COLUMNS} FROM {table} WHERE collection = ? AND time < ? AND number < ?"
+    ))?;
+    let found = expired.query_map([key, time, number], Place::of)?;
+    Ok(Some((key, found.take(most).collect::<Result<_, _>>()?)))
 }
 
 /// The first value is the collection.
@@ -188,8 +227,9 @@ fn select(
     values: &[i64],
     most: usize,
 ) -> rusqlite::Result<Vec<Place>> {
-    let from =
-        |table: &str| format!("SELECT {COLUMNS} FROM {table} WHERE collection = ?1 AND {condition}");
+    let from = |table: &str| {
+        format!("SELECT {COLUMNS} FROM {table} WHERE collection = ?1 AND {condition}")
+    };
     let mut sql = from(table(connection)?);
     if is_archive(values[0]) && is_latest(connection)? {
         sql += " UNION ALL ";

@@ -5,7 +5,7 @@ use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension as _};
 
 use super::writing::INSERT;
-use super::{NUMBER_BITS, indexing, places};
+use super::{NUMBER_BITS, indexing, is_archive, places};
 use crate::Error;
 
 /// The rows that one step deletes, and the collections that it visits. The part of a file has 32
@@ -17,19 +17,6 @@ const STEP_PAGES: u32 = 1024;
 /// The bytes of rows after which one step of packing ends.
 const PACKED_BYTES: usize = 2 << 20;
 
-/// Deletes at most `most` rows of a collection that are below a time and a number, and returns how
-/// many.
-fn delete(
-    connection: &Connection,
-    key: i64,
-    time: i64,
-    number: i64,
-    most: usize,
-) -> Result<usize, Error> {
-    let rows = places::below(connection, key, (time, number), most)?;
-    indexing::delete(connection, &rows)
-}
-
 pub(super) fn purge_collections(connection: &Connection) -> Result<bool, Error> {
     let mut next =
         connection.prepare_cached("SELECT collection, number FROM pending_collections LIMIT 1")?;
@@ -39,7 +26,7 @@ pub(super) fn purge_collections(connection: &Connection) -> Result<bool, Error> 
             .query_row([], |it| Ok((it.get(0)?, it.get(1)?)))
             .optional()?
     {
-        left -= delete(connection, key, i64::MAX, number, left)?;
+        left -= indexing::delete(connection, &places::below(connection, key, number, left)?)?;
         if left > 0 {
             connection
                 .prepare_cached("DELETE FROM pending_collections WHERE collection = ?")?
@@ -62,17 +49,27 @@ pub(super) fn purge_times(connection: &Connection) -> Result<bool, Error> {
     let Some((number, content, time, mut position)) = pending else {
         return Ok(false);
     };
+
+    // One scan of the runs spares a search in each of them for each archive. It comes first, since
+    // a merge could move their entries behind the position.
+    if position == content && is_archive(content) {
+        let rows = places::expired_in_runs(connection, (time, number), STEP)?;
+        if indexing::delete(connection, &rows)? > 0 {
+            return Ok(true);
+        }
+    }
+
     let mut left = STEP;
     while left > 0 {
         let end = content.saturating_add(1 << NUMBER_BITS);
-        let next = places::first(connection, position)?.map(|it| it.key);
-        let Some(key) = next.filter(|it| *it < end) else {
+        let next = places::next_expired(connection, position..end, (time, number), left)?;
+        let Some((key, rows)) = next else {
             connection
                 .prepare_cached("DELETE FROM pending_times WHERE number = ?")?
                 .execute([number])?;
             return Ok(true);
         };
-        left -= delete(connection, key, time, number, left)?;
+        left -= indexing::delete(connection, &rows)?;
         position = key + i64::from(left > 0);
         left = left.saturating_sub(1);
     }

@@ -57,7 +57,8 @@ pub(super) fn query(
 
 /// Skips through the index from one collection to the next.
 pub(super) fn collections(connection: &Connection) -> Result<Vec<Collection>, Error> {
-    let mut erased = connection.prepare("SELECT 1 FROM pending_collections WHERE collection = ?")?;
+    let mut erased =
+        connection.prepare("SELECT 1 FROM pending_collections WHERE collection = ?")?;
     let mut found = Vec::new();
     let mut from = 0;
     while let Some(place) = places::first(connection, from)? {
@@ -137,12 +138,9 @@ fn select_span(
     };
     if query.ids.is_empty() {
         let terms = Term::of_query(query);
-        return walk(
-            connection,
-            (key, range, query.backwards),
-            &terms,
-            |it| visit(it.position()),
-        )
+        return walk(connection, (key, range, query.backwards), &terms, |it| {
+            visit(it.position())
+        })
         .map(drop);
     }
     let mut named = positions(&query.ids)?;

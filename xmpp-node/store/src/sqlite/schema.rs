@@ -1,5 +1,5 @@
-//! The versions of the schema. A new file has version 1, which all releases can open, and is upgraded
-//! as far as the cluster's level allows. No upgrade reads the rows.
+//! The versions of the schema. A new file has version 1, which all releases can open, and is
+//! upgraded as far as the cluster's level allows. No upgrade reads the rows.
 
 use rusqlite::Connection;
 

@@ -76,7 +76,7 @@ pub(super) fn check(
 /// Reads a column without a copy.
 pub(super) fn blob<'a>(columns: &'a rusqlite::Row<'_>, at: usize) -> rusqlite::Result<&'a [u8]> {
     let value = columns.get_ref(at)?;
-    value
-        .as_blob()
-        .map_err(|error| rusqlite::Error::FromSqlConversionFailure(at, value.data_type(), error.into()))
+    value.as_blob().map_err(|error| {
+        rusqlite::Error::FromSqlConversionFailure(at, value.data_type(), error.into())
+    })
 }

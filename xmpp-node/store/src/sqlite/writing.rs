@@ -8,7 +8,8 @@ use xmpp_core::modules::store::{Change, Collection, Content, Record, Row};
 use super::places::{self, Place, Placer};
 use super::purging::{pack, purge_collections, purge_times, shrink};
 use super::{
-    BUSY, Writer, checksum, content_key, cursor, documents, indexing, is_upgraded, key, signed, tag_key,
+    BUSY, Writer, checksum, content_key, cursor, documents, indexing, is_upgraded, key, signed,
+    tag_key,
 };
 use crate::{Batch, Error};
 
@@ -153,7 +154,9 @@ impl Writer {
         }
 
         let rows: Vec<Place> = transaction
-            .prepare("SELECT collection, time, number, tag FROM rows WHERE number > ? AND number <= ?")?
+            .prepare(
+                "SELECT collection, time, number, tag FROM rows WHERE number > ? AND number <= ?",
+            )?
             .query_map([batch.after, batch.through].map(signed), Place::of)?
             .collect::<Result<_, _>>()?;
         let deleted = indexing::delete(&transaction, &rows)?;
@@ -176,7 +179,10 @@ impl Writer {
         let has_shrunk = shrink(&transaction)?;
         let has_deleted = purge_collections(&transaction)?;
         self.is_sparse |= has_deleted;
-        if has_deleted || purge_times(&transaction)? || documents::purge(&transaction)? || has_shrunk
+        if has_deleted
+            || purge_times(&transaction)?
+            || documents::purge(&transaction)?
+            || has_shrunk
         {
             self.has_remains = true;
             transaction.commit()?;
@@ -226,7 +232,12 @@ impl<'a> Inserter<'a> {
 
         self.statement
             .execute(params![number, key, time, tag, checksum, row.peer, data])?;
-        self.placer.add(Place { key, time, number, tag })
+        self.placer.add(Place {
+            key,
+            time,
+            number,
+            tag,
+        })
     }
 }
 
@@ -300,7 +311,14 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
         Change::Erase(collection, id, last) => {
             let key = key(collection);
             indexing::delete(connection, &places::named(connection, key, id, last)?)?;
-            [number, ROWS, key, signed(id.time), tag_key(id.tag), tag_key(last)]
+            [
+                number,
+                ROWS,
+                key,
+                signed(id.time),
+                tag_key(id.tag),
+                tag_key(last),
+            ]
         }
         Change::Replace(collection, ref row) => {
             overwrite(connection, collection, row)?;

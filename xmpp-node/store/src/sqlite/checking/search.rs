@@ -1,4 +1,5 @@
-//! Checks one shard of the search index: each summary or document must have exactly the terms of its rows.
+//! Checks one shard of the search index: each summary or document must have exactly the terms of
+//! its rows.
 //!
 //! The rows are ordered by document and the postings by term, so they are compared by a sum of
 //! hashes for each document. A document never changes, and its id is never used again. So the

@@ -1,7 +1,8 @@
-//! What a message costs the store until it is idle again, in counts that do not depend on the machine.
+//! What a message costs the store until it is idle again, in counts that do not depend on the
+//! machine.
 //!
-//! Statements are counted by their steps in SQLite's virtual machine, so both a further statement and
-//! a worse query plan exceed a budget.
+//! Statements are counted by their steps in SQLite's virtual machine, so both a further statement
+//! and a worse query plan exceed a budget.
 
 use fastrand::Rng;
 
@@ -36,7 +37,12 @@ fn cost(archives: u64, copies: u64, messages: u64) -> [u64; 2] {
     let steps = Arc::new(AtomicU64::new(0));
     let counter = Arc::clone(&steps);
     let count = move || counter.fetch_add(1, Ordering::Relaxed) == u64::MAX;
-    (database.writer.lock().connection.progress_handler(1, Some(count))).expect("set");
+    (database
+        .writer
+        .lock()
+        .connection
+        .progress_handler(1, Some(count)))
+    .expect("set");
     let before = written();
 
     let mut choice = Rng::with_seed(2);
@@ -60,6 +66,9 @@ fn messages_stay_within_their_budgets_of_statements_and_bytes() {
     ];
 
     for (name, [steps, bytes], budget) in cases {
-        assert!(steps <= budget[0] && bytes <= budget[1], "{name}: {cases:?}");
+        assert!(
+            steps <= budget[0] && bytes <= budget[1],
+            "{name}: {cases:?}"
+        );
     }
 }

@@ -256,4 +256,16 @@ fn one_file_notices_changed_erasures_and_blocks() -> Result<(), Error> {
     Ok(())
 }
 
+#[test]
+fn an_erasure_does_not_pass_over_a_row_that_differs_from_its_entry() -> Result<(), Error> {
+    let (_directory, database) = new();
+    let changes = [put(0, 1, 1, "secret"), Change::EraseAll(collection(0))];
+    append(&database, changes);
+
+    let sql = "UPDATE rows SET time = 3";
+    database.writer.lock().connection.execute_batch(sql)?;
+    assert!(matches!(database.purge(), Err(Error::Damaged(_))));
+    Ok(())
+}
+
 const PAGE: usize = 4096;

@@ -22,7 +22,11 @@ fn queries_equal_the_model_while_runs_are_added_and_merged() -> Result<(), Error
         let mut changes = Vec::new();
         for _ in 0..60 {
             let (of, old) = known[random.usize(..known.len())];
-            let time = if random.u8(..50) == 0 { old.time } else { round };
+            let time = if random.u8(..50) == 0 {
+                old.time
+            } else {
+                round
+            };
             let tag = random.u64(..);
             match random.u8(..) {
                 0..4 => changes.push(Change::erase(collection(of), old)),
@@ -61,12 +65,16 @@ fn queries_equal_the_model_while_runs_are_added_and_merged() -> Result<(), Error
                 3 => query.peer = Some("a@x".to_owned()),
                 _ => {}
             }
-            assert!(database.query(&query)? == model.query(&query), "{round}: {query:?}");
+            assert!(
+                database.query(&query)? == model.query(&query),
+                "{round}: {query:?}"
+            );
         }
     }
 
     assert_eq!(database.collections()?.len(), 8);
-    let unplaced = "SELECT count(*) - (SELECT count(*) FROM places) - (SELECT count(*) FROM recent) FROM rows";
+    let unplaced =
+        "SELECT count(*) - (SELECT count(*) FROM places) - (SELECT count(*) FROM recent) FROM rows";
     assert_eq!(number(&database, unplaced)?, 0);
     damage::check_indexes(&database)
 }
