@@ -753,7 +753,9 @@ impl Connection {
     /// Takes the result of [`Outgoing::put`], and returns whether everything was sent.
     fn wrote(&mut self, result: io::Result<bool>) -> bool {
         match result {
-            Ok(_) => self.session.taken_by_socket(self.out.position(), self.start),
+            Ok(_) => self
+                .session
+                .taken_by_socket(self.out.position(), self.start),
             Err(_) => self.drain_by = Some(Instant::now() + ACCEPTANCE_TIMEOUT),
         }
         result.unwrap_or(false)

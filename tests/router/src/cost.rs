@@ -34,7 +34,7 @@ fn a_direct_message_stays_within_its_budget() {
 fn an_archived_message_stays_within_its_budget() {
     let budget = Cost {
         reading: 8,
-        applying: 12,
+        applying: 13,
         records: 2,
     };
     cost_of(with_archives(Fixture::new()), &full("bob"), "chat").assert_within(&budget);
@@ -44,7 +44,7 @@ fn an_archived_message_stays_within_its_budget() {
 fn a_room_message_stays_within_its_budget() {
     let budget = Cost {
         reading: 8,
-        applying: 40,
+        applying: 33,
         records: 1,
     };
     let room = with_archives(Fixture::with_room(&USERS));

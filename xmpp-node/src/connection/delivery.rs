@@ -113,12 +113,7 @@ fn is_carried(session: &Session, position: u64, item: &Item) -> bool {
     position <= session.carried && (item.original || item.stamp <= session.since)
 }
 
-fn write(
-    router: &Router,
-    session: &Session,
-    (item, is_late): (&Item, bool),
-    out: &mut BytesMut,
-) {
+fn write(router: &Router, session: &Session, (item, is_late): (&Item, bool), out: &mut BytesMut) {
     let added = match item.stanza.kind {
         Kind::Iq => Xml::default(),
         Kind::Message | Kind::Presence => id_and_delay(router, session, item, is_late),

@@ -188,10 +188,7 @@ impl Index {
 }
 
 /// Builds the indices of all shared bridges, which a snapshot does not contain.
-pub(crate) fn build_indices(
-    bridges: &mut BTreeMap<String, Bridge>,
-    sessions: &SessionMap,
-) {
+pub(crate) fn build_indices(bridges: &mut BTreeMap<String, Bridge>, sessions: &SessionMap) {
     for (id, session) in sessions.iter() {
         let index = index_of(bridges, session.name.as_str());
         let (Some(shared), Some(index)) = (&session.shared, index) else {
