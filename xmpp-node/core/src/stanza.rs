@@ -9,6 +9,7 @@ mod content;
 mod extdisco;
 mod hints;
 mod invitation;
+mod kept;
 mod normalise;
 mod password;
 mod routed;

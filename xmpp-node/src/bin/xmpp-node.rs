@@ -211,6 +211,9 @@ fn main() -> ExitCode {
     // The node runs on this thread. Streams get further threads under load, and the Raft log has
     // its own.
     let runtime = match tokio::runtime::Builder::new_current_thread()
+        // A thread for blocking work holds up to 1 MiB of free memory. These threads take turns, so
+        // with the default of 10 s, periodic work keeps most of those of a burst alive.
+        .thread_keep_alive(Duration::from_secs(2))
         .enable_all()
         .build()
     {

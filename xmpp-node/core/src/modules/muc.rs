@@ -10,7 +10,7 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `state`, `snapshot` | all rooms with their indices, and their stored form |
+//! | `state`, `joined`, `snapshot` | all rooms with their indices, and their stored form |
 //! | `overview` | the public rooms and the numbers of occupants |
 //! | `services` | the domains of rooms, and their rules |
 //! | `extension` | what other modules may do with rooms |
@@ -86,6 +86,7 @@ mod guards;
 mod history;
 mod invitations;
 mod join;
+mod joined;
 mod legacy;
 mod lists;
 mod messages;

@@ -309,6 +309,7 @@ fn update(cx: &mut Effects<'_>, (session, client): Client<'_>, stanza: &RoutedSt
             } else {
                 stanza.readdressed(full, full)
             };
+            let kept = kept.into_kept();
             cx.change_session(THIS, session, |it| it.presence = Some(kept.into()));
             // Offline messages come first, because they were sent earlier.
             cx.emit(Event::Deliverable(session));

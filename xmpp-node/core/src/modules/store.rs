@@ -350,6 +350,8 @@ impl Module for Store {
                             it.erased_at = index;
                         }
                     }
+                    // A backlog does not keep its memory.
+                    it.records.shrink_to(2 * it.records.len() + 1024);
                 });
             }
             Command::Answer(session, number, answer) => {

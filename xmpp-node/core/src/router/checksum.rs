@@ -215,6 +215,10 @@ impl<K: ChecksumInput + Ord, V: ChecksumInput> ChecksummedMap<K, V> {
         Q: Ord + ?Sized,
     {
         let (key, value) = self.map.remove_entry(key)?;
+        if self.map.is_empty() {
+            // Frees the root node, which each user and room would otherwise keep.
+            self.map.clear();
+        }
         self.checksum = self.checksum.wrapping_sub(checksum(&(&key, &value)));
         Some(value)
     }

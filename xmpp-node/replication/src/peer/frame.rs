@@ -247,8 +247,9 @@ const AFTER_LENGTH: usize = 10;
 /// Room made for one read: four TLS records, or a batch of usual size.
 const READ_ROOM: usize = 64 * 1024;
 
-/// New room is made below this: a TLS record holds 16 KiB and is handed out whole only if it fits.
-const READ_ROOM_LOW: usize = 16 * 1024;
+/// New room is made below this. A follower's log holds the old buffer until the next snapshot, so
+/// its unused end is wasted.
+const READ_ROOM_LOW: usize = 2 * 1024;
 
 #[cfg(test)]
 mod tests {

@@ -123,7 +123,11 @@ pub(super) fn join(
     let role = admitted_as(cx, request.room, &request.from).first_role(settings.moderated);
     let (role, shown) = inherited.unwrap_or_else(|| (role, settings.shows(role)));
     let occupant = Occupant {
-        address: request.from.clone(),
+        // The session's copy of the address serves all its rooms.
+        address: cx
+            .jid_of(request.sender)
+            .filter(|it| *it == request.from)
+            .unwrap_or_else(|| request.from.clone()),
         session: client.then_some(request.sender),
         role,
         shown,

@@ -1,8 +1,6 @@
 //! Presences to a room: occupants leave, and change their presence or nick (XEP-0045, 7.6, 7.7 and
 //! 7.14).
 
-use bytes::Bytes;
-
 use super::broadcast::{
     Notice, broadcast_notice, broadcast_occupant, broadcast_presence, put_occupant,
     sees_own_address, send_final_to_all,
@@ -110,12 +108,10 @@ pub(super) fn presence_in_room(
     let ours = |child: &Child<'_>| {
         is_forged(router, child) || visitor.is_some() && child.name == "identity"
     };
-    let mut presence = request
+    let presence = request
         .stanza
         .passed_on(&from, None, &(id + identity), ours);
-    // The room may keep it for days, so it gets memory of its exact size.
-    presence.bytes = Bytes::copy_from_slice(&presence.bytes);
-    presence.into()
+    presence.into_kept().into()
 }
 
 fn update(

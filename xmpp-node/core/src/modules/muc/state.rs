@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::deferred_leaves::DeferredLeave;
 use super::destroyed_rooms::Tombstones;
+use super::joined::Joined;
 use super::overview::{Overview, Summary};
 use super::room_history::Histories;
 use super::{Affiliation, Counted, Room, RoomService};
@@ -30,7 +31,7 @@ pub(crate) struct Rooms {
     /// The bytes that the rooms count for.
     bytes: u64,
     /// The nick of each real JID in each room where it is.
-    places: SharedMap<Jid, JidMap<String>>,
+    places: SharedMap<Jid, Joined>,
     /// The rooms in which each bare JID has an affiliation.
     affiliated: SharedMap<String, BTreeSet<Jid>>,
     /// The rooms that have each room as their parent.
@@ -269,7 +270,7 @@ impl Rooms {
         &self,
         address: &Jid,
     ) -> impl Iterator<Item = (BareJid<'_>, &String)> + use<'_> {
-        self.places.get(address).into_iter().flat_map(JidMap::iter)
+        self.places.get(address).into_iter().flat_map(Joined::iter)
     }
 
     /// [`Self::places`] of all JIDs.
@@ -292,7 +293,7 @@ impl Rooms {
     pub(super) fn remove_place(&mut self, address: &Jid, room: BareJid<'_>) {
         if let Some(places) = self.places.get_mut(address) {
             places.remove(room);
-            if places.len() == 0 {
+            if places.is_empty() {
                 self.places.remove(address);
             }
         }

@@ -70,6 +70,7 @@ impl Memory {
 
         if bytes < LARGE_PURGE {
             self.entries.drain(..count);
+            self.entries.shrink_to(2 * self.entries.len());
         } else {
             let kept = self.entries.split_off(count);
             let purged = std::mem::replace(&mut self.entries, kept);
@@ -213,6 +214,7 @@ mod tests {
         memory.purge(log_id::<TypeConfig>(2, 1, 20));
         assert_eq!(memory.bytes_since(None), 0);
         assert_eq!(memory.state.next_index(), Some(21));
+        assert_eq!(memory.entries.capacity(), 0);
     }
 
     /// Reports the thread that frees it.
