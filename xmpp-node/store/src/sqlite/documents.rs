@@ -1,4 +1,4 @@
-//! The terms of the blocks that schema version 2 adds. They stay in use after an upgrade.
+//! The terms of blocks in an inverted index.
 //!
 //! A block is a document of the FTS5 table `terms`, in which column *n* has the terms of row *n*.
 //! That makes one entry for each term of a block and not of each row, so a block is added and

@@ -1,7 +1,8 @@
 //! The blocks of [`crate::index`] in SQLite.
 //!
-//! The terms of a block are in [`summaries`], or in [`documents`] if it is older than schema
-//! version 3.
+//! The terms of a block are in [`summaries`], which are cheap to write, or in [`documents`], which
+//! are cheap to search. From schema version 3 on, an archive gets documents only while it has
+//! [`SUMMARIES`] summaries, so the time of a search does not keep growing with it.
 //!
 //! `unindexed` lists the collections that may need a block. The migration to version 2 adds all
 //! collections to it, from `indexing.next_collection` on.
@@ -26,6 +27,8 @@ use crate::index::{
 pub(super) const BLOCK_COLUMNS: &str = "after_time, after_number, time, number, shard, document";
 /// The blocks with summaries that one step adds.
 const STEP_SUMMARIES: usize = 32;
+/// The most summaries of one archive. A search may have to read each from another part of the disk.
+pub(super) const SUMMARIES: usize = 512;
 /// The rows after an archive's last block are counted about once for so many new ones.
 const COUNT_EVERY: usize = 16;
 
@@ -109,19 +112,10 @@ pub(super) fn walk<E: From<rusqlite::Error>>(
 }
 
 /// The rows of a block whose bits are set.
-fn masked(
-    connection: &Connection,
-    key: i64,
-    range: Range,
-    mut mask: u128,
-) -> rusqlite::Result<Vec<Place>> {
-    let mut found = Vec::new();
-    places::walk(connection, (key, range, false), |it| {
-        found.extend((mask & 1 == 1).then_some(it));
-        mask >>= 1;
-        Ok::<_, rusqlite::Error>(mask != 0)
-    })?;
-    Ok(found)
+fn masked(connection: &Connection, key: i64, range: Range, mask: u128) -> rusqlite::Result<Vec<Place>> {
+    let most = (u128::BITS - mask.leading_zeros()) as usize;
+    let rows = places::merged(connection, key, range, most)?.into_iter().enumerate();
+    Ok(rows.filter(|it| mask >> it.0 & 1 == 1).map(|it| it.1).collect())
 }
 
 pub(super) fn layout(connection: &Connection, key: i64) -> rusqlite::Result<Layout> {
@@ -258,18 +252,20 @@ fn count(connection: &Connection, key: i64, range: Range) -> Result<usize, Error
 pub(super) fn step(connection: &Connection) -> Result<bool, Error> {
     schema::upgrade(connection, 2)?;
 
-    let mut left = if is_latest(connection)? {
-        STEP_SUMMARIES
-    } else {
-        STEP_BLOCKS
-    };
+    let most = if is_latest(connection)? { SUMMARIES } else { 0 };
+    let mut left = STEP_SUMMARIES;
     for _ in 0..STEP_COLLECTIONS {
         let Some(key) = next_collection(connection)? else {
             return Ok(false);
         };
         let mut layout = layout(connection, key)?;
-        for gap in layout.gaps() {
-            fill(connection, key, &mut layout, gap, &mut left)?;
+        let gaps = layout.gaps();
+
+        // Only documents share shards.
+        let summarised = layout.0.extract_if(.., |it| it.shard == summaries::SHARD);
+        let mut spare = most.saturating_sub(summarised.count());
+        for gap in gaps {
+            fill(connection, key, &mut layout, gap, &mut spare, &mut left)?;
         }
         if left == 0 {
             break;
@@ -304,12 +300,14 @@ fn next_collection(connection: &Connection) -> Result<Option<i64>, Error> {
         .transpose()
 }
 
-/// Adds at most `left` blocks in a gap, and subtracts them.
+/// Adds blocks in a gap, until the work that is `left` of the step is used up. The first `spare` ones
+/// get summaries.
 fn fill(
     connection: &Connection,
     key: i64,
     layout: &mut Layout,
     gap: Gap,
+    spare: &mut usize,
     left: &mut usize,
 ) -> Result<(), Error> {
     let mut rest = gap.range;
@@ -329,12 +327,15 @@ fn fill(
                 break;
             }
         }
-        rest.after = if is_latest(connection)? {
-            add_summary(connection, key, rest)?
+
+        if *spare > 0 {
+            rest.after = add_summary(connection, key, rest)?;
+            *spare -= 1;
+            *left -= 1;
         } else {
-            add_document(connection, key, layout, rest)?
-        };
-        *left -= 1;
+            rest.after = add_document(connection, key, layout, rest)?;
+            *left = left.saturating_sub(STEP_SUMMARIES / STEP_BLOCKS);
+        }
     }
     Ok(())
 }
@@ -357,7 +358,7 @@ fn add_summary(connection: &Connection, key: i64, range: Range) -> Result<RowPos
     Ok(end)
 }
 
-/// As [`add_summary`], in schema version 2.
+/// As [`add_summary`], with a document.
 fn add_document(
     connection: &Connection,
     key: i64,
@@ -367,16 +368,19 @@ fn add_document(
     let mut document = Document::new();
     let (end, is_intact) = read_rows(connection, key, range, |_, row| document.push(row))?;
     let after = range.after;
-    let shard = layout.add(Range {
-        after,
-        through: end,
-    });
+    let range = Range { after, through: end };
+    // A query would otherwise search all runs for each document that it finds.
+    places::merge_range(connection, key, range)?;
+
+    let shard = layout.add(range);
     let id = is_intact.then(|| documents::add(connection, &Prefix::new(key, shard), &document));
     let id = id.transpose()?;
 
     connection
-        .prepare_cached("INSERT INTO blocks VALUES (?, ?, ?, ?, ?, ?, ?)")?
-        .execute(params![key, end.0, end.1, after.0, after.1, shard, id])?;
+        .prepare_cached(&format!(
+            "INSERT INTO blocks (collection, {BLOCK_COLUMNS}) VALUES (?, ?, ?, ?, ?, ?, ?)"
+        ))?
+        .execute(params![key, after.0, after.1, end.0, end.1, shard, id])?;
     Ok(end)
 }
 

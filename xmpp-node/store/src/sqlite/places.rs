@@ -145,6 +145,34 @@ pub(super) fn merge(connection: &Connection, added: usize) -> rusqlite::Result<(
     Ok(())
 }
 
+/// Merges the entries of a collection in a range at once, for [`merged`].
+pub(super) fn merge_range(connection: &Connection, key: i64, range: Range) -> rusqlite::Result<()> {
+    let Range { after, through } = range;
+    let bounds = ([key, after.0, after.1], [key, through.0, through.1]);
+    let mut recent = Recent::new(connection, &runs(connection)?, bounds, false)?;
+    let mut placer = Placer::new(connection, &[])?;
+    while let Some(place) = recent.next_before(None)? {
+        remove(connection, place)?;
+        placer.add(place)?;
+    }
+    Ok(())
+}
+
+/// The first `most` entries in a range that has none in the runs.
+pub(super) fn merged(
+    connection: &Connection,
+    key: i64,
+    Range { after, through }: Range,
+    most: usize,
+) -> rusqlite::Result<Vec<Place>> {
+    let table = table(connection)?;
+    let mut statement = connection.prepare_cached(&format!(
+        "SELECT {COLUMNS} FROM {table} WHERE {IN_RANGE} ORDER BY time, number"
+    ))?;
+    let values = [key, after.0, after.1, through.0, through.1];
+    statement.query_map(values, Place::of)?.take(most).collect()
+}
+
 /// Whether readers find this entry.
 pub(super) fn contains(connection: &Connection, place: Place) -> rusqlite::Result<bool> {
     let exists = |sql: &str| connection.prepare_cached(sql)?.exists(place.values());
@@ -266,10 +294,7 @@ pub(super) fn walk<E: From<rusqlite::Error>>(
     }
 
     let order = if backwards { "DESC" } else { "ASC" };
-    let clauses = format!(
-        "collection = ?1 AND time BETWEEN ?2 AND ?4 AND (time > ?2 OR number > ?3) AND (time < ?4 OR number <= ?5)
-         ORDER BY time {order}, number {order}"
-    );
+    let clauses = format!("{IN_RANGE} ORDER BY time {order}, number {order}");
     let values = [key, after.0, after.1, through.0, through.1];
     let bounds = ([key, after.0, after.1], [key, through.0, through.1]);
     interleave(connection, (&clauses, &values), bounds, backwards, visit)
@@ -427,6 +452,8 @@ fn out_of_order() -> rusqlite::Error {
 const COLUMNS: &str = "collection, time, number, tag";
 /// Selects by [`Place::values`].
 const EXACT: &str = "collection = ?1 AND time = ?2 AND number = ?3 AND tag = ?4";
+/// Selects by a collection and the two positions of a [`Range`].
+const IN_RANGE: &str = "collection = ?1 AND time BETWEEN ?2 AND ?4 AND (time > ?2 OR number > ?3) AND (time < ?4 OR number <= ?5)";
 const END: Bound = [i64::MAX; 3];
 /// The numbers of a run differ only in so many bits. This is part of the schema.
 pub(super) const RUN_BITS: u32 = 11;

@@ -1,4 +1,4 @@
-//! The terms of the blocks that schema version 3 adds: one [`Summary`] for each.
+//! The terms of blocks as one [`Summary`] each, from schema version 3 on.
 //!
 //! Its keys are in the table `blocks`, which a query reads anyway, and the rest is in `summaries`.
 //! Both are overwritten in the transaction that removes the block.

@@ -73,6 +73,33 @@ fn summaries_make_old_rows_cheap_to_find_and_are_erased_with_them() -> Result<()
     Ok(())
 }
 
+#[test]
+fn a_search_of_a_large_archive_has_a_bounded_number_of_summaries_to_read() -> Result<(), Error> {
+    use crate::sqlite::indexing::SUMMARIES;
+
+    let (_directory, database) = new();
+    let blocks = SUMMARIES as u64 + 5;
+    let row = |it| put(0, it, it, if it % 100 == 7 { "needle" } else { "" });
+    let first_in_runs = 100 * blocks - 250;
+    append(&database, (0..first_in_runs).map(row));
+    for start in (first_in_runs..100 * blocks).step_by(10) {
+        append(&database, (start..start + 10).map(row));
+    }
+    suite::index(&database);
+
+    let sql = "SELECT count(keys), count(*) - count(keys) FROM blocks";
+    let kinds = (database.writer.lock().connection).query_row(sql, [], |it| it.try_into());
+    assert_eq!(kinds, Ok((SUMMARIES as u32, 5)));
+
+    let query = Query {
+        words: vec!["needle".to_owned()],
+        limit: 0,
+        ..Query::of(collection(0))
+    };
+    assert_eq!(database.query(&query)?.map(|it| it.count), Ok(Some(blocks)));
+    damage::check_indexes(&database)
+}
+
 /// The index has hashes and no text, so the test looks for the bytes that the index had.
 #[test]
 fn purged_rows_leave_nothing_in_the_index() {
