@@ -228,6 +228,23 @@ fn the_node_refuses_or_warns_of_whatever_pki_finds() {
 }
 
 #[test]
+fn a_key_that_earlier_releases_cannot_load_is_refused() {
+    let site = Site::new();
+    for (option, good) in [
+        ("-param_enc named_curve", true),
+        ("-param_enc explicit", false),
+        ("-conv_form compressed", false),
+        ("-no_public", false),
+    ] {
+        site.openssl(&format!("ec -in xmpp.key -out other.key {option}"));
+        let files = ["other.key", "xmpp.crt", "bundle.pem"];
+        let said = site.xmpp(site.path(), "certs", &files);
+        let expected = if good { "Success" } else { "cannot be used" };
+        assert!(said.contains(expected), "{option}: {said}");
+    }
+}
+
+#[test]
 fn a_linked_working_directory_stays_a_link() {
     let (site, elsewhere) = (Site::new(), tempfile::tempdir().expect("a directory"));
     let live = elsewhere.path().join("live");

@@ -14,7 +14,7 @@ use rustls::crypto::ring as library;
 use rustls::crypto::{CryptoProvider, KeyProvider};
 use rustls::pki_types::PrivateKeyDer;
 use rustls::sign::SigningKey;
-use rustls::{Error, SignatureScheme};
+use rustls::{Error, SignatureAlgorithm};
 use x509_parser::prelude::{FromDer as _, SubjectPublicKeyInfo};
 use x509_parser::public_key::PublicKey;
 use xmpp_files::pem;
@@ -50,31 +50,41 @@ struct PortableKeys;
 
 impl KeyProvider for PortableKeys {
     fn load_private_key(&self, der: PrivateKeyDer<'static>) -> Result<Arc<dyn SigningKey>, Error> {
-        let key = unrestricted().key_provider.load_private_key(der)?;
-        let curves = [
-            SignatureScheme::ECDSA_NISTP256_SHA256,
-            SignatureScheme::ECDSA_NISTP384_SHA384,
-            SignatureScheme::ED25519,
-        ];
+        let loader = unrestricted().key_provider;
+        let key = loader.load_private_key(der.clone_key())?;
 
-        match key.choose_scheme(&curves).is_some() || is_portable_rsa(&*key) {
+        match is_portable(&*key, der.secret_der()) {
             true => Ok(key),
             false => Err(Error::General(pem::UNUSABLE_KEY.to_owned())),
         }
     }
 }
 
-fn is_portable_rsa(key: &dyn SigningKey) -> bool {
-    let Some(der) = key.public_key() else {
+fn is_portable(key: &dyn SigningKey, der: &[u8]) -> bool {
+    let Some(public) = key.public_key() else {
         return false;
     };
-    let Ok((_, info)) = SubjectPublicKeyInfo::from_der(&der) else {
+    let Ok((_, info)) = SubjectPublicKeyInfo::from_der(&public) else {
         return false;
     };
-    let Ok(PublicKey::RSA(rsa)) = info.parsed() else {
-        return false;
-    };
+    let contains = |part: &[u8]| der.windows(part.len()).any(|it| it == part);
 
-    let bytes = rsa.modulus.iter().skip_while(|it| **it == 0).count();
-    [2048, 3072, 4096].contains(&(bytes * 8)) && rsa.try_exponent().is_ok_and(|it| it >= 65537)
+    match info.parsed() {
+        Ok(PublicKey::RSA(rsa)) => {
+            let bits = 8 * rsa.modulus.iter().skip_while(|it| **it == 0).count();
+            [2048, 3072, 4096].contains(&bits) && rsa.try_exponent().is_ok_and(|it| it >= 65537)
+        }
+        // *ring* needs a named curve, and the uncompressed public key within the private one.
+        Ok(PublicKey::EC(point)) => {
+            POINT_BYTES.contains(&point.data().len())
+                && contains(point.data())
+                && !contains(PRIME_FIELD)
+        }
+        _ => key.algorithm() == SignatureAlgorithm::ED25519,
+    }
 }
+
+/// The sizes of uncompressed points on P-256 and P-384.
+const POINT_BYTES: [usize; 2] = [65, 97];
+/// The OID 1.2.840.10045.1.1 in DER, which only the explicit parameters of a curve contain.
+const PRIME_FIELD: &[u8] = b"\x06\x07\x2a\x86\x48\xce\x3d\x01\x01";
