@@ -35,7 +35,9 @@ impl Secrets for NoSecrets {
 
 /// `began` is the level at which the cluster has stored its first data.
 pub(crate) fn check(world: &World, began: Level) {
-    let records = exported(world);
+    let mut records = exported(world);
+    records.iter_mut().for_each(drop_invalid_exceptions);
+
     let (before, file) = (
         inventory(&records),
         tempfile::NamedTempFile::new().expect("a file"),
@@ -66,6 +68,25 @@ pub(crate) fn check(world: &World, began: Level) {
     let lost: Vec<_> = before.iter().filter(|it| !after.contains(*it)).collect();
     assert!(lost.is_empty(), "the import loses {lost:?}");
     read_back(&mut copy);
+}
+
+/// `apply` has no Unicode tables, so archive preferences can list an invalid address. It matches no
+/// sender, and an import rightly skips it.
+fn drop_invalid_exceptions(record: &mut Record) {
+    let RecordData::ArchivePreferences(text) = &mut record.data else {
+        return;
+    };
+
+    let original = text.clone();
+    let listed = original
+        .split("<jid>")
+        .filter_map(|it| it.split_once("</jid>"));
+    for (jid, _) in listed.filter(|(jid, _)| Jid::parse(jid).is_err()) {
+        *text = text.replace(&format!("<jid>{jid}</jid>"), "");
+    }
+    for list in ["always", "never"] {
+        *text = text.replace(&format!("<{list}></{list}>"), &format!("<{list}/>"));
+    }
 }
 
 /// Lets users fetch what is stored, which passes the checks of all output.
