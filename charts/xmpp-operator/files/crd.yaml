@@ -822,6 +822,21 @@ spec:
                     required:
                     - secretName
                     type: object
+                  pubsub:
+                    description: >-
+                      Serves publish-subscribe (XEP-0060) at `pubsub.<domain>` for each domain.
+                      Switching it off keeps its nodes. Requires cluster level 8. Default false.
+                    nullable: true
+                    type: boolean
+                  pubsubCreators:
+                    description: "Addresses and domains that may create publish-subscribe nodes, at most 100. Default: a domain's registered users and bridges."
+                    items:
+                      maxLength: 1023
+                      minLength: 1
+                      pattern: "[@.]"
+                      type: string
+                    maxItems: 100
+                    type: array
                   push:
                     description: Clients may register for push notifications (XEP-0357). Default true.
                     nullable: true
@@ -2446,9 +2461,9 @@ spec:
                     type: boolean
                   roomServices:
                     description: >-
-                      The domains of the room services that remote users may use, such as
-                      `conference.example.test`. At most 32. The domain that a service belongs to needs the mode
-                      `List` or `Open`. By default, all rooms are closed to remote users.
+                      The room services and publish-subscribe services that remote users may use,
+                      such as `conference.example.test`. At most 32. The domain that a service belongs to
+                      needs the mode `List` or `Open`. By default, all rooms are closed to remote users.
                     items:
                       maxLength: 253
                       minLength: 1

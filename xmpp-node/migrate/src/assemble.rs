@@ -325,7 +325,10 @@ impl Head {
             Piece::Member(key, name) => self.shared_groups.push((key, name)),
             Piece::Rule(list, jid) => self.rules.push((list, jid)),
             Piece::DefaultList(name) => self.default_list = Some(name),
-            Piece::Link(..) | Piece::PendingSubscription | Piece::Waiting(..) | Piece::Archived(..) => {}
+            Piece::Link(..)
+            | Piece::PendingSubscription
+            | Piece::Waiting(..)
+            | Piece::Archived(..) => {}
         }
     }
 

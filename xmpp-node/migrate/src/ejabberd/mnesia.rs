@@ -201,12 +201,7 @@ impl Rows<'_> {
                     .iter()
                     .map(|it| it.at(0).is("subscribed"))
                     .max();
-                self.node_state(
-                    second,
-                    &jid(first)?,
-                    row.text("affiliation")?,
-                    is_approved,
-                )
+                self.node_state(second, &jid(first)?, row.text("affiliation")?, is_approved)
             }
             _ => {
                 let payload = row

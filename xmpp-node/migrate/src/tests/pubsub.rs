@@ -15,7 +15,10 @@ fn a_pending_subscription_is_reported() {
 
     let found = read_text(dump).expect("readable");
     found.leaves_out(&[("not approved", 1)]);
-    assert_eq!(found.of("pubsub.x.test")[0]["node"]["subscribers"], json!(["c@x.test"]));
+    assert_eq!(
+        found.of("pubsub.x.test")[0]["node"]["subscribers"],
+        json!(["c@x.test"])
+    );
 }
 
 #[test]

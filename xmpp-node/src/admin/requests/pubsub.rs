@@ -76,7 +76,10 @@ impl Node {
         let mut rest = service::nodes_after(&router, after);
         let page = rest.by_ref().take(PAGE);
         let nodes: Vec<_> = page.map(|(id, node)| summary(id, node)).collect();
-        let next = rest.next().and_then(|_| nodes.last()).map(|it| it.node.clone());
+        let next = rest
+            .next()
+            .and_then(|_| nodes.last())
+            .map(|it| it.node.clone());
         Ok(PubsubNodePage { nodes, next })
     }
 

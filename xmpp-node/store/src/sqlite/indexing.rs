@@ -112,10 +112,20 @@ pub(super) fn walk<E: From<rusqlite::Error>>(
 }
 
 /// The rows of a block whose bits are set.
-fn masked(connection: &Connection, key: i64, range: Range, mask: u128) -> rusqlite::Result<Vec<Place>> {
+fn masked(
+    connection: &Connection,
+    key: i64,
+    range: Range,
+    mask: u128,
+) -> rusqlite::Result<Vec<Place>> {
     let most = (u128::BITS - mask.leading_zeros()) as usize;
-    let rows = places::merged(connection, key, range, most)?.into_iter().enumerate();
-    Ok(rows.filter(|it| mask >> it.0 & 1 == 1).map(|it| it.1).collect())
+    let rows = places::merged(connection, key, range, most)?
+        .into_iter()
+        .enumerate();
+    Ok(rows
+        .filter(|it| mask >> it.0 & 1 == 1)
+        .map(|it| it.1)
+        .collect())
 }
 
 pub(super) fn layout(connection: &Connection, key: i64) -> rusqlite::Result<Layout> {
@@ -300,8 +310,8 @@ fn next_collection(connection: &Connection) -> Result<Option<i64>, Error> {
         .transpose()
 }
 
-/// Adds blocks in a gap, until the work that is `left` of the step is used up. The first `spare` ones
-/// get summaries.
+/// Adds blocks in a gap, until the work that is `left` of the step is used up. The first `spare`
+/// ones get summaries.
 fn fill(
     connection: &Connection,
     key: i64,
@@ -368,7 +378,10 @@ fn add_document(
     let mut document = Document::new();
     let (end, is_intact) = read_rows(connection, key, range, |_, row| document.push(row))?;
     let after = range.after;
-    let range = Range { after, through: end };
+    let range = Range {
+        after,
+        through: end,
+    };
     // A query would otherwise search all runs for each document that it finds.
     places::merge_range(connection, key, range)?;
 

@@ -87,9 +87,10 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
         RenameObstacle::Unknown | RenameObstacle::OtherDomain => ConfigureError::Unknown,
         RenameObstacle::Taken | RenameObstacle::Invited => ConfigureError::Exists,
         RenameObstacle::Confusable(_) => ConfigureError::Confusable,
-        RenameObstacle::PendingErasure | RenameObstacle::RoomService(_) | RenameObstacle::Jitsi => {
-            ConfigureError::InUse
-        }
+        RenameObstacle::PendingErasure
+        | RenameObstacle::RoomService(_)
+        | RenameObstacle::Jitsi
+        | RenameObstacle::PubsubCreator => ConfigureError::InUse,
     })?;
     if cx.account(old).map(User::generation) != Some(expected) {
         return Err(ConfigureError::Changed);

@@ -4,9 +4,9 @@
 use super::access::domain_of;
 use super::events::notifying;
 use super::{NodeId, serves};
+use crate::modules::pep::PUBSUB;
 use crate::modules::pep::notifications::clients_at;
 use crate::modules::pep::request::action_of;
-use crate::modules::pep::PUBSUB;
 use crate::router::{Router, Session, SessionId};
 use crate::stanza::{Kind, Stanza};
 

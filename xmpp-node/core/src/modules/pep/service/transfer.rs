@@ -113,7 +113,8 @@ impl ServiceNode {
         let name = &self.name;
         let id = NodeId { service, name };
         let empty = Node::new(Config::for_service(), 0);
-        let (old, own) = state::node(router, id).map_or_else(|| (&empty, empty.size(id)), |it| (it, 0));
+        let (old, own) =
+            state::node(router, id).map_or_else(|| (&empty, empty.size(id)), |it| (it, 0));
 
         let affiliated = self.affiliations.keys();
         let added = affiliated
