@@ -15,7 +15,7 @@ from harness import Authority
 from test_invitations import Site
 from test_proxies import PAGE, nginx_with
 from test_web_login import sign_on, using_ldap, using_openid
-from test_web_rooms import create_room, invite, join_room
+from test_web_rooms import create_room, invite, is_in_room, join_room
 from test_web_search import search
 from test_web_session import says, stored
 from web_chat import DOMAIN, NAMES, PASSWORD, Employee, employees, found_company
@@ -136,9 +136,12 @@ async def second_day(site: Site, ann: Employee, bob: Employee) -> int:
 
 async def third_day(site: Site, node: int, ann: Employee, bob: Employee, cyd: Employee) -> None:
     await arrive(cyd)
+    # A search covers the rooms that the page has listed.
+    await expect(cyd.entry("Lunch")).to_be_visible()
     hits = await search(cyd, "soup")
     await hits.click()
     await cyd.dialog.get_by_role("button", name="Open chat").click()
+    await is_in_room(cyd, "Lunch")
     await says(cyd, "Salad today")
     await cyd.open_chat("Sales")
     await cyd.sees(MARKUP)

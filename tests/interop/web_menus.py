@@ -7,6 +7,7 @@ from playwright.async_api import Locator, expect
 from test_invitations import Site
 from test_web_rooms import is_in_room, pick
 from test_web_search import search
+from test_web_session import says
 from web import PHONE
 from web_chat import DOMAIN, LAPTOP, NAMES, PASSWORD, ROOMS, Employee
 
@@ -17,6 +18,11 @@ LABELS = """entries => entries.map(entry => {
     return `${owner.localName}: ${entry.textContent.trim()}`;
 })"""
 ENTRIES = "converse-dropdown .dropdown-item, .modal.show .nav-link"
+#: Both take a message. The second one saves the ten seconds for which a notice stays.
+ADD_NOTICE = """async ({ model }) => {
+    await model.chatbox.createMessage({ type: "info", message: "A notice", time: new Date(Date.parse(model.get("time")) - 1).toISOString() });
+}"""
+EXPIRE_NOTICES = "({ model }) => model.collection.where({ type: 'info' }).forEach(it => it.destroy())"
 
 
 def add_bystanders(site: Site) -> None:
@@ -43,6 +49,7 @@ class Menus:
 
     async def use_all(self) -> None:
         await self.room_list()
+        await self.first_message()
         await self.messages()
         await self.toolbar()
         await self.room()
@@ -58,10 +65,13 @@ class Menus:
         assert not self.shown - self.used, "no step uses these entries"
 
     async def choose(self, place: Locator, label: str) -> None:
+        await self._use(await self._open(place), label)
+
+    async def _open(self, place: Locator) -> Locator:
         await place.hover()
         menu = place.locator("converse-dropdown").first
         await menu.locator("> button").click()
-        await self._use(menu.locator(".dropdown-item"), label)
+        return menu.locator(".dropdown-item")
 
     async def tab(self, label: str) -> None:
         await self._use(self.dialog.locator(".nav-link"), label)
@@ -121,19 +131,36 @@ class Menus:
         await pick(self.ann, "Join", "Trial")
         await is_in_room(self.ann, "Trial")
 
-    async def messages(self) -> None:
+    async def accepted(self, text: str) -> Locator:
+        """The menu of a message gains entries, and others move, when the room has sent it back."""
+        await expect(self.message(text).locator(".chat-msg__action-reply")).to_be_attached()
+        return self.message(text)
+
+    async def first_message(self) -> None:
+        """Its menu stays open while the date moves between it and a notice."""
         await self.ann.write("A draft")
+        message = await self.accepted("A draft")
+        entries = await self._open(message)
+
+        for change, count in (ADD_NOTICE, 1), (EXPIRE_NOTICES, 0):
+            await message.evaluate(change)
+            await expect(self.message("A notice")).to_have_count(count)
+        await expect(entries.first).to_be_visible()
+        await self.page.keyboard.press("Escape")
+        await expect(entries.first).to_be_hidden()
+
+    async def messages(self) -> None:
         for label, text in ("Edit", "A draft"), ("Cancel Editing", ""), ("Edit", "A draft"):
             await self.choose(self.message("A draft"), label)
             await expect(self.editor).to_have_value(text)
-        await self.ann.write("A fair copy")
+        await says(self.ann, "A fair copy")
 
         message = self.message("A fair copy")
         await self.page.context.grant_permissions(["clipboard-read", "clipboard-write"])
         await self.choose(message, "Copy")
-        assert await self.page.evaluate("navigator.clipboard.readText()") == "A fair copy"
         await self.choose(message, "Quote")
         await expect(self.editor).to_have_value(re.compile("> A fair copy"))
+        assert await self.page.evaluate("navigator.clipboard.readText()") == "A fair copy"
 
         await self.choose(message, "Add Reaction")
         await self.page.locator(".reaction-item:visible").first.click()
@@ -142,7 +169,7 @@ class Menus:
         await self.choose(message, "Reply")
         await self.ann.write("Agreed")
         await expect(self.message("Agreed")).to_contain_text("A fair copy")
-        await self.choose(self.message("Agreed"), "Retract")
+        await self.choose(await self.accepted("Agreed"), "Retract")
         await self.submit()
         await expect(self.message("Agreed")).to_be_hidden()
 
@@ -164,7 +191,7 @@ class Menus:
         picture = self.message("").locator("img.chat-image")
         await expect(picture).to_have_js_property("naturalWidth", 99)
         for label, count in ("Hide media", 0), ("Show media", 1):
-            await self.choose(self.message(""), label)
+            await self.choose(await self.accepted(""), label)
             await expect(picture).to_have_count(count)
 
     async def room(self) -> None:
@@ -252,6 +279,7 @@ class Menus:
         await self.dismiss("bob@", "blocked")
         await self.choose(self.roster, "Start a new chat")
         await self.submit(jid=f"bob@{DOMAIN}")
+        await is_in_room(self.ann, NAMES["bob"])
         await self.choose(self.heading, "Unblock this user")
         await self.submit()
 
@@ -272,6 +300,8 @@ class Menus:
 
         await self.choose(self.roster, "Add a contact")
         await self.submit(jid=f"yan@{DOMAIN}", name="Yan Young")
+        # The entry is replaced when it moves to this group.
+        await expect(self.page.locator(".roster-group", has_text="Pending contacts")).to_contain_text("Yan Young")
         await self.choose(self.ann.entry("Yan Young"), "Details")
         await self.tab("Profile")
         await expect(self.dialog).to_contain_text("yan@")

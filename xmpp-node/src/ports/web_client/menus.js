@@ -22,6 +22,12 @@ export function install({ api }) {
     wrap(api.elements.registry[name].prototype, "render", (original) => dropPlaceholders(original()));
   }
 
+  // A message would be replaced, with its open menu, when it gains or loses the date above it: a notice expires, or history arrives.
+  wrap(api.elements.registry["converse-message-history"].prototype, "renderMessage", (original, message) => {
+    const parts = original(message);
+    return Array.isArray(parts) ? parts : ["", parts];
+  });
+
   // The button of a menu would stop working when Converse.js reorders the chats or contacts.
   wrap(Object.getPrototypeOf(api.elements.registry["converse-dropdown"].prototype), "connectedCallback", function (original) {
     original();
