@@ -84,9 +84,6 @@ fn drop_invalid_exceptions(record: &mut Record) {
     for (jid, _) in listed.filter(|(jid, _)| Jid::parse(jid).is_err()) {
         *text = text.replace(&format!("<jid>{jid}</jid>"), "");
     }
-    for list in ["always", "never"] {
-        *text = text.replace(&format!("<{list}></{list}>"), &format!("<{list}/>"));
-    }
 }
 
 /// Lets users fetch what is stored, which passes the checks of all output.
