@@ -1,4 +1,4 @@
-//! The step *align*: makes the operator's [records](crate::settings::records) fit the data, before
+//! The step *align*: makes the operator's [records] fit the data, before
 //! any step acts on them.
 //!
 //! | Finding | Response |
