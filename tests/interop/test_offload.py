@@ -31,7 +31,7 @@ def exported(host: Node, owner: str) -> list[str]:
     pages = [host.ask("export", {"owner": owner})]
     while after := pages[-1].get("next"):
         pages.append(host.ask("export", {"owner": owner, "after": after}))
-    return re.findall(r'"(?:id|time|payload|stanza)": "[^"]*"', json.dumps([page["records"] for page in pages]))
+    return re.findall(r'"(?:id|time|payload|stanza)": "[^"]*"', json.dumps([page["records"] for page in pages], sort_keys=True))
 
 
 def mark(client: Client, conversations: list[str]) -> None:
