@@ -68,7 +68,7 @@
 //! # What a seed repeats
 //! With the same source, a seed gives the same run in every process: each packet has the same time
 //! and length, and the nodes reach the same state. Nodes get what would vary from
-//! [`xmpp_base::system`], and `.cargo/config.toml` lets the seed decide for `tokio::select!`. Only
+//! `xmpp_base::system`, and `.cargo/config.toml` lets the seed decide for `tokio::select!`. Only
 //! the keys of TLS and the names of temporary directories differ. Code that calls a node from
 //! outside must enter its runtime first, or the node reads the real clock.
 //!
