@@ -2,6 +2,7 @@
 //! what keeps the next level from coming into force.
 
 use std::fmt::Write as _;
+use std::time::Duration;
 
 use clap::Subcommand;
 use serde::Serialize;
@@ -118,7 +119,13 @@ pub(super) async fn raise(
     yes: bool,
     output: Output,
 ) -> Result<Answer, Failure> {
-    let status = client.status().await?;
+    let mut status = client.status().await?;
+    if status.peers.iter().any(|peer| peer.build.is_none()) {
+        // The last member of an upgrade may have started only just now.
+        tokio::time::sleep(RELEASES_REPORTED).await;
+        status = client.status().await?;
+    }
+
     let levels = Levels::of(&status)?;
     let level = levels.level;
     let Some(to) = levels.target() else {
@@ -157,6 +164,9 @@ pub(super) async fn raise(
     let text = format!("the cluster is at level {to}");
     done(client, output, &Request::RaiseLevel { to }, &text).await
 }
+
+/// How long members need to learn each other's releases. They ask once a second.
+const RELEASES_REPORTED: Duration = Duration::from_secs(2);
 
 #[cfg(test)]
 mod tests {
