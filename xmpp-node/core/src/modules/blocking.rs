@@ -148,14 +148,10 @@ impl Module for Blocking {
     }
 
     fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
-        let Target::Own(user) = iq.target else {
+        let (Target::Own(user), (_, _, ns::BLOCKING)) = (iq.target, iq.request) else {
             return None;
         };
-        let request = iq
-            .stanza
-            .children()
-            .next()
-            .filter(|it| it.namespace() == Some(ns::BLOCKING))?;
+        let request = iq.stanza.children().next()?;
         let items = request.children().filter(|item| item.name == "item");
         // `Stanza::normalise_contacts` normalised the JIDs before they entered the log.
         let jids = items.map(|item| {

@@ -33,17 +33,17 @@ impl Stanza {
             return Ok(());
         }
         let mut edits = Edits::new(&self.content);
-        let request = self.children().next().filter(|request| {
+        let request = self.children().next();
+        let list = request.iter().filter(|request| {
             let namespace = request.namespace();
             matches!(namespace, Some(ns::ROSTER | ns::BLOCKING | ns::MUC_ADMIN))
         });
-        let items = request.iter().flat_map(Child::children);
+        let items = list.flat_map(Child::children);
         for item in items.filter(|item| item.name == "item") {
             edits.attribute(&item, "jid", |it| address(it, &is_own))?;
         }
 
         // Another spelling of an app server would pass the rules for its domain.
-        let request = self.children().next();
         if let Some(push) = request.filter(|it| it.namespace() == Some(ns::PUSH)) {
             edits.attribute(&push, "jid", |it| {
                 address(it, &is_own).map_err(|_| StanzaCondition::JidMalformed)

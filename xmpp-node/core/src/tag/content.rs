@@ -9,6 +9,7 @@ use std::borrow::Cow;
 use quick_xml::Reader;
 use quick_xml::escape::resolve_predefined_entity;
 use quick_xml::events::Event;
+use quick_xml::parser::{ElementParser, Parser as _};
 
 use super::CDATA;
 
@@ -29,7 +30,6 @@ pub(crate) enum Piece<'a> {
 /// passed the check.
 #[derive(Debug, Clone)]
 pub(crate) struct Pieces<'a> {
-    reader: Reader<&'a [u8]>,
     /// The content after the last piece.
     pub(super) rest: &'a str,
 }
@@ -37,22 +37,38 @@ pub(crate) struct Pieces<'a> {
 impl<'a> Pieces<'a> {
     /// `content` must begin with a tag or with text.
     pub(crate) fn new(content: &'a str) -> Self {
-        // Here U+FEFF is text. quick-xml would skip it as a byte order mark, and it would become
-        // part of the next tag.
-        let mut reader = Reader::from_str(content.trim_start_matches('\u{feff}'));
-        let config = reader.config_mut();
-        config.check_end_names = false;
-        // Content ends with the end tag of its element.
-        config.allow_unmatched_ends = true;
-        Self {
-            reader,
-            rest: content,
-        }
+        Self { rest: content }
     }
 
-    /// Takes what the reader has passed since the last piece.
-    fn cut(&mut self) -> Option<&'a str> {
-        let length = self.rest.len() - self.reader.get_ref().len();
+    /// A `Reader` would copy the name of each open element to the heap.
+    fn tag(&mut self) -> Option<&'a str> {
+        let last = ElementParser::Outside.feed(self.rest.as_bytes())?;
+        self.cut(last + 1)
+    }
+
+    fn text(&mut self) -> Option<&'a str> {
+        // Here U+FEFF is text. quick-xml would skip it as a byte order mark, and read the next tag.
+        let mut reader = Reader::from_str(self.rest.trim_start_matches('\u{feff}'));
+
+        // quick-xml reports each reference by itself.
+        while reader.get_ref().first().is_some_and(|byte| *byte != b'<') {
+            let event = reader.read_event().ok();
+            event.filter(|it| !matches!(it, Event::Eof))?;
+        }
+        self.cut(self.rest.len() - reader.get_ref().len())
+    }
+
+    fn cdata(&mut self) -> Option<&'a str> {
+        let mut reader = Reader::from_str(self.rest);
+        let Ok(Event::CData(_)) = reader.read_event() else {
+            return None;
+        };
+
+        let written = self.cut(self.rest.len() - reader.get_ref().len())?;
+        written.get(CDATA.len()..)?.strip_suffix("]]>")
+    }
+
+    fn cut(&mut self, length: usize) -> Option<&'a str> {
         let (piece, rest) = self.rest.split_at_checked(length)?;
         self.rest = rest;
         Some(piece)
@@ -63,27 +79,12 @@ impl<'a> Iterator for Pieces<'a> {
     type Item = Piece<'a>;
 
     fn next(&mut self) -> Option<Piece<'a>> {
-        let is_text = |rest: &[u8]| rest.first().is_some_and(|byte| *byte != b'<');
-        if is_text(self.rest.as_bytes()) {
-            // quick-xml reports each reference by itself.
-            while is_text(self.reader.get_ref()) {
-                self.reader
-                    .read_event()
-                    .ok()
-                    .filter(|event| !matches!(event, Event::Eof))?;
-            }
-            return self.cut().map(Piece::Text);
-        }
-        let event = self.reader.read_event().ok()?;
-        let written = self.cut()?;
-        match event {
-            Event::Start(_) | Event::Empty(_) => Some(Piece::Start(written)),
-            Event::End(_) => Some(Piece::End),
-            Event::CData(_) => written
-                .get(CDATA.len()..)?
-                .strip_suffix("]]>")
-                .map(Piece::CData),
-            _ => None,
+        match self.rest.as_bytes() {
+            [] | [b'<', b'?', ..] => None,
+            [b'<', b'!', ..] => self.cdata().map(Piece::CData),
+            [b'<', b'/', ..] => self.tag().map(|_| Piece::End),
+            [b'<', ..] => self.tag().map(Piece::Start),
+            _ => self.text().map(Piece::Text),
         }
     }
 }
@@ -151,6 +152,15 @@ mod tests {
                 pieces,
                 "{content:?}"
             );
+        }
+    }
+
+    #[test]
+    fn pieces_end_before_what_cannot_have_passed_the_check() {
+        for fault in ["<!--a-->", "<?a?>", "<![CDATA[", "<a b='>", "a&b"] {
+            let content = format!("<m>{fault}<z/></m>");
+            let pieces: Vec<_> = Pieces::new(&content).collect();
+            assert_eq!(pieces, [Start("<m>")], "{fault}");
         }
     }
 }

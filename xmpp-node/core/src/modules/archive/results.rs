@@ -212,8 +212,11 @@ fn has_space(router: &Router, session: SessionId, stanza: &RoutedStanza) -> bool
 
 fn in_order<'a>(request: &RoutedStanza, page: &'a Page) -> Vec<&'a Row> {
     let mut rows: Vec<&Row> = page.rows.iter().collect();
-    let query = request.children().next();
-    if query.is_some_and(|it| it.child("flip-page").is_some()) {
+    // Few requests even contain the name, and the others need not be parsed again.
+    if memchr::memmem::find(&request.bytes, b"flip-page").is_some()
+        && let Some(query) = request.children().next()
+        && query.child("flip-page").is_some()
+    {
         rows.reverse();
     }
     rows
